@@ -6,10 +6,8 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Config } from "../../core/config/config.ts";
+import { noteWarnings } from "../../core/config/ignored.ts";
 import { KEYS, type Key, keysBelow } from "../../core/config/keys.ts";
-import { noteWarnings } from "../../core/config/legacy-aliases.ts";
-import { unusedWarnings } from "../../core/config/unused.ts";
 import type { Value } from "../../core/config/value.ts";
 
 const RESULT_CACHES = ["", "index_stats_", "volume_", "series_", "label_"].map(
@@ -381,9 +379,7 @@ function warns(key: Key): boolean {
   // Some keys warn when they are explicitly set to their default.
   const explicitDefault = [new Map([[key.path, key.initial ?? ""]])];
   return [layers, explicitDefault].some(
-    (set) =>
-      noteWarnings(set).length > 0 ||
-      unusedWarnings(new Config([...set, COMPANION_SETTINGS]), set).length > 0,
+    (set) => noteWarnings([...set, COMPANION_SETTINGS]).length > 0,
   );
 }
 

@@ -1,11 +1,11 @@
 /** Converts a loaded configuration into the settings of the server's modules. */
 
 import type { Config } from "../../core/config/config.ts";
+import { unsupportedProblems } from "../../core/config/ignored.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { flagsPage } from "../../core/config/reference.ts";
 import { targetWarnings } from "../../core/config/targets.ts";
-import { unsupportedProblems } from "../../core/config/unused.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";

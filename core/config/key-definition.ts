@@ -1,5 +1,6 @@
 /**
- * A key definition gives a setting's name, type, default and flag. Parsing, printing and the
+ * A key definition is the single declaration of a setting: its name, type, default and flag, and
+ * either its description or the reason why it is ignored. Parsing, warnings, printing and the
  * reference all use these definitions.
  */
 
@@ -26,6 +27,8 @@ export type KeyType =
   | { readonly map: readonly KeyDefinition[] };
 
 export interface Note {
+  /** What the setting does, for the reference and `serve -help`. Required unless it is ignored. */
+  readonly description?: string;
   /** Added in Loki 3.x. */
   readonly added?: true;
   /** Removed in Loki 3.x, but still accepted here. */
@@ -44,8 +47,8 @@ export interface Note {
   readonly ignored?: string;
   /** What to use instead. The key still works, but setting it causes a warning. */
   readonly deprecated?: string;
-  /** A key that only lokits has; the text says what it does. */
-  readonly ours?: string;
+  /** Loki does not have this key. */
+  readonly lokitsOnly?: true;
 }
 
 /** The default is written as a user would write it; undefined when the key has none. The flag is "" when there is none. */
@@ -56,6 +59,27 @@ export type KeyDefinition = readonly [
   flag: string,
   note?: Note,
 ];
+
+/** Declares a setting. */
+export function setting(
+  key: string,
+  type: KeyType,
+  initial: KeyDefinition[2],
+  flag: string,
+  note: Note,
+): KeyDefinition {
+  return [key, type, initial, flag, note];
+}
+
+/** Marks every key of a reusable block as ignored. A key that already has a reason keeps it. */
+export function ignoreAll(
+  reason: string,
+  definitions: readonly KeyDefinition[],
+): readonly KeyDefinition[] {
+  return definitions.map(([key, type, initial, flag, note]) =>
+    setting(key, type, initial, flag, { ignored: reason, ...note }),
+  );
+}
 
 /** Prefixes the definitions with a block's path. */
 export function under(

@@ -285,7 +285,7 @@ test("a key that is in no table is marked as lokits-only, obsolete or hidden", (
   }
   const unlisted = [...KEYS.values()].filter(
     ({ path, note }) =>
-      note.ours === undefined &&
+      note.lokitsOnly === undefined &&
       note.only === undefined &&
       !note.hidden &&
       !SPECIFIED_ELSEWHERE.some((paths) => paths.test(path)) &&

@@ -17,12 +17,12 @@ import { readEnvironment } from "./environment.ts";
 import { type Environment, EXPAND_HINT, expandEnvironment, unexpandedWarnings } from "./expand.ts";
 import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
-import { noteWarnings, resolveLegacyAliases } from "./legacy-aliases.ts";
+import { noteWarnings } from "./ignored.ts";
+import { resolveLegacyAliases } from "./legacy-aliases.ts";
 import { type PrintMode, printConfig } from "./print.ts";
 import { ineffectiveRetentionWarnings } from "./retention-warnings.ts";
 import { withShortcuts } from "./shortcuts.ts";
 import { unusedObjectStoreWarnings } from "./thanos-objstore.ts";
-import { unusedWarnings } from "./unused.ts";
 import { configProblems } from "./validate.ts";
 import type { Layer } from "./value.ts";
 
@@ -140,7 +140,6 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ...secondDocumentWarnings(name, file),
       ...(name === undefined ? await ignoredFileWarnings(options.readFile) : []),
       ...noteWarnings(set),
-      ...unusedWarnings(config, set),
       ...ineffectiveRetentionWarnings(config),
       ...unusedObjectStoreWarnings(config),
       ...warnings,

@@ -1,21 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { DESCRIPTIONS, descriptionKey } from "./descriptions.ts";
 import { FLAGS } from "./keys.ts";
-import {
-  allSettings,
-  describe,
-  flagsPage,
-  ignoredPage,
-  ignoredReason,
-  referencePage,
-} from "./reference.ts";
+import { allSettings, describe, flagsPage, ignoredPage, referencePage } from "./reference.ts";
 
 const written = (name: string) =>
   readFileSync(new URL(`../../docs/reference/${name}.md`, import.meta.url), "utf8");
 const settings = allSettings();
-const effective = settings.filter((key) => ignoredReason(key) === undefined);
+const effective = settings.filter((key) => key.note.ignored === undefined);
 
 test("the settings reference is up to date: run scripts/generate/config-reference.ts", () => {
   assert.equal(written("settings"), referencePage());
@@ -27,9 +19,9 @@ test("every setting with an effect has a description, and every description is u
     effective.filter((key) => describe(key) === "").map(({ path }) => path),
     [],
   );
-  const used = new Set(effective.map(({ path }) => descriptionKey(path)));
+  const used = new Set(effective.map(describe));
   assert.deepEqual(
-    Object.keys(DESCRIPTIONS).filter((name) => !used.has(name)),
+    settings.map(describe).filter((text) => text !== "" && !used.has(text)),
     [],
   );
 });

@@ -1,13 +1,11 @@
 /** Generates the settings reference in docs/reference/ and the output of `serve -help`. */
 
 import { groupBy } from "../model/maps.ts";
-import { DESCRIPTIONS, descriptionKey } from "./descriptions.ts";
 import { getKeyVariable } from "./environment.ts";
 import { PROCESS_FLAGS } from "./flags.ts";
 import type { KeyType, ScalarType } from "./key-definition.ts";
 import { buildKeyTree, isScalar, KEYS, type Key, keysIn } from "./keys.ts";
 import { SCALARS } from "./scalars.ts";
-import { findUnusedReason } from "./unused.ts";
 import type { Value } from "./value.ts";
 
 const TYPE_NAMES: Readonly<Record<ScalarType, string>> = {
@@ -58,16 +56,11 @@ except for the [three that stop the start](../configuration.md#precedence-and-ch
 |---|---|
 `;
 
-/** Undefined for a setting that has an effect. */
-export function ignoredReason({ path, note }: Key): string | undefined {
-  return note.ignored ?? findUnusedReason(path.replaceAll(".<name>", ""));
-}
-
 /** All settings, including those inside lists and named blocks. */
 export function allSettings(keys: Iterable<Key> = KEYS.values()): Key[] {
   return [...keys].flatMap((key) => {
     const { path, type } = key;
-    if (typeof type === "string" || ignoredReason(key) !== undefined) return [key];
+    if (typeof type === "string" || key.note.ignored !== undefined) return [key];
     const block =
       "list" in type
         ? buildKeyTree(type.list, `${path}[]`)
@@ -77,16 +70,14 @@ export function allSettings(keys: Iterable<Key> = KEYS.values()): Key[] {
 }
 
 /** Empty if the setting has no description. */
-export function describe({ path, note }: Key): string {
-  const text = note.ours ?? DESCRIPTIONS[descriptionKey(path) ?? ""];
-  if (text === undefined) return "";
-  return text.replace(/^(?!gRPC|memcached)./, (first) => first.toUpperCase()).replace(/\.?$/, ".");
+export function describe({ note }: Key): string {
+  return note.description === undefined ? "" : `${note.description}.`;
 }
 
 export function referencePage(): string {
   let out = HEAD;
   for (const [name, what] of Object.entries(PROCESS_FLAGS)) out += `- \`-${name}\`: ${what}\n`;
-  const effective = allSettings().filter((key) => ignoredReason(key) === undefined);
+  const effective = allSettings().filter((key) => key.note.ignored === undefined);
   for (const [block, keys] of groupBy(
     effective,
     ({ path }) => /^\w+(?=\.)/.exec(path)?.[0] ?? "",
@@ -98,7 +89,7 @@ export function referencePage(): string {
 }
 
 export function ignoredPage(): string {
-  const settings = allSettings().map((key) => ({ path: key.path, reason: ignoredReason(key) }));
+  const settings = allSettings().map((key) => ({ path: key.path, reason: key.note.ignored }));
   const blocksAbove = (path: string) =>
     [...path.matchAll(/\./g)].map(({ index }) => path.slice(0, index + 1));
   let out = IGNORED_HEAD;
@@ -132,7 +123,7 @@ export function flagsPage(): string {
   for (const key of keys.sort((left, right) => (left.flag < right.flag ? -1 : 1))) {
     const usage = `  -${key.flag} ${typeName(key.type).replace(/ \(.*/, "")}\n`;
     const initial = initialText(key);
-    if (ignoredReason(key) !== undefined) ignored += usage;
+    if (key.note.ignored !== undefined) ignored += usage;
     else
       out += usage + explain(`${describe(key)} (${key.path}${initial && `, default ${initial}`})`);
   }
@@ -145,7 +136,7 @@ function wrap(text: string, indent: string): string {
 }
 
 function details(key: Key): string {
-  const { newer, ours, added, removed, only, hidden, deprecated } = key.note;
+  const { newer, lokitsOnly, added, removed, only, hidden, deprecated } = key.note;
   const initial = initialText(key);
   const variable = KEYS.has(key.path) && getKeyVariable(key);
   return [
@@ -154,7 +145,7 @@ function details(key: Key): string {
     newer !== undefined && `\`${newer}\` with compatibility 3`,
     key.flag && `\`-${key.flag}\``,
     variable && `\`${variable}\``,
-    ours && "lokits only",
+    lokitsOnly && "lokits only",
     added && "since Loki 3",
     removed && "until Loki 2.9",
     only && `only Loki ${only}`,

@@ -5,7 +5,6 @@ import { connect, type Socket } from "node:net";
 import { connectMemcached } from "../../../adapters/memcached/server-connection.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { KEYS } from "../../../core/config/keys.ts";
-import { findUnusedReason } from "../../../core/config/unused.ts";
 import { splitEntries, splitHost } from "../../../core/lib/net/discovery.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -61,7 +60,7 @@ export function peerProbes(config: Config, schema: Schema): Probe[] {
 export function cacheProbes(config: Config): Probe[] {
   const suffix = ".memcached_client.addresses";
   const blocks = [...KEYS.keys()]
-    .filter((key) => key.endsWith(suffix) && findUnusedReason(key) === undefined)
+    .filter((key) => key.endsWith(suffix) && KEYS.get(key)?.note.ignored === undefined)
     .map((key) => key.slice(0, -suffix.length));
   return blocks.flatMap((block) =>
     splitEntries(serverNames(config, block)).map(

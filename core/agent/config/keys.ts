@@ -55,7 +55,7 @@ export const PROMTAIL: readonly KeyDefinition[] = [
   ["tracing.enabled", "bool", "true", ""],
   ["wal.enabled", "bool", "false", ""],
   ["wal.dir", "string", "", ""],
-  ["wal.max_size", "size", "1GB", "", { ours: "bytes that may wait on disk for the server" }],
+  ["wal.max_size", "size", "1GB", "", { description: "Disk queue limit", lokitsOnly: true }],
   ["wal.cleanSegmentsOlderThan", "duration", "1h", ""],
   ["wal.watchConfig.minReadFrequency", "duration", "250ms", ""],
   ["wal.watchConfig.maxReadFrequency", "duration", "1s", ""],

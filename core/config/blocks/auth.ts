@@ -2,174 +2,163 @@
  * `auth`: credentials and their tenant permissions. It is a lokits extension; without it, requests
  * are not authenticated.
  */
-import { type KeyDefinition, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under } from "../key-definition.ts";
 
 const ANY = "tenants by id, `*` for all";
 
 /** The permissions of a credential. */
 const GRANTS: readonly KeyDefinition[] = [
-  ["read", "strings", [], "", { ours: `read permission: ${ANY}` }],
-  ["write", "strings", [], "", { ours: `write permission: ${ANY}` }],
-  [
-    "admin",
-    "strings",
-    [],
-    "",
-    {
-      ours: `permission to change rules and delete requests: ${ANY}, which also allows operator routes`,
-    },
-  ],
-  [
-    "default_tenant",
-    "string",
-    "",
-    "",
-    { ours: "tenant of requests without `X-Scope-OrgID`; by default the only tenant listed" },
-  ],
+  setting("read", "strings", [], "", { description: `Read permission: ${ANY}`, lokitsOnly: true }),
+  setting("write", "strings", [], "", {
+    description: `Write permission: ${ANY}`,
+    lokitsOnly: true,
+  }),
+  setting("admin", "strings", [], "", {
+    description: `Permission to change rules and delete requests: ${ANY}, which also allows operator routes`,
+    lokitsOnly: true,
+  }),
+  setting("default_tenant", "string", "", "", {
+    description: "Tenant of requests without `X-Scope-OrgID`; by default the only tenant listed",
+    lokitsOnly: true,
+  }),
 ];
 
 const USER: readonly KeyDefinition[] = [
-  ["name", "string", "", "", { ours: "user name" }],
-  [
-    "password_hash",
-    "secret",
-    "",
-    "",
-    { ours: "a bcrypt or argon2 hash, from `lokits hash-password`" },
-  ],
-  ["password_hash_file", "string", "", "", { ours: "a file with the hash" }],
+  setting("name", "string", "", "", { description: "User name", lokitsOnly: true }),
+  setting("password_hash", "secret", "", "", {
+    description: "A bcrypt or argon2 hash, from `lokits hash-password`",
+    lokitsOnly: true,
+  }),
+  setting("password_hash_file", "string", "", "", {
+    description: "A file with the hash",
+    lokitsOnly: true,
+  }),
   ...GRANTS,
 ];
 
 const TOKEN: readonly KeyDefinition[] = [
-  ["name", "string", "", "", { ours: "identifies the caller in the server's log" }],
-  ["sha256", "secret", "", "", { ours: "the bearer token's SHA-256 in hex" }],
-  ["token_file", "string", "", "", { ours: "a file with the token itself" }],
+  setting("name", "string", "", "", {
+    description: "Identifies the caller in the server's log",
+    lokitsOnly: true,
+  }),
+  setting("sha256", "secret", "", "", {
+    description: "The bearer token's SHA-256 in hex",
+    lokitsOnly: true,
+  }),
+  setting("token_file", "string", "", "", {
+    description: "A file with the token itself",
+    lokitsOnly: true,
+  }),
   ...GRANTS,
 ];
 
 const CERTIFICATE: readonly KeyDefinition[] = [
-  ["name", "string", "", "", { ours: "identifies the caller in the server's log" }],
-  ["common_name", "string", "", "", { ours: "common name of the certificate's subject" }],
-  [
-    "alt_name",
-    "string",
-    "",
-    "",
-    { ours: "a subject alternative name, such as `DNS:host`, `URI:spiffe://…`, `email:…`, `IP:…`" },
-  ],
-  ["sha256", "string", "", "", { ours: "the certificate's fingerprint, as openssl prints it" }],
+  setting("name", "string", "", "", {
+    description: "Identifies the caller in the server's log",
+    lokitsOnly: true,
+  }),
+  setting("common_name", "string", "", "", {
+    description: "Common name of the certificate's subject",
+    lokitsOnly: true,
+  }),
+  setting("alt_name", "string", "", "", {
+    description:
+      "A subject alternative name, such as `DNS:host`, `URI:spiffe://…`, `email:…`, `IP:…`",
+    lokitsOnly: true,
+  }),
+  setting("sha256", "string", "", "", {
+    description: "The certificate's fingerprint, as openssl prints it",
+    lokitsOnly: true,
+  }),
   ...GRANTS,
 ];
 
 const JWT: readonly KeyDefinition[] = [
-  [
-    "issuer",
-    "string",
-    "",
-    "auth.jwt.issuer",
-    { ours: "required `iss` claim; also used to discover the signing keys" },
-  ],
-  ["audience", "strings", [], "auth.jwt.audience", { ours: "accepted values of the `aud` claim" }],
-  [
-    "jwks_url",
-    "url",
-    "",
-    "auth.jwt.jwks-url",
-    { ours: "URL of the signing keys; by default from the issuer's OpenID configuration" },
-  ],
-  ["jwks_file", "string", "", "auth.jwt.jwks-file", { ours: "the keys as a JWKS file" }],
-  ["public_key_file", "string", "", "auth.jwt.public-key-file", { ours: "one key in PEM" }],
-  [
-    "algorithms",
-    "strings",
-    ["RS256", "ES256", "EdDSA"],
-    "auth.jwt.algorithms",
-    { ours: "accepted signature algorithms" },
-  ],
-  [
-    "clock_skew",
-    "duration",
-    "30s",
-    "auth.jwt.clock-skew",
-    { ours: "tolerance when checking `exp` and `nbf`" },
-  ],
-  [
-    "name_claim",
-    "string",
-    "sub",
-    "auth.jwt.name-claim",
-    { ours: "identifies the caller in the server's log" },
-  ],
-  [
-    "tenants_claim",
-    "string",
-    "tenants",
-    "auth.jwt.tenants-claim",
-    {
-      ours: "claim that lists tenants with read and write permission, as an array or separated by spaces",
-    },
-  ],
-  [
-    "read_claim",
-    "string",
-    "",
-    "auth.jwt.read-claim",
-    { ours: "claim that lists tenants with read permission" },
-  ],
-  [
-    "write_claim",
-    "string",
-    "",
-    "auth.jwt.write-claim",
-    { ours: "claim that lists tenants with write permission" },
-  ],
-  [
-    "admin_claim",
-    "string",
-    "",
-    "auth.jwt.admin-claim",
-    { ours: "claim that lists tenants with admin permission" },
-  ],
+  setting("issuer", "string", "", "auth.jwt.issuer", {
+    description: "Required `iss` claim; also used to discover the signing keys",
+    lokitsOnly: true,
+  }),
+  setting("audience", "strings", [], "auth.jwt.audience", {
+    description: "Accepted values of the `aud` claim",
+    lokitsOnly: true,
+  }),
+  setting("jwks_url", "url", "", "auth.jwt.jwks-url", {
+    description: "URL of the signing keys; by default from the issuer's OpenID configuration",
+    lokitsOnly: true,
+  }),
+  setting("jwks_file", "string", "", "auth.jwt.jwks-file", {
+    description: "The keys as a JWKS file",
+    lokitsOnly: true,
+  }),
+  setting("public_key_file", "string", "", "auth.jwt.public-key-file", {
+    description: "One key in PEM",
+    lokitsOnly: true,
+  }),
+  setting("algorithms", "strings", ["RS256", "ES256", "EdDSA"], "auth.jwt.algorithms", {
+    description: "Accepted signature algorithms",
+    lokitsOnly: true,
+  }),
+  setting("clock_skew", "duration", "30s", "auth.jwt.clock-skew", {
+    description: "Tolerance when checking `exp` and `nbf`",
+    lokitsOnly: true,
+  }),
+  setting("name_claim", "string", "sub", "auth.jwt.name-claim", {
+    description: "Identifies the caller in the server's log",
+    lokitsOnly: true,
+  }),
+  setting("tenants_claim", "string", "tenants", "auth.jwt.tenants-claim", {
+    description:
+      "Claim that lists tenants with read and write permission, as an array or separated by spaces",
+    lokitsOnly: true,
+  }),
+  setting("read_claim", "string", "", "auth.jwt.read-claim", {
+    description: "Claim that lists tenants with read permission",
+    lokitsOnly: true,
+  }),
+  setting("write_claim", "string", "", "auth.jwt.write-claim", {
+    description: "Claim that lists tenants with write permission",
+    lokitsOnly: true,
+  }),
+  setting("admin_claim", "string", "", "auth.jwt.admin-claim", {
+    description: "Claim that lists tenants with admin permission",
+    lokitsOnly: true,
+  }),
   ...GRANTS,
 ];
 
 export const AUTH: readonly KeyDefinition[] = [
-  ["realm", "string", "lokits", "auth.realm", { ours: "shown when a browser asks for a password" }],
-  [
+  setting("realm", "string", "lokits", "auth.realm", {
+    description: "Shown when a browser asks for a password",
+    lokitsOnly: true,
+  }),
+  setting(
     "open_paths",
     "strings",
     ["/ready", "/metrics", "/services", "/loki/api/v1/status/buildinfo"],
     "auth.open-paths",
-    { ours: "paths that need no authentication" },
-  ],
-  [
-    "failures_max",
-    "int",
-    "10",
-    "auth.failures-max",
-    {
-      ours: "failed attempts from one address within `failures_window` before it gets 429; 0 for no limit",
-    },
-  ],
-  [
-    "failures_window",
-    "duration",
-    "1m",
-    "auth.failures-window",
-    { ours: "period in which failed attempts are counted" },
-  ],
-  ["users", { list: USER }, undefined, "", { ours: "users for HTTP basic authentication" }],
-  ["tokens", { list: TOKEN }, undefined, "", { ours: "bearer tokens" }],
+    { description: "Paths that need no authentication", lokitsOnly: true },
+  ),
+  setting("failures_max", "int", "10", "auth.failures-max", {
+    description:
+      "Failed attempts from one address within `failures_window` before it gets 429; 0 for no limit",
+    lokitsOnly: true,
+  }),
+  setting("failures_window", "duration", "1m", "auth.failures-window", {
+    description: "Period in which failed attempts are counted",
+    lokitsOnly: true,
+  }),
+  setting("users", { list: USER }, undefined, "", {
+    description: "Users for HTTP basic authentication",
+    lokitsOnly: true,
+  }),
+  setting("tokens", { list: TOKEN }, undefined, "", {
+    description: "Bearer tokens",
+    lokitsOnly: true,
+  }),
   ...under("jwt", JWT),
-  [
-    "certificates",
-    { list: CERTIFICATE },
-    undefined,
-    "",
-    {
-      ours: "client certificates by name or fingerprint; the first match applies",
-    },
-  ],
+  setting("certificates", { list: CERTIFICATE }, undefined, "", {
+    description: "Client certificates by name or fingerprint; the first match applies",
+    lokitsOnly: true,
+  }),
   ...under("client_certificate", GRANTS),
 ];

@@ -1,21 +1,42 @@
 /** `frontend_worker`: how a querier finds its queue. */
-import { type KeyDefinition, under } from "../key-definition.ts";
+import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
+import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
 export const FRONTEND_WORKER: readonly KeyDefinition[] = [
-  ["frontend_address", "string", "", "querier.frontend-address"],
-  ["scheduler_address", "string", "", "querier.scheduler-address"],
-  ["dns_lookup_duration", "duration", "3s", "querier.dns-lookup-period"],
-  ["parallelism", "int", "10", "querier.worker-parallelism", { removed: true }],
-  [
-    "match_max_concurrent",
-    "bool",
-    "true",
-    "querier.worker-match-max-concurrent",
-    { removed: true },
-  ],
-  ["id", "string", "", "querier.id"],
-  ...under("grpc_client_config", grpcClient("querier.frontend-client.")),
-  ...under("query_frontend_grpc_client", grpcClient("querier.frontend-grpc-client.")),
-  ...under("query_scheduler_grpc_client", grpcClient("querier.scheduler-grpc-client.")),
+  setting("frontend_address", "string", "", "querier.frontend-address", {
+    description: "gRPC address of the frontends from which a querier takes work",
+  }),
+  setting("scheduler_address", "string", "", "querier.scheduler-address", {
+    description: "gRPC address of the schedulers from which a querier takes work",
+  }),
+  setting("dns_lookup_duration", "duration", "3s", "querier.dns-lookup-period", {
+    description: "How often that address is resolved",
+  }),
+  setting("parallelism", "int", "10", "querier.worker-parallelism", {
+    ignored: UNUSED_BY_SCHEDULING,
+    removed: true,
+  }),
+  setting("match_max_concurrent", "bool", "true", "querier.worker-match-max-concurrent", {
+    ignored: UNUSED_BY_SCHEDULING,
+    removed: true,
+  }),
+  setting("id", "string", "", "querier.id", {
+    description: "This querier's name in the queue; the host name unless set",
+  }),
+  ...under("grpc_client_config", grpcClient("querier.frontend-client.", UNUSED_BY_SCHEDULING)),
+  ...under(
+    "query_frontend_grpc_client",
+    ignoreAll(
+      UNUSED_BY_SCHEDULING,
+      grpcClient("querier.frontend-grpc-client.", UNUSED_BY_SCHEDULING),
+    ),
+  ),
+  ...under(
+    "query_scheduler_grpc_client",
+    ignoreAll(
+      UNUSED_BY_SCHEDULING,
+      grpcClient("querier.scheduler-grpc-client.", UNUSED_BY_SCHEDULING),
+    ),
+  ),
 ];

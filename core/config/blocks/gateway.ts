@@ -1,40 +1,25 @@
 /** `gateway`: the upstream URLs of `-target=gateway`, which replaces the nginx of Loki's chart. */
-import type { KeyDefinition } from "../key-definition.ts";
+import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const GATEWAY: readonly KeyDefinition[] = [
-  [
-    "distributor_url",
-    "string",
-    "",
-    "gateway.distributor-url",
-    { ours: "URL to which the gateway forwards pushes" },
-  ],
-  [
-    "query_frontend_url",
-    "string",
-    "",
-    "gateway.query-frontend-url",
-    { ours: "URL to which the gateway forwards queries" },
-  ],
-  [
-    "querier_url",
-    "string",
-    "",
-    "gateway.querier-url",
-    { ours: "URL to which the gateway forwards live tails" },
-  ],
-  [
-    "ruler_url",
-    "string",
-    "",
-    "gateway.ruler-url",
-    { ours: "URL to which the gateway forwards the rules API" },
-  ],
-  [
-    "compactor_url",
-    "string",
-    "",
-    "gateway.compactor-url",
-    { ours: "URL to which the gateway forwards delete requests" },
-  ],
+  setting("distributor_url", "string", "", "gateway.distributor-url", {
+    description: "URL to which the gateway forwards pushes",
+    lokitsOnly: true,
+  }),
+  setting("query_frontend_url", "string", "", "gateway.query-frontend-url", {
+    description: "URL to which the gateway forwards queries",
+    lokitsOnly: true,
+  }),
+  setting("querier_url", "string", "", "gateway.querier-url", {
+    description: "URL to which the gateway forwards live tails",
+    lokitsOnly: true,
+  }),
+  setting("ruler_url", "string", "", "gateway.ruler-url", {
+    description: "URL to which the gateway forwards the rules API",
+    lokitsOnly: true,
+  }),
+  setting("compactor_url", "string", "", "gateway.compactor-url", {
+    description: "URL to which the gateway forwards delete requests",
+    lokitsOnly: true,
+  }),
 ];

@@ -1,10 +1,21 @@
 /** `index_gateway`: index queries for queriers. */
-import { type KeyDefinition, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { ring } from "./kvstore.ts";
 
 export const INDEX_GATEWAY: readonly KeyDefinition[] = [
-  ["mode", "string", "simple", "index-gateway.mode"],
+  setting("mode", "string", "simple", "index-gateway.mode", {
+    description:
+      "`simple`: every gateway serves every tenant. `ring`: tenants are divided among gateways",
+  }),
   ...under("ring", ring("index-gateway.ring.")),
-  ["ring.num_tokens", "int", "128", "", { added: true, hidden: true }],
-  ["ring.replication_factor", "int", "3", "replication-factor"],
+  setting("ring.num_tokens", "int", "128", "", {
+    description:
+      "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
+    added: true,
+    hidden: true,
+  }),
+  setting("ring.replication_factor", "int", "3", "replication-factor", {
+    description:
+      "Number of ring members responsible for each key; for ingesters, the copies of each line",
+  }),
 ];

@@ -1,77 +1,126 @@
 /** `object_store` of Loki 3.x, the store of `use_thanos_objstore`: below `storage_config` and below `common.storage`. */
-import { ignored, type KeyDefinition, under } from "../key-definition.ts";
+import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 
 const NO_CLIENT = "use the service's S3 API, configured as s3";
 const OWN_POOL = "lokits manages its S3 connection pool itself";
 const NOT_NEEDED = "the client detects it or does not need it";
 
 const S3: readonly KeyDefinition[] = [
-  ["endpoint", "string", "", ""],
-  ["region", "string", "", ""],
-  ["bucket_name", "string", "", ""],
-  ["secret_access_key", "secret", "", ""],
-  ["access_key_id", "string", "", ""],
-  ["session_token", "secret", "", ""],
-  ["insecure", "bool", "false", ""],
-  ["bucket_lookup_type", "string", "auto", ""],
-  ["storage_class", "string", "", ""],
-  ["max_retries", "int", "10", ""],
-  ["sse.type", "string", "", ""],
-  ["sse.kms_key_id", "string", "", ""],
-  ["sse.kms_encryption_context", "string", "", ""],
-  ["http.idle_conn_timeout", "duration", "1m30s", ""],
-  ["http.response_header_timeout", "duration", "2m", ""],
-  ["http.insecure_skip_verify", "bool", "false", ""],
-  ["http.tls_ca_path", "string", "", ""],
-  ["http.tls_handshake_timeout", "duration", "10s", "", { ignored: OWN_POOL }],
-  ["http.expect_continue_timeout", "duration", "1s", "", { ignored: OWN_POOL }],
-  ["http.max_idle_connections", "int", "100", "", { ignored: OWN_POOL }],
-  ["http.max_idle_connections_per_host", "int", "100", "", { ignored: OWN_POOL }],
-  ["http.max_connections_per_host", "int", "0", "", { ignored: OWN_POOL }],
-  ["http.tls_cert_path", "string", "", ""],
-  ["http.tls_key_path", "string", "", ""],
-  ["http.tls_server_name", "string", "", ""],
-  ["list_objects_version", "string", "", "", { ignored: NOT_NEEDED }],
-  ["dualstack_enabled", "bool", "true", "", { ignored: NOT_NEEDED }],
-  ["native_aws_auth_enabled", "bool", "false", "", { ignored: NOT_NEEDED }],
-  ["part_size", "int", "0", "", { ignored: NOT_NEEDED }],
-  ["send_content_md5", "bool", "false", "", { ignored: NOT_NEEDED }],
-  ["sts_endpoint", "string", "", ""],
-  ["trace.enabled", "bool", "false", "", { ignored: "see tracing.otlp_endpoint" }],
+  setting("endpoint", "string", "", "", {
+    description: "Address of the storage service, if not the provider's default",
+  }),
+  setting("region", "string", "", "", { description: "Region of the bucket" }),
+  setting("bucket_name", "string", "", "", { description: "Name of the bucket" }),
+  setting("secret_access_key", "secret", "", "", { description: "Secret of the access key" }),
+  setting("access_key_id", "string", "", "", { description: "Access key ID" }),
+  setting("session_token", "secret", "", "", {
+    description: "Session token of temporary credentials",
+  }),
+  setting("insecure", "bool", "false", "", { description: "Uses HTTP instead of HTTPS" }),
+  setting("bucket_lookup_type", "string", "auto", "", {
+    description: "How URLs name the bucket: `auto`, `path` or `virtual-hosted`",
+  }),
+  setting("storage_class", "string", "", "", { description: "S3 storage class of new objects" }),
+  setting("max_retries", "int", "10", "", {
+    description: "Limit on attempts for a failing request",
+  }),
+  setting("sse.type", "string", "", "", {
+    description: "Server-side encryption: `SSE-S3` or `SSE-KMS`",
+  }),
+  setting("sse.kms_key_id", "string", "", "", { description: "KMS key for `SSE-KMS`" }),
+  setting("sse.kms_encryption_context", "string", "", "", {
+    description: "KMS encryption context, as JSON",
+  }),
+  setting("http.idle_conn_timeout", "duration", "1m30s", "", {
+    description: "How long an idle connection is kept, where the client supports it",
+  }),
+  setting("http.response_header_timeout", "duration", "2m", "", {
+    description: "How long to wait for a response to begin",
+  }),
+  setting("http.insecure_skip_verify", "bool", "false", "", {
+    description: "Accepts any certificate from the peer. Unsafe outside tests",
+  }),
+  setting("http.tls_ca_path", "string", "", "", {
+    description: "PEM file with the authorities that verify the peer",
+  }),
+  setting("http.tls_handshake_timeout", "duration", "10s", "", { ignored: OWN_POOL }),
+  setting("http.expect_continue_timeout", "duration", "1s", "", { ignored: OWN_POOL }),
+  setting("http.max_idle_connections", "int", "100", "", { ignored: OWN_POOL }),
+  setting("http.max_idle_connections_per_host", "int", "100", "", { ignored: OWN_POOL }),
+  setting("http.max_connections_per_host", "int", "0", "", { ignored: OWN_POOL }),
+  setting("http.tls_cert_path", "string", "", "", {
+    description: "PEM file with the certificate presented to the peer",
+  }),
+  setting("http.tls_key_path", "string", "", "", {
+    description: "PEM file with that certificate's private key",
+  }),
+  setting("http.tls_server_name", "string", "", "", {
+    description: "Name expected in the peer's certificate, if not its host name",
+  }),
+  setting("list_objects_version", "string", "", "", { ignored: NOT_NEEDED }),
+  setting("dualstack_enabled", "bool", "true", "", { ignored: NOT_NEEDED }),
+  setting("native_aws_auth_enabled", "bool", "false", "", { ignored: NOT_NEEDED }),
+  setting("part_size", "int", "0", "", { ignored: NOT_NEEDED }),
+  setting("send_content_md5", "bool", "false", "", { ignored: NOT_NEEDED }),
+  setting("sts_endpoint", "string", "", "", {
+    description: "STS service that exchanges a web identity for keys, if not that of AWS",
+  }),
+  setting("trace.enabled", "bool", "false", "", { ignored: "see tracing.otlp_endpoint" }),
 ];
 
-const FILESYSTEM: readonly KeyDefinition[] = [["dir", "string", "", ""]];
+const FILESYSTEM: readonly KeyDefinition[] = [
+  setting("dir", "string", "", "", { description: "Directory that serves as the object store" }),
+];
 
 const GCS: readonly KeyDefinition[] = [
-  ["bucket_name", "string", "", ""],
-  ["service_account", "secret", "", ""],
-  ["chunk_buffer_size", "int", "0", "", { ignored: "lokits limits requests in flight itself" }],
-  ["max_retries", "int", "10", "", { ignored: "lokits has its own retry policy" }],
+  setting("bucket_name", "string", "", "", { description: "Name of the bucket" }),
+  setting("service_account", "secret", "", "", {
+    description:
+      "Content of a service account's JSON key; empty for application default credentials",
+  }),
+  setting("chunk_buffer_size", "int", "0", "", {
+    ignored: "lokits limits requests in flight itself",
+  }),
+  setting("max_retries", "int", "10", "", { ignored: "lokits has its own retry policy" }),
 ];
 
 const AZURE: readonly KeyDefinition[] = [
-  ["account_name", "string", "", ""],
-  ["account_key", "secret", "", ""],
-  ["connection_string", "secret", "", ""],
-  ["container_name", "string", "", ""],
-  ["endpoint_suffix", "string", "", ""],
-  ["max_retries", "int", "20", ""],
-  ["user_assigned_id", "string", "", ""],
-  ["chunk_delimiter", "string", "-", ""],
+  setting("account_name", "string", "", "", { description: "Storage account" }),
+  setting("account_key", "secret", "", "", { description: "Shared key of the account" }),
+  setting("connection_string", "secret", "", "", {
+    description: "Connection string, instead of account name and key",
+  }),
+  setting("container_name", "string", "", "", { description: "Blob container" }),
+  setting("endpoint_suffix", "string", "", "", {
+    description: "Host name after the account name, if not that of `environment`",
+  }),
+  setting("max_retries", "int", "20", "", {
+    description: "Limit on attempts for a failing request",
+  }),
+  setting("user_assigned_id", "string", "", "", {
+    description: "Client ID of a user-assigned managed identity",
+  }),
+  setting("chunk_delimiter", "string", "-", "", {
+    description: "Replaces the colons in the names of chunk objects",
+  }),
 ];
 
 const ALIBABA: readonly KeyDefinition[] = [
-  ["endpoint", "string", "", ""],
-  ["bucket", "string", "", ""],
-  ["access_key_id", "string", "", ""],
-  ["access_key_secret", "secret", "", ""],
+  setting("endpoint", "string", "", "", {
+    description: "Address of the storage service, if not the provider's default",
+  }),
+  setting("bucket", "string", "", "", { description: "Name of the bucket" }),
+  setting("access_key_id", "string", "", "", { description: "Access key ID" }),
+  setting("access_key_secret", "secret", "", "", { description: "Secret of the access key" }),
 ];
 
 const BOS: readonly KeyDefinition[] = [
-  ["bucket", "string", "", ""],
-  ["endpoint", "string", "", ""],
-  ["access_key", "string", "", ""],
-  ["secret_key", "secret", "", ""],
+  setting("bucket", "string", "", "", { description: "Name of the bucket" }),
+  setting("endpoint", "string", "", "", {
+    description: "Address of the storage service, if not the provider's default",
+  }),
+  setting("access_key", "string", "", "", { description: "Access key ID" }),
+  setting("secret_key", "secret", "", "", { description: "Secret of the access key" }),
 ];
 
 const UNSUPPORTED_STORES = ["swift", "oci", "cos"];
@@ -83,15 +132,27 @@ export const OBJECT_STORE = markAddedInLoki3([
   ...under("azure", AZURE),
   ...under("alibaba", ALIBABA),
   ...under("bos", BOS),
-  ["storage_prefix", "string", "", ""],
+  setting("storage_prefix", "string", "", "", { description: "Prefix of all object names" }),
   ...UNSUPPORTED_STORES.map((name) => ignored(name, NO_CLIENT)),
 ]);
 
 export const NAMED_OBJECT_STORES = markAddedInLoki3([
-  ["named_stores.s3", { map: S3 }, undefined, ""],
-  ["named_stores.filesystem", { map: FILESYSTEM }, undefined, ""],
-  ["named_stores.gcs", { map: GCS }, undefined, ""],
-  ["named_stores.azure", { map: AZURE }, undefined, ""],
+  setting("named_stores.s3", { map: S3 }, undefined, "", {
+    description:
+      "Further stores of this type, by the name that a schema period's `object_store` uses",
+  }),
+  setting("named_stores.filesystem", { map: FILESYSTEM }, undefined, "", {
+    description:
+      "Further stores of this type, by the name that a schema period's `object_store` uses",
+  }),
+  setting("named_stores.gcs", { map: GCS }, undefined, "", {
+    description:
+      "Further stores of this type, by the name that a schema period's `object_store` uses",
+  }),
+  setting("named_stores.azure", { map: AZURE }, undefined, "", {
+    description:
+      "Further stores of this type, by the name that a schema period's `object_store` uses",
+  }),
   ...UNSUPPORTED_STORES.map((name) => ignored(`named_stores.${name}`, NO_CLIENT)),
 ]);
 

@@ -1,36 +1,28 @@
 /** `page`: the web UI, a lokits extension. */
-import type { KeyDefinition } from "../key-definition.ts";
+import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const QUERY: readonly KeyDefinition[] = [
-  ["name", "string", "", "", { ours: "title of the saved query" }],
-  ["query", "string", "", "", { ours: "its LogQL text" }],
+  setting("name", "string", "", "", { description: "Title of the saved query", lokitsOnly: true }),
+  setting("query", "string", "", "", { description: "Its LogQL text", lokitsOnly: true }),
 ];
 
 export const PAGE: readonly KeyDefinition[] = [
-  ["enabled", "bool", "true", "page.enabled", { ours: "serves the web UI at `/`" }],
-  [
-    "ask_above",
-    "size",
-    "2GB",
-    "page.ask-above",
-    {
-      ours: "the web UI asks for confirmation before a query that may read more than this; 0 for never",
-    },
-  ],
-  [
-    "queries",
-    { list: QUERY },
-    [],
-    "",
-    { ours: "saved queries that the web UI offers to all users" },
-  ],
-  [
-    "grafana_url",
-    "url",
-    "",
-    "page.grafana-url",
-    {
-      ours: "Grafana URL that the web UI links to; append `?datasource=UID` to select the data source",
-    },
-  ],
+  setting("enabled", "bool", "true", "page.enabled", {
+    description: "Serves the web UI at `/`",
+    lokitsOnly: true,
+  }),
+  setting("ask_above", "size", "2GB", "page.ask-above", {
+    description:
+      "The web UI asks for confirmation before a query that may read more than this; 0 for never",
+    lokitsOnly: true,
+  }),
+  setting("queries", { list: QUERY }, [], "", {
+    description: "Saved queries that the web UI offers to all users",
+    lokitsOnly: true,
+  }),
+  setting("grafana_url", "url", "", "page.grafana-url", {
+    description:
+      "Grafana URL that the web UI links to; append `?datasource=UID` to select the data source",
+    lokitsOnly: true,
+  }),
 ];

@@ -1,21 +1,41 @@
 /** `query_scheduler`: the queue between frontends and queriers. */
-import { type KeyDefinition, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 import { ring } from "./kvstore.ts";
+import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
 export const QUERY_SCHEDULER: readonly KeyDefinition[] = [
-  [
+  setting(
     "max_outstanding_requests_per_tenant",
     "int",
     "100",
     "query-scheduler.max-outstanding-requests-per-tenant",
-    { newer: "32000" },
-  ],
-  ["max_queue_hierarchy_levels", "int", "3", "query-scheduler.max-queue-hierarchy-levels"],
-  ["querier_forget_delay", "duration", "0s", "query-scheduler.querier-forget-delay"],
-  ...under("grpc_client_config", grpcClient("query-scheduler.grpc-client-config.")),
-  ["use_scheduler_ring", "bool", "false", "query-scheduler.use-scheduler-ring"],
+    { description: "Queue length per tenant; further requests get 429", newer: "32000" },
+  ),
+  setting("max_queue_hierarchy_levels", "int", "3", "query-scheduler.max-queue-hierarchy-levels", {
+    ignored: UNUSED_BY_SCHEDULING,
+  }),
+  setting("querier_forget_delay", "duration", "0s", "query-scheduler.querier-forget-delay", {
+    ignored: UNUSED_BY_SCHEDULING,
+  }),
+  ...under(
+    "grpc_client_config",
+    grpcClient("query-scheduler.grpc-client-config.", UNUSED_BY_SCHEDULING),
+  ),
+  setting("use_scheduler_ring", "bool", "false", "query-scheduler.use-scheduler-ring", {
+    description: "Frontends and queriers find schedulers through a ring",
+  }),
   ...under("scheduler_ring", ring("query-scheduler.ring.")),
-  ["scheduler_ring.num_tokens", "int", "1", "", { added: true, hidden: true }],
-  ["scheduler_ring.replication_factor", "int", "2", "", { added: true, hidden: true }],
+  setting("scheduler_ring.num_tokens", "int", "1", "", {
+    description:
+      "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
+    added: true,
+    hidden: true,
+  }),
+  setting("scheduler_ring.replication_factor", "int", "2", "", {
+    description:
+      "Number of ring members responsible for each key; for ingesters, the copies of each line",
+    added: true,
+    hidden: true,
+  }),
 ];

@@ -1,6 +1,6 @@
 /** The keys at the top of the file, and the list of blocks below them. */
 
-import { ignored, type KeyDefinition, under } from "../key-definition.ts";
+import { ignoreAll, ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { AUTH } from "./auth.ts";
 import { CHUNK_STORE } from "./chunk-store.ts";
 import { CLUSTER_AUTH } from "./cluster-auth.ts";
@@ -26,9 +26,12 @@ import { RULER } from "./ruler.ts";
 import { RUNTIME } from "./runtime.ts";
 import { PERIOD } from "./schema.ts";
 import { SERVER } from "./server.ts";
+import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
 import { STORAGE } from "./storage.ts";
 import { TABLE_MANAGER } from "./table-manager.ts";
 import { ANALYTICS, TRACING } from "./tracing.ts";
+
+const UNBUFFERED_LOG = "the log is not buffered";
 
 /** Loki 3.x blocks of components that lokits does not have. */
 const UNSUPPORTED_BLOCKS = [
@@ -49,71 +52,96 @@ const UNSUPPORTED_BLOCKS = [
 ];
 
 export const ROOT: readonly KeyDefinition[] = [
-  ["target", "string", "all", "target"],
-  ["auth_enabled", "bool", "true", "auth.enabled"],
-  [
-    "compatibility",
-    "string",
-    "2",
-    "compatibility",
-    {
-      ours: "which Loki's defaults apply: 2.9.1's (`2`) or 3.x's (`3`), which add the service names, levels and patterns that Logs Drilldown needs. If unset, schema v13 turns on structured metadata and volumes, and a key that only Loki 3 knows also turns on service names and levels. In a cluster with Loki, name its release, such as `3.5`: ingesters then hash samples as that release does",
-    },
-  ],
-  ["http_prefix", "string", "", "http.prefix"],
-  ["ballast_bytes", "int", "0", "config.ballast-bytes", { ignored: "lokits has no ballast" }],
-  ["use_buffered_logger", "bool", "true", "log.use-buffered"],
-  ["use_sync_logger", "bool", "true", "log.use-sync"],
-  ["legacy_read_target", "bool", "true", "legacy-read-mode", { newer: "false" }],
-  ["shutdown_delay", "duration", "0s", "shutdown-delay"],
-  ["metrics_namespace", "string", "loki", "metrics-namespace", { added: true }],
-  ["tenant_limits_allow_publish", "strings", [], "", { added: true, hidden: true }],
+  setting("target", "string", "all", "target", {
+    description: "Roles that this process runs, separated by commas; `all` is a complete server",
+  }),
+  setting("auth_enabled", "bool", "true", "auth.enabled", {
+    description:
+      "Turns on multi-tenancy: requests name their tenant in `X-Scope-OrgID`. For authentication, see `auth`",
+  }),
+  setting("compatibility", "string", "2", "compatibility", {
+    description:
+      "Which Loki's defaults apply: 2.9.1's (`2`) or 3.x's (`3`), which add the service names, levels and patterns that Logs Drilldown needs. If unset, schema v13 turns on structured metadata and volumes, and a key that only Loki 3 knows also turns on service names and levels. In a cluster with Loki, name its release, such as `3.5`: ingesters then hash samples as that release does",
+    lokitsOnly: true,
+  }),
+  setting("http_prefix", "string", "", "http.prefix", {
+    ignored: "Loki does not use it either; routes have the prefix server.http_path_prefix",
+  }),
+  setting("ballast_bytes", "int", "0", "config.ballast-bytes", {
+    ignored: "lokits has no ballast",
+  }),
+  setting("use_buffered_logger", "bool", "true", "log.use-buffered", { ignored: UNBUFFERED_LOG }),
+  setting("use_sync_logger", "bool", "true", "log.use-sync", { ignored: UNBUFFERED_LOG }),
+  setting("legacy_read_target", "bool", "true", "legacy-read-mode", {
+    description: "The target `read` also runs the roles of `backend`",
+    newer: "false",
+  }),
+  setting("shutdown_delay", "duration", "0s", "shutdown-delay", {
+    description:
+      "How long the process keeps serving after SIGTERM while `/ready` fails, so that load balancers can drain it",
+  }),
+  setting("metrics_namespace", "string", "loki", "metrics-namespace", {
+    ignored: "metrics are called loki_… and lokits_…",
+    added: true,
+  }),
+  setting("tenant_limits_allow_publish", "strings", [], "", {
+    description: "Names of the limits that the tenant limits API shows; empty for a built-in list",
+    added: true,
+    hidden: true,
+  }),
   ...under("server", SERVER),
   ...under("auth", AUTH),
   ...under("cluster_auth", CLUSTER_AUTH),
-  [
-    "no_auth_tenant",
-    "string",
-    "fake",
-    "auth.no-auth-tenant",
-    { ours: "the tenant of every request when `auth_enabled` is false, as on Loki's main branch" },
-  ],
-  [
-    "lbac.enabled",
-    "bool",
-    "false",
-    "lbac.enabled",
-    {
-      ours: "label-based access control of Loki's main branch; not supported, so `true` stops the start",
-    },
-  ],
-  ["internal_server.enable", "bool", "false", ""],
+  setting("no_auth_tenant", "string", "fake", "auth.no-auth-tenant", {
+    description:
+      "The tenant of every request when `auth_enabled` is false, as on Loki's main branch",
+    lokitsOnly: true,
+  }),
+  setting("lbac.enabled", "bool", "false", "lbac.enabled", {
+    description:
+      "Label-based access control of Loki's main branch; not supported, so `true` stops the start",
+    lokitsOnly: true,
+  }),
+  setting("internal_server.enable", "bool", "false", "", {
+    description:
+      "Serves `/ready` on a second port with its own TLS settings, for probes that have no client certificate",
+  }),
   ...under("internal_server", internalServer()),
   ...under("distributor", DISTRIBUTOR),
   ...under("querier", QUERIER),
-  [
-    "compactor_client.tls_enabled",
-    "bool",
-    "false",
-    "compactor.client.tls-enabled",
-    { hidden: true },
-  ],
-  ...under("compactor_client", tls("compactor.client.")),
-  ...under("compactor_grpc_client", grpcClient("compactor.grpc-client.")),
+  setting("compactor_client.tls_enabled", "bool", "false", "compactor.client.tls-enabled", {
+    ignored: UNUSED_BY_BACKEND_CLIENTS,
+    hidden: true,
+  }),
+  ...under(
+    "compactor_client",
+    ignoreAll(UNUSED_BY_BACKEND_CLIENTS, tls("compactor.client.", UNUSED_BY_BACKEND_CLIENTS)),
+  ),
+  ...under(
+    "compactor_grpc_client",
+    grpcClient("compactor.grpc-client.", UNUSED_BY_BACKEND_CLIENTS),
+  ),
   ...under("query_scheduler", QUERY_SCHEDULER),
   ...under("frontend", FRONTEND),
   ...under("gateway", GATEWAY),
   ...under("page", PAGE),
   ...under("query_range", QUERY_RANGE),
   ...under("ruler", RULER),
-  ["ruler_storage", "free", undefined, "", { added: true }],
+  setting("ruler_storage", "free", undefined, "", {
+    description:
+      "Rule storage when `use_thanos_objstore` is on: `backend` and the block of that backend",
+    added: true,
+  }),
   ...under("ingester_client", INGESTER_CLIENT),
   ...under("ingester", INGESTER),
   ...under("pattern_ingester", PATTERN_INGESTER),
   ...under("index_gateway", INDEX_GATEWAY),
   ...under("storage_config", STORAGE),
   ...under("chunk_store_config", CHUNK_STORE),
-  ["schema_config.configs", { list: PERIOD }, undefined, ""],
+  setting("schema_config.configs", { list: PERIOD }, undefined, "", {
+    description:
+      "Schema periods in order of date. Add a period for a change; never edit one that has data",
+  }),
   ...under("compactor", COMPACTOR),
   ...under("limits_config", LIMITS),
   ...under("frontend_worker", FRONTEND_WORKER),
@@ -131,17 +159,21 @@ export const ROOT: readonly KeyDefinition[] = [
 
 /** The internal listener has the keys of `server`, with another default address and no flags. */
 function internalServer(): readonly KeyDefinition[] {
-  const defaults: Record<string, string> = {
-    http_listen_address: "localhost",
-    http_listen_port: "3101",
-  };
-  return SERVER.filter(([, , , , note]) => note?.ours === undefined).map(
-    ([key, type, initial, , note = {}]): KeyDefinition => [
-      key,
-      type,
-      defaults[key] ?? initial,
-      "",
-      note,
-    ],
-  );
+  const reason =
+    "the internal listener serves only /ready, with the timeouts and logging of server";
+  const lokiKeys = SERVER.filter(([, , , , note]) => !note?.lokitsOnly);
+  return lokiKeys.map(([key, type, initial, , note = {}]) => {
+    if (key === "http_listen_address") {
+      return setting(key, type, "localhost", "", {
+        description: "Address of the internal listener; empty for all interfaces",
+      });
+    }
+    if (key === "http_listen_port") {
+      return setting(key, type, "3101", "", { description: "Port of the internal listener" });
+    }
+    if (/^(http_listen_|log_source_ips_enabled|log_request_headers|proxy_)/.test(key))
+      return setting(key, type, initial, "", note);
+    const isTls = key.startsWith("tls_") || key.startsWith("http_tls_config.");
+    return setting(key, type, initial, "", isTls ? note : { ...note, ignored: reason });
+  });
 }

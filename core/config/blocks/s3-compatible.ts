@@ -2,61 +2,73 @@
  * Stores that are accessed through their S3 API: Baidu BOS, IBM Cloud Object Storage and Alibaba
  * OSS.
  */
-import type { KeyDefinition } from "../key-definition.ts";
+import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const KEYS: readonly KeyDefinition[] = [
-  ["access_key_id", "string", "", ""],
-  ["secret_access_key", "secret", "", ""],
+  setting("access_key_id", "string", "", "", { description: "Access key ID" }),
+  setting("secret_access_key", "secret", "", "", { description: "Secret of the access key" }),
 ];
 const KEYS_ONLY = "its S3 API takes access_key_id and secret_access_key alone";
 
 export const BOS: readonly KeyDefinition[] = [
-  ["bucket_name", "string", "", ""],
-  ["endpoint", "string", "bj.bcebos.com", ""],
+  setting("bucket_name", "string", "", "", { description: "Name of the bucket" }),
+  setting("endpoint", "string", "bj.bcebos.com", "", {
+    description: "Address of the storage service, if not the provider's default",
+  }),
   ...KEYS,
 ];
 
 export const ALIBABA: readonly KeyDefinition[] = [
-  ["bucket", "string", "", ""],
-  ["endpoint", "string", "", ""],
+  setting("bucket", "string", "", "", { description: "Name of the bucket" }),
+  setting("endpoint", "string", "", "", {
+    description: "Address of the storage service, if not the provider's default",
+  }),
   ...KEYS,
-  [
-    "conn_timeout_sec",
-    "int",
-    "30",
-    "",
-    { added: true, ignored: "requests to an unresponsive server time out after 30 s" },
-  ],
-  [
-    "read_write_timeout_sec",
-    "int",
-    "60",
-    "",
-    { added: true, ignored: "requests to an unresponsive server time out after 30 s" },
-  ],
+  setting("conn_timeout_sec", "int", "30", "", {
+    added: true,
+    ignored: "requests to an unresponsive server time out after 30 s",
+  }),
+  setting("read_write_timeout_sec", "int", "60", "", {
+    added: true,
+    ignored: "requests to an unresponsive server time out after 30 s",
+  }),
 ];
 
 export const COS: readonly KeyDefinition[] = [
-  ["forcepathstyle", "bool", "false", ""],
-  ["bucketnames", "string", "", ""],
-  ["endpoint", "string", "", ""],
-  ["region", "string", "", ""],
+  setting("forcepathstyle", "bool", "false", "", {
+    description:
+      "Puts the bucket in the URL's path instead of its host name, as MinIO usually needs",
+  }),
+  setting("bucketnames", "string", "", "", {
+    description:
+      "Name of the bucket, or several separated by commas, over which objects are spread",
+  }),
+  setting("endpoint", "string", "", "", {
+    description: "Address of the storage service, if not the provider's default",
+  }),
+  setting("region", "string", "", "", { description: "Region of the bucket" }),
   ...KEYS,
-  ["http_config.idle_conn_timeout", "duration", "1m30s", ""],
-  ["http_config.response_header_timeout", "duration", "0s", ""],
-  ["backoff_config.min_period", "duration", "100ms", ""],
-  ["backoff_config.max_period", "duration", "3s", ""],
-  ["backoff_config.max_retries", "int", "5", ""],
-  ["api_key", "secret", "", "", { ignored: KEYS_ONLY }],
-  ["service_instance_id", "string", "", "", { ignored: KEYS_ONLY }],
-  [
-    "auth_endpoint",
-    "string",
-    "https://iam.cloud.ibm.com/identity/token",
-    "",
-    { ignored: KEYS_ONLY },
-  ],
-  ["cr_token_file_path", "string", "", "", { ignored: KEYS_ONLY }],
-  ["trusted_profile_name", "string", "", "", { ignored: KEYS_ONLY }],
-  ["trusted_profile_id", "string", "", "", { ignored: KEYS_ONLY }],
+  setting("http_config.idle_conn_timeout", "duration", "1m30s", "", {
+    description: "How long an idle connection is kept, where the client supports it",
+  }),
+  setting("http_config.response_header_timeout", "duration", "0s", "", {
+    description: "How long to wait for a response to begin",
+  }),
+  setting("backoff_config.min_period", "duration", "100ms", "", {
+    description: "First delay before a failed request is retried",
+  }),
+  setting("backoff_config.max_period", "duration", "3s", "", {
+    description: "Longest delay between retries",
+  }),
+  setting("backoff_config.max_retries", "int", "5", "", {
+    description: "Limit on attempts for a failing request",
+  }),
+  setting("api_key", "secret", "", "", { ignored: KEYS_ONLY }),
+  setting("service_instance_id", "string", "", "", { ignored: KEYS_ONLY }),
+  setting("auth_endpoint", "string", "https://iam.cloud.ibm.com/identity/token", "", {
+    ignored: KEYS_ONLY,
+  }),
+  setting("cr_token_file_path", "string", "", "", { ignored: KEYS_ONLY }),
+  setting("trusted_profile_name", "string", "", "", { ignored: KEYS_ONLY }),
+  setting("trusted_profile_id", "string", "", "", { ignored: KEYS_ONLY }),
 ];

@@ -1,242 +1,333 @@
 /** `server`: listeners, time and size limits of requests, the log. */
-import type { KeyDefinition } from "../key-definition.ts";
+import { type KeyDefinition, setting } from "../key-definition.ts";
+
+const GRPC_DEFAULTS = "gRPC connections use the library's defaults";
+const NO_REQUEST_DETAILS = "log and traces have neither headers nor addresses of requests";
+const NO_CLUSTER_LABEL = "requests carry no cluster label; use auth and cluster_auth";
 
 export const SERVER: readonly KeyDefinition[] = [
-  [
-    "http_listen_network",
-    "string",
-    "tcp",
-    "server.http-listen-network",
-    { ignored: "the listener takes TCP, IPv4 and IPv6" },
-  ],
-  ["http_listen_address", "string", "", "server.http-listen-address"],
-  ["http_listen_port", "int", "3100", "server.http-listen-port"],
-  [
-    "http_listen_conn_limit",
+  setting("http_listen_network", "string", "tcp", "server.http-listen-network", {
+    ignored: "the listener takes TCP, IPv4 and IPv6",
+  }),
+  setting("http_listen_address", "string", "", "server.http-listen-address", {
+    description: "Address of the HTTP listener; empty for all interfaces",
+  }),
+  setting("http_listen_port", "int", "3100", "server.http-listen-port", {
+    description: "HTTP port; 0 picks a free one",
+  }),
+  setting("http_listen_conn_limit", "int", "0", "server.http-conn-limit", {
+    ignored: "connections are not limited; pushes and queries have their own limits",
+  }),
+  setting("grpc_listen_network", "string", "tcp", "server.grpc-listen-network", {
+    ignored: GRPC_DEFAULTS,
+  }),
+  setting("grpc_listen_address", "string", "", "server.grpc-listen-address", {
+    description: "Address of the gRPC listener between cluster members; empty for all interfaces",
+  }),
+  setting("grpc_listen_port", "int", "9095", "server.grpc-listen-port", {
+    description: "gRPC port",
+  }),
+  setting("grpc_listen_conn_limit", "int", "0", "server.grpc-conn-limit", {
+    ignored: GRPC_DEFAULTS,
+  }),
+  setting("tls_cipher_suites", "string", "", "server.tls-cipher-suites", {
+    description: "Allowed cipher suites by their Go names, separated by commas",
+  }),
+  setting("tls_min_version", "string", "", "server.tls-min-version", {
+    description: "Oldest TLS version allowed: `VersionTLS12` or `VersionTLS13`",
+  }),
+  setting("http_tls_config.cert_file", "string", "", "server.http-tls-cert-path", {
+    description: "PEM file with the server certificate; turns TLS on",
+  }),
+  setting("http_tls_config.key_file", "string", "", "server.http-tls-key-path", {
+    description: "PEM file with the certificate's private key",
+  }),
+  setting("http_tls_config.client_auth_type", "string", "", "server.http-tls-client-auth", {
+    description:
+      "Client certificate policy, such as `NoClientCert`, `VerifyClientCertIfGiven` or `RequireAndVerifyClientCert`",
+  }),
+  setting("http_tls_config.client_ca_file", "string", "", "server.http-tls-ca-path", {
+    description: "PEM file with the authorities that sign client certificates",
+  }),
+  setting("grpc_tls_config.cert_file", "string", "", "server.grpc-tls-cert-path", {
+    description: "PEM file with the server certificate; turns TLS on",
+  }),
+  setting("grpc_tls_config.key_file", "string", "", "server.grpc-tls-key-path", {
+    description: "PEM file with the certificate's private key",
+  }),
+  setting("grpc_tls_config.client_auth_type", "string", "", "server.grpc-tls-client-auth", {
+    description:
+      "Client certificate policy, such as `NoClientCert`, `VerifyClientCertIfGiven` or `RequireAndVerifyClientCert`",
+  }),
+  setting("grpc_tls_config.client_ca_file", "string", "", "server.grpc-tls-ca-path", {
+    description: "PEM file with the authorities that sign client certificates",
+  }),
+  setting("register_instrumentation", "bool", "true", "server.register-instrumentation", {
+    ignored: "/metrics is always served; auth.open_paths controls access to it",
+  }),
+  setting("graceful_shutdown_timeout", "duration", "30s", "server.graceful-shutdown-timeout", {
+    description: "Time allowed for an orderly shutdown",
+  }),
+  setting("http_server_read_timeout", "duration", "30s", "server.http-read-timeout", {
+    description: "Time allowed for receiving a request",
+  }),
+  setting("http_server_write_timeout", "duration", "30s", "server.http-write-timeout", {
+    description: "Timeout for writing a response to a client",
+  }),
+  setting("http_server_idle_timeout", "duration", "2m", "server.http-idle-timeout", {
+    description: "Idle time after which an HTTP connection is closed",
+  }),
+  setting(
+    "grpc_server_max_recv_msg_size",
     "int",
-    "0",
-    "server.http-conn-limit",
-    { ignored: "connections are not limited; pushes and queries have their own limits" },
-  ],
-  ["grpc_listen_network", "string", "tcp", "server.grpc-listen-network"],
-  ["grpc_listen_address", "string", "", "server.grpc-listen-address"],
-  ["grpc_listen_port", "int", "9095", "server.grpc-listen-port"],
-  ["grpc_listen_conn_limit", "int", "0", "server.grpc-conn-limit"],
-  ["tls_cipher_suites", "string", "", "server.tls-cipher-suites"],
-  ["tls_min_version", "string", "", "server.tls-min-version"],
-  ["http_tls_config.cert_file", "string", "", "server.http-tls-cert-path"],
-  ["http_tls_config.key_file", "string", "", "server.http-tls-key-path"],
-  ["http_tls_config.client_auth_type", "string", "", "server.http-tls-client-auth"],
-  ["http_tls_config.client_ca_file", "string", "", "server.http-tls-ca-path"],
-  ["grpc_tls_config.cert_file", "string", "", "server.grpc-tls-cert-path"],
-  ["grpc_tls_config.key_file", "string", "", "server.grpc-tls-key-path"],
-  ["grpc_tls_config.client_auth_type", "string", "", "server.grpc-tls-client-auth"],
-  ["grpc_tls_config.client_ca_file", "string", "", "server.grpc-tls-ca-path"],
-  ["register_instrumentation", "bool", "true", "server.register-instrumentation"],
-  ["graceful_shutdown_timeout", "duration", "30s", "server.graceful-shutdown-timeout"],
-  ["http_server_read_timeout", "duration", "30s", "server.http-read-timeout"],
-  ["http_server_write_timeout", "duration", "30s", "server.http-write-timeout"],
-  ["http_server_idle_timeout", "duration", "2m", "server.http-idle-timeout"],
-  ["grpc_server_max_recv_msg_size", "int", "4194304", "server.grpc-max-recv-msg-size-bytes"],
-  ["grpc_server_max_send_msg_size", "int", "4194304", "server.grpc-max-send-msg-size-bytes"],
-  ["grpc_server_max_concurrent_streams", "int", "100", "server.grpc-max-concurrent-streams"],
-  [
+    "4194304",
+    "server.grpc-max-recv-msg-size-bytes",
+    { description: "Largest gRPC request accepted, in bytes, also after decompression" },
+  ),
+  setting(
+    "grpc_server_max_send_msg_size",
+    "int",
+    "4194304",
+    "server.grpc-max-send-msg-size-bytes",
+    { description: "Largest gRPC response sent, in bytes" },
+  ),
+  setting(
+    "grpc_server_max_concurrent_streams",
+    "int",
+    "100",
+    "server.grpc-max-concurrent-streams",
+    { description: "Concurrent calls allowed on one gRPC connection" },
+  ),
+  setting(
     "grpc_server_max_connection_idle",
     "duration",
     "2562047h47m16.854775807s",
     "server.grpc.keepalive.max-connection-idle",
-  ],
-  [
+    { ignored: GRPC_DEFAULTS },
+  ),
+  setting(
     "grpc_server_max_connection_age",
     "duration",
     "2562047h47m16.854775807s",
     "server.grpc.keepalive.max-connection-age",
-  ],
-  [
+    { ignored: GRPC_DEFAULTS },
+  ),
+  setting(
     "grpc_server_max_connection_age_grace",
     "duration",
     "2562047h47m16.854775807s",
     "server.grpc.keepalive.max-connection-age-grace",
-  ],
-  ["grpc_server_keepalive_time", "duration", "2h", "server.grpc.keepalive.time"],
-  ["grpc_server_keepalive_timeout", "duration", "20s", "server.grpc.keepalive.timeout"],
-  [
+    { ignored: GRPC_DEFAULTS },
+  ),
+  setting("grpc_server_keepalive_time", "duration", "2h", "server.grpc.keepalive.time", {
+    ignored: GRPC_DEFAULTS,
+  }),
+  setting("grpc_server_keepalive_timeout", "duration", "20s", "server.grpc.keepalive.timeout", {
+    ignored: GRPC_DEFAULTS,
+  }),
+  setting(
     "grpc_server_min_time_between_pings",
     "duration",
     "10s",
     "server.grpc.keepalive.min-time-between-pings",
-  ],
-  [
+    { ignored: GRPC_DEFAULTS },
+  ),
+  setting(
     "grpc_server_ping_without_stream_allowed",
     "bool",
     "true",
     "server.grpc.keepalive.ping-without-stream-allowed",
-  ],
-  ["log_format", "string", "logfmt", "log.format"],
-  ["log_level", "string", "info", "log.level"],
-  [
-    "log_source_ips_enabled",
-    "bool",
-    "false",
-    "server.log-source-ips-enabled",
-    { ignored: "client addresses are logged only for failed authentication" },
-  ],
-  ["log_source_ips_header", "string", "", "server.log-source-ips-header"],
-  ["log_source_ips_regex", "string", "", "server.log-source-ips-regex"],
-  [
-    "log_request_headers",
-    "bool",
-    "false",
-    "server.log-request-headers",
-    { ignored: "the log has no headers of requests" },
-  ],
-  [
+    { ignored: GRPC_DEFAULTS },
+  ),
+  setting("log_format", "string", "logfmt", "log.format", {
+    description: "Format of the server's own log: `logfmt` or `json`",
+  }),
+  setting("log_level", "string", "info", "log.level", {
+    description: "Lowest level logged: `debug`, `info`, `warn` or `error`",
+  }),
+  setting("log_source_ips_enabled", "bool", "false", "server.log-source-ips-enabled", {
+    ignored: "client addresses are logged only for failed authentication",
+  }),
+  setting("log_source_ips_header", "string", "", "server.log-source-ips-header", {
+    ignored: NO_REQUEST_DETAILS,
+  }),
+  setting("log_source_ips_regex", "string", "", "server.log-source-ips-regex", {
+    ignored: NO_REQUEST_DETAILS,
+  }),
+  setting("log_request_headers", "bool", "false", "server.log-request-headers", {
+    ignored: "the log has no headers of requests",
+  }),
+  setting(
     "log_request_at_info_level_enabled",
     "bool",
     "false",
     "server.log-request-at-info-level-enabled",
-  ],
-  ["log_request_exclude_headers_list", "string", "", "server.log-request-headers-exclude-list"],
-  ["http_path_prefix", "string", "", "server.path-prefix"],
-  [
+    { description: "Logs successful requests at `info` instead of `debug`" },
+  ),
+  setting(
+    "log_request_exclude_headers_list",
+    "string",
+    "",
+    "server.log-request-headers-exclude-list",
+    { ignored: NO_REQUEST_DETAILS },
+  ),
+  setting("http_path_prefix", "string", "", "server.path-prefix", {
+    description: "URL prefix of all routes, such as `/logs`",
+  }),
+  setting(
     "grpc_collect_max_streams_by_conn",
     "bool",
     "true",
     "server.grpc-collect-max-streams-by-conn",
-    { added: true },
-  ],
-  [
-    "proxy_protocol_enabled",
-    "bool",
-    "false",
-    "server.proxy-protocol-enabled",
-    { added: true, ignored: "proxies are known by server.trusted_proxies" },
-  ],
-  ["http_tls_config.cert", "string", "", "", { added: true }],
-  ["http_tls_config.key", "secret", "", "", { added: true }],
-  ["http_tls_config.client_ca", "string", "", "", { added: true }],
-  ["grpc_tls_config.cert", "string", "", "", { added: true }],
-  ["grpc_tls_config.key", "secret", "", "", { added: true }],
-  ["grpc_tls_config.client_ca", "string", "", "", { added: true }],
-  [
+    { ignored: GRPC_DEFAULTS, added: true },
+  ),
+  setting("proxy_protocol_enabled", "bool", "false", "server.proxy-protocol-enabled", {
+    added: true,
+    ignored: "proxies are known by server.trusted_proxies",
+  }),
+  setting("http_tls_config.cert", "string", "", "", {
+    description: "The server certificate as PEM text, instead of `cert_file`",
+    added: true,
+  }),
+  setting("http_tls_config.key", "secret", "", "", {
+    description: "The private key as PEM text, instead of `key_file`",
+    added: true,
+  }),
+  setting("http_tls_config.client_ca", "string", "", "", {
+    description: "The client authorities as PEM text, instead of `client_ca_file`",
+    added: true,
+  }),
+  setting("grpc_tls_config.cert", "string", "", "", {
+    description: "The server certificate as PEM text, instead of `cert_file`",
+    added: true,
+  }),
+  setting("grpc_tls_config.key", "secret", "", "", {
+    description: "The private key as PEM text, instead of `key_file`",
+    added: true,
+  }),
+  setting("grpc_tls_config.client_ca", "string", "", "", {
+    description: "The client authorities as PEM text, instead of `client_ca_file`",
+    added: true,
+  }),
+  setting(
     "report_grpc_codes_in_instrumentation_label_enabled",
     "bool",
     "false",
     "server.report-grpc-codes-in-instrumentation-label-enabled",
-    { added: true },
-  ],
-  [
-    "http_server_read_header_timeout",
-    "duration",
-    "0s",
-    "server.http-read-header-timeout",
-    { added: true },
-  ],
-  [
+    { ignored: "the status labels of gRPC metrics are not configurable", added: true },
+  ),
+  setting("http_server_read_header_timeout", "duration", "0s", "server.http-read-header-timeout", {
+    ignored: "headers have to arrive within server.http_server_read_timeout, as the body has",
+    added: true,
+  }),
+  setting(
     "http_log_closed_connections_without_response_enabled",
     "bool",
     "false",
     "server.http-log-closed-connections-without-response-enabled",
-    { added: true },
-  ],
-  ["grpc_server_num_workers", "int", "0", "server.grpc.num-workers", { added: true }],
-  [
+    { ignored: NO_REQUEST_DETAILS, added: true },
+  ),
+  setting("grpc_server_num_workers", "int", "0", "server.grpc.num-workers", {
+    ignored: GRPC_DEFAULTS,
+    added: true,
+  }),
+  setting(
     "grpc_server_stats_tracking_enabled",
     "bool",
     "true",
     "server.grpc.stats-tracking-enabled",
-    { added: true },
-  ],
-  [
+    { ignored: GRPC_DEFAULTS, added: true },
+  ),
+  setting(
     "grpc_server_recv_buffer_pools_enabled",
     "bool",
     "false",
     "server.grpc.recv-buffer-pools-enabled",
-    { added: true },
-  ],
-  ["log_source_ips_full", "bool", "false", "server.log-source-ips-full", { added: true }],
-  ["trace_request_headers", "bool", "false", "server.trace-request-headers", { added: true }],
-  [
+    { ignored: GRPC_DEFAULTS, added: true },
+  ),
+  setting("log_source_ips_full", "bool", "false", "server.log-source-ips-full", {
+    ignored: NO_REQUEST_DETAILS,
+    added: true,
+  }),
+  setting("trace_request_headers", "bool", "false", "server.trace-request-headers", {
+    ignored: NO_REQUEST_DETAILS,
+    added: true,
+  }),
+  setting(
     "trace_request_exclude_headers_list",
     "string",
     "",
     "server.trace-request-headers-exclude-list",
-    { added: true },
-  ],
-  ["cluster_validation.label", "string", "", "server.cluster-validation.label", { added: true }],
-  [
+    { ignored: NO_REQUEST_DETAILS, added: true },
+  ),
+  setting("cluster_validation.label", "string", "", "server.cluster-validation.label", {
+    ignored: NO_CLUSTER_LABEL,
+    added: true,
+  }),
+  setting(
     "cluster_validation.additional_labels",
     "string",
     "",
     "server.cluster-validation.additional-labels",
-    { added: true },
-  ],
-  [
+    { ignored: NO_CLUSTER_LABEL, added: true },
+  ),
+  setting(
     "cluster_validation.grpc.enabled",
     "bool",
     "false",
     "server.cluster-validation.grpc.enabled",
-    { added: true },
-  ],
-  [
+    { ignored: GRPC_DEFAULTS, added: true },
+  ),
+  setting(
     "cluster_validation.grpc.soft_validation",
     "bool",
     "false",
     "server.cluster-validation.grpc.soft-validation",
-    { added: true },
-  ],
-  [
+    { ignored: GRPC_DEFAULTS, added: true },
+  ),
+  setting(
     "cluster_validation.http.enabled",
     "bool",
     "false",
     "server.cluster-validation.http.enabled",
-    { added: true },
-  ],
-  [
+    { ignored: NO_CLUSTER_LABEL, added: true },
+  ),
+  setting(
     "cluster_validation.http.soft_validation",
     "bool",
     "false",
     "server.cluster-validation.http.soft-validation",
-    { added: true },
-  ],
-  [
+    { ignored: NO_CLUSTER_LABEL, added: true },
+  ),
+  setting(
     "cluster_validation.http.excluded_paths",
     "string",
     "",
     "server.cluster-validation.http.excluded-paths",
-    { added: true },
-  ],
-  [
+    { ignored: NO_CLUSTER_LABEL, added: true },
+  ),
+  setting(
     "cluster_validation.http.excluded_user_agents",
     "string",
     "",
     "server.cluster-validation.http.excluded-user-agents",
-    { added: true },
-  ],
-  ["create_new_traces", "bool", "false", "server.create-new-traces", { added: true }],
-  [
-    "admin_routes",
-    "string",
-    "loopback",
-    "server.admin-routes",
-    {
-      ours: "who may call operator routes such as `/flush`: the same machine (`loopback`), credentials with `admin` for all tenants (`signed-in`), or anyone (`open`)",
-    },
-  ],
-  [
-    "trusted_proxies",
-    "strings",
-    [],
-    "server.trusted-proxies",
-    { ours: "addresses and networks of proxies whose `X-Forwarded-For` is trusted" },
-  ],
-  [
-    "files_reload_period",
-    "duration",
-    "10s",
-    "server.files-reload-period",
-    {
-      ours: "how often the files of `http_tls_config` and `auth` are reloaded; 0 for never",
-    },
-  ],
+    { ignored: NO_CLUSTER_LABEL, added: true },
+  ),
+  setting("create_new_traces", "bool", "false", "server.create-new-traces", {
+    ignored: NO_REQUEST_DETAILS,
+    added: true,
+  }),
+  setting("admin_routes", "string", "loopback", "server.admin-routes", {
+    description:
+      "Who may call operator routes such as `/flush`: the same machine (`loopback`), credentials with `admin` for all tenants (`signed-in`), or anyone (`open`)",
+    lokitsOnly: true,
+  }),
+  setting("trusted_proxies", "strings", [], "server.trusted-proxies", {
+    description: "Addresses and networks of proxies whose `X-Forwarded-For` is trusted",
+    lokitsOnly: true,
+  }),
+  setting("files_reload_period", "duration", "10s", "server.files-reload-period", {
+    description: "How often the files of `http_tls_config` and `auth` are reloaded; 0 for never",
+    lokitsOnly: true,
+  }),
 ];

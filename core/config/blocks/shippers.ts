@@ -2,106 +2,162 @@
  * `boltdb_shipper` and `tsdb_shipper` of `storage_config`: index directories, caching and index
  * gateway clients.
  */
-import { type KeyDefinition, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
+import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
+
+const UNUSED_BY_SHIPPER = "tables have one writer and its process reads them";
 
 export const SHIPPERS: readonly KeyDefinition[] = [
-  ["boltdb_shipper.active_index_directory", "string", "", "boltdb.shipper.active-index-directory"],
-  ["boltdb_shipper.shared_store", "string", "", "boltdb.shipper.shared-store", { removed: true }],
-  [
+  setting(
+    "boltdb_shipper.active_index_directory",
+    "string",
+    "",
+    "boltdb.shipper.active-index-directory",
+    {
+      description:
+        "Loki's directory of index data that is not yet uploaded; lokits takes over what it finds there",
+    },
+  ),
+  setting("boltdb_shipper.shared_store", "string", "", "boltdb.shipper.shared-store", {
+    description: "Store of the index files, if not the period's `object_store`",
+    removed: true,
+  }),
+  setting(
     "boltdb_shipper.shared_store_key_prefix",
     "string",
     "index/",
     "boltdb.shipper.shared-store.key-prefix",
-    { removed: true },
-  ],
-  ["boltdb_shipper.cache_location", "string", "", "boltdb.shipper.cache-location"],
-  ["boltdb_shipper.cache_ttl", "duration", "24h", "boltdb.shipper.cache-ttl"],
-  ["boltdb_shipper.resync_interval", "duration", "5m", "boltdb.shipper.resync-interval"],
-  ["boltdb_shipper.query_ready_num_days", "int", "0", "boltdb.shipper.query-ready-num-days"],
+    {
+      description: "Prefix of index files, where the period sets no `index.path_prefix`",
+      removed: true,
+    },
+  ),
+  setting("boltdb_shipper.cache_location", "string", "", "boltdb.shipper.cache-location", {
+    description: "Directory for downloaded index files",
+  }),
+  setting("boltdb_shipper.cache_ttl", "duration", "24h", "boltdb.shipper.cache-ttl", {
+    description: "How long an unused index file stays there",
+  }),
+  setting("boltdb_shipper.resync_interval", "duration", "5m", "boltdb.shipper.resync-interval", {
+    description: "How often the store is checked for new index files",
+  }),
+  setting(
+    "boltdb_shipper.query_ready_num_days",
+    "int",
+    "0",
+    "boltdb.shipper.query-ready-num-days",
+    { description: "Days of index to download before any query needs them" },
+  ),
   ...under(
     "boltdb_shipper.index_gateway_client.grpc_client_config",
-    grpcClient("boltdb.shipper.index-gateway-client.grpc."),
+    grpcClient("boltdb.shipper.index-gateway-client.grpc.", UNUSED_BY_BACKEND_CLIENTS),
   ),
-  [
+  setting(
     "boltdb_shipper.index_gateway_client.server_address",
     "string",
     "",
     "boltdb.shipper.index-gateway-client.server-address",
-  ],
-  [
+    { description: "gRPC address of the index gateways in `simple` mode" },
+  ),
+  setting(
     "boltdb_shipper.index_gateway_client.log_gateway_requests",
     "bool",
     "false",
     "boltdb.shipper.index-gateway-client.log-gateway-requests",
-  ],
-  [
+    { ignored: UNUSED_BY_BACKEND_CLIENTS },
+  ),
+  setting(
     "boltdb_shipper.use_boltdb_shipper_as_backup",
     "bool",
     "false",
     "boltdb.shipper.use-boltdb-shipper-as-backup",
-    { removed: true },
-  ],
-  ["boltdb_shipper.ingestername", "string", "", ""],
-  ["boltdb_shipper.mode", "string", "", ""],
-  ["boltdb_shipper.ingesterdbretainperiod", "duration", undefined, ""],
-  [
+    { ignored: UNUSED_BY_SHIPPER, removed: true },
+  ),
+  setting("boltdb_shipper.ingestername", "string", "", "", { ignored: UNUSED_BY_SHIPPER }),
+  setting("boltdb_shipper.mode", "string", "", "", { ignored: UNUSED_BY_SHIPPER }),
+  setting("boltdb_shipper.ingesterdbretainperiod", "duration", undefined, "", {
+    ignored: UNUSED_BY_SHIPPER,
+  }),
+  setting(
     "boltdb_shipper.build_per_tenant_index",
     "bool",
     "false",
     "boltdb.shipper.build-per-tenant-index",
-  ],
-  ["tsdb_shipper.active_index_directory", "string", "", "tsdb.shipper.active-index-directory"],
-  ["tsdb_shipper.shared_store", "string", "", "tsdb.shipper.shared-store", { removed: true }],
-  [
+    { ignored: UNUSED_BY_SHIPPER },
+  ),
+  setting(
+    "tsdb_shipper.active_index_directory",
+    "string",
+    "",
+    "tsdb.shipper.active-index-directory",
+    {
+      description:
+        "Loki's directory of index data that is not yet uploaded; lokits takes over what it finds there",
+    },
+  ),
+  setting("tsdb_shipper.shared_store", "string", "", "tsdb.shipper.shared-store", {
+    description: "Store of the index files, if not the period's `object_store`",
+    removed: true,
+  }),
+  setting(
     "tsdb_shipper.shared_store_key_prefix",
     "string",
     "index/",
     "tsdb.shipper.shared-store.key-prefix",
-    { removed: true },
-  ],
-  ["tsdb_shipper.cache_location", "string", "", "tsdb.shipper.cache-location"],
-  ["tsdb_shipper.cache_ttl", "duration", "24h", "tsdb.shipper.cache-ttl"],
-  ["tsdb_shipper.resync_interval", "duration", "5m", "tsdb.shipper.resync-interval"],
-  ["tsdb_shipper.query_ready_num_days", "int", "0", "tsdb.shipper.query-ready-num-days"],
-  [
-    "tsdb_shipper.open_files_bytes",
-    "size",
-    "256MB",
-    "tsdb.shipper.open-files-bytes",
-    { ours: "index files that are kept open, decompressed, for the next query" },
-  ],
+    {
+      description: "Prefix of index files, where the period sets no `index.path_prefix`",
+      removed: true,
+    },
+  ),
+  setting("tsdb_shipper.cache_location", "string", "", "tsdb.shipper.cache-location", {
+    description: "Directory for downloaded index files",
+  }),
+  setting("tsdb_shipper.cache_ttl", "duration", "24h", "tsdb.shipper.cache-ttl", {
+    description: "How long an unused index file stays there",
+  }),
+  setting("tsdb_shipper.resync_interval", "duration", "5m", "tsdb.shipper.resync-interval", {
+    description: "How often the store is checked for new index files",
+  }),
+  setting("tsdb_shipper.query_ready_num_days", "int", "0", "tsdb.shipper.query-ready-num-days", {
+    description: "Days of index to download before any query needs them",
+  }),
+  setting("tsdb_shipper.open_files_bytes", "size", "256MB", "tsdb.shipper.open-files-bytes", {
+    description: "Index files that are kept open, decompressed, for the next query",
+    lokitsOnly: true,
+  }),
   ...under(
     "tsdb_shipper.index_gateway_client.grpc_client_config",
-    grpcClient("tsdb.shipper.index-gateway-client.grpc."),
+    grpcClient("tsdb.shipper.index-gateway-client.grpc.", UNUSED_BY_BACKEND_CLIENTS),
   ),
-  [
+  setting(
     "tsdb_shipper.index_gateway_client.server_address",
     "string",
     "",
     "tsdb.shipper.index-gateway-client.server-address",
-  ],
-  [
+    { description: "gRPC address of the index gateways in `simple` mode" },
+  ),
+  setting(
     "tsdb_shipper.index_gateway_client.log_gateway_requests",
     "bool",
     "false",
     "tsdb.shipper.index-gateway-client.log-gateway-requests",
-  ],
-  [
+    { ignored: UNUSED_BY_BACKEND_CLIENTS },
+  ),
+  setting(
     "tsdb_shipper.use_boltdb_shipper_as_backup",
     "bool",
     "false",
     "tsdb.shipper.use-boltdb-shipper-as-backup",
-    { removed: true },
-  ],
-  ["tsdb_shipper.ingestername", "string", "", ""],
-  ["tsdb_shipper.mode", "string", "", ""],
-  ["tsdb_shipper.ingesterdbretainperiod", "duration", undefined, ""],
-  [
-    "tsdb_shipper.enable_postings_cache",
-    "bool",
-    "false",
-    "tsdb.enable-postings-cache",
-    { removed: true },
-  ],
+    { ignored: UNUSED_BY_SHIPPER, removed: true },
+  ),
+  setting("tsdb_shipper.ingestername", "string", "", "", { ignored: UNUSED_BY_SHIPPER }),
+  setting("tsdb_shipper.mode", "string", "", "", { ignored: UNUSED_BY_SHIPPER }),
+  setting("tsdb_shipper.ingesterdbretainperiod", "duration", undefined, "", {
+    ignored: UNUSED_BY_SHIPPER,
+  }),
+  setting("tsdb_shipper.enable_postings_cache", "bool", "false", "tsdb.enable-postings-cache", {
+    ignored: UNUSED_BY_SHIPPER,
+    removed: true,
+  }),
 ];

@@ -1,36 +1,40 @@
 /** `tracing` and `analytics`: trace export and usage reporting. */
-import { type KeyDefinition, under } from "../key-definition.ts";
+import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
+const NO_USAGE_REPORTS = "lokits sends no usage reports";
+
 export const TRACING: readonly KeyDefinition[] = [
-  ["enabled", "bool", "true", "tracing.enabled"],
-  [
-    "otlp_endpoint",
-    "url",
-    "",
-    "tracing.otlp-endpoint",
-    {
-      ours: "OTLP/HTTP endpoint for traces, such as `http://collector:4318/v1/traces`; by default `OTEL_EXPORTER_OTLP_ENDPOINT`",
-    },
-  ],
-  [
-    "sample_ratio",
-    "float",
-    "1",
-    "tracing.sample-ratio",
-    { ours: "fraction of new traces that are sampled" },
-  ],
+  setting("enabled", "bool", "true", "tracing.enabled", {
+    description: "Exports traces, if an OTLP endpoint is also configured",
+  }),
+  setting("otlp_endpoint", "url", "", "tracing.otlp-endpoint", {
+    description:
+      "OTLP/HTTP endpoint for traces, such as `http://collector:4318/v1/traces`; by default `OTEL_EXPORTER_OTLP_ENDPOINT`",
+    lokitsOnly: true,
+  }),
+  setting("sample_ratio", "float", "1", "tracing.sample-ratio", {
+    description: "Fraction of new traces that are sampled",
+    lokitsOnly: true,
+  }),
 ];
 
 /** lokits sends no usage reports, so these keys have no effect. */
 export const ANALYTICS: readonly KeyDefinition[] = [
-  ["reporting_enabled", "bool", "true", "reporting.enabled"],
-  [
+  setting("reporting_enabled", "bool", "true", "reporting.enabled", { ignored: NO_USAGE_REPORTS }),
+  setting(
     "usage_stats_url",
     "string",
     "https://stats.grafana.org/loki-usage-report",
     "reporting.usage-stats-url",
-  ],
-  ["proxy_url", "string", "", "reporting.proxy-url", { added: true }],
-  ...under("tls_config", tls("reporting.tls-config.")),
+    { ignored: NO_USAGE_REPORTS },
+  ),
+  setting("proxy_url", "string", "", "reporting.proxy-url", {
+    ignored: NO_USAGE_REPORTS,
+    added: true,
+  }),
+  ...under(
+    "tls_config",
+    ignoreAll(NO_USAGE_REPORTS, tls("reporting.tls-config.", NO_USAGE_REPORTS)),
+  ),
 ];

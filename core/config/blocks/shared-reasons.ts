@@ -1,0 +1,7 @@
+/** Reasons for ignoring a setting that several blocks share. Warnings are grouped by reason. */
+
+export const NO_HEDGING = "requests to the store are retried, not hedged";
+export const UNUSED_BY_BACKEND_CLIENTS = "calls to index gateways and the compactor do not use it";
+export const UNUSED_BY_SCHEDULING = "query scheduling needs no such setting";
+export const IPV6_ALWAYS_ON =
+  "IPv6 is always on, and is advertised for an interface that has no IPv4 address";

@@ -1,0 +1,99 @@
+/**
+ * Reports settings that are ignored, deprecated or unsupported. Ignored keys are still parsed and
+ * checked, so that Loki's files load unchanged.
+ */
+import { groupBy } from "../model/maps.ts";
+import { Config } from "./config.ts";
+import { KEYS, type Key } from "./keys.ts";
+import { type Layer, sameValue, type Value } from "./value.ts";
+
+/** Ignoring these would break every request or lift a restriction. The values say what to do instead. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
+  "server.proxy_protocol_enabled":
+    "turn off the PROXY protocol at the load balancer, and use X-Forwarded-For with server.trusted_proxies",
+  "querier.per_request_limits_enabled":
+    "X-Loki-Query-Limits would restrict nothing, so set query limits per tenant",
+  "limits_config.policy_override_limits":
+    "the limits of a policy would not be enforced, so set ingestion limits per tenant",
+};
+
+/** These stop a server. Commands that only read a file's storage settings are not affected. */
+export function unsupportedProblems(config: Config): readonly string[] {
+  return Object.entries(UNSUPPORTED).flatMap(([path, advice]) => {
+    const value = config.value(path);
+    if (value === undefined || isDefaultOrDisabled(KEYS.get(path)!, value)) return [];
+    return [`${path} is not supported and must be removed: ${advice}`];
+  });
+}
+
+/** Returns one warning for each reason why set keys are ignored, and one for each deprecated key. */
+export function noteWarnings(
+  layers: readonly Layer[],
+  keys: Iterable<Key> = KEYS.values(),
+): readonly string[] {
+  const config = new Config(layers);
+  const ignored: { path: string; reason: string }[] = [];
+  const deprecations: string[] = [];
+  for (const key of keys) {
+    const { path, note } = key;
+    const value = layers.find((layer) => layer.has(path))?.get(path);
+    if (value === undefined || !requestsFeature(key, value, config)) continue;
+    if (note.ignored !== undefined) ignored.push({ path, reason: note.ignored });
+    if (note.deprecated !== undefined)
+      deprecations.push(`${path} is deprecated: ${note.deprecated}`);
+  }
+  const warnings = [...groupBy(ignored, ({ reason }) => reason)].map(([reason, group]) => {
+    const paths = group.map(({ path }) => path);
+    return formatNoEffectWarning(paths, reason);
+  });
+  return [...warnings, ...deprecations];
+}
+
+/**
+ * Reports whether an explicit value asks for the key's feature. A default usually does not, because
+ * a printed configuration contains all of them.
+ */
+function requestsFeature(key: Key, value: Value, config: Config): boolean {
+  const { path } = key;
+  if (path === "compactor.shared_store") {
+    const periods = config.items("schema_config.configs");
+    return value !== "" && periods.some(({ object_store: store }) => store !== value);
+  }
+  if (path.startsWith("internal_server.") && !config.bool("internal_server.enable")) return false;
+  if (path === "analytics.reporting_enabled") return value === true;
+  if (isDefaultOrDisabled(key, value)) return false;
+  // A file printed by Loki 3.x has its defaults. For a boolean, that value is the only possible
+  // request.
+  return key.type === "bool" || !sameValue(value, key.newer);
+}
+
+const NAMES_MAX = 5;
+
+/** A file that was printed by Loki may set hundreds. */
+function formatNoEffectWarning(paths: readonly string[], reason: string): string {
+  const more = paths.length - NAMES_MAX;
+  const names = `${paths.slice(0, NAMES_MAX).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+  return `${names} ${paths.length === 1 ? "has" : "have"} no effect: ${reason}`;
+}
+
+/** Whether a value is what a key has without being set. */
+function isDefaultOrDisabled({ initial }: Key, value: Value): boolean {
+  return (
+    sameValue(value, initial) ||
+    (initial === undefined && isZeroValue(value)) ||
+    isDisabledBlock(value)
+  );
+}
+
+/** Matches the zero values that Loki prints for unset keys without a default. */
+function isZeroValue(value: Value): boolean {
+  if (typeof value === "string") return /^(0(ns|s)?)?$/.test(value);
+  return typeof value === "object" ? Object.values(value).every(isZeroValue) : !value;
+}
+
+/** Matches `{}` and `{enabled: false}`, which charts write for disabled components. */
+function isDisabledBlock(value: Value): boolean {
+  if (typeof value !== "object" || Array.isArray(value)) return false;
+  const block = value as { readonly [key: string]: Value };
+  return Object.keys(block).length === 0 || (block["enabled"] ?? block["enable"]) === false;
+}
