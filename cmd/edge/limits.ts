@@ -1,5 +1,6 @@
 /** Resource limits for a worker, whose requests share 128 MB and little CPU time. */
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
+import type { Schema } from "../../core/model/schema.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 
 const MB = 2 ** 20;
@@ -16,9 +17,15 @@ const QUERY_MEMORY = 32 * MB;
 
 export class EdgeLimits implements LimitsProvider {
   readonly #limits: LimitsProvider;
+  readonly #storesMetadata: boolean;
   readonly #cache = new WeakMap<Limits, Limits>();
 
-  constructor(limits: LimitsProvider) {
+  /**
+   * The configuration is loaded before a schema is discovered, so it may allow structured metadata
+   * that the bucket's chunk format would drop. Such pushes must be rejected.
+   */
+  constructor(limits: LimitsProvider, discovered?: Schema) {
+    this.#storesMetadata = discovered === undefined || discovered.at(-1)?.schema === "v13";
     this.#limits = limits;
   }
 
@@ -32,6 +39,7 @@ export class EdgeLimits implements LimitsProvider {
     if (adjusted === undefined) {
       adjusted = {
         ...configured,
+        allowStructuredMetadata: configured.allowStructuredMetadata && this.#storesMetadata,
         maxQueryBytesRead: configured.maxQueryBytesRead || QUERY_BYTES_READ,
         maxQueryMemoryBytes: Math.min(configured.maxQueryMemoryBytes || Infinity, QUERY_MEMORY),
       };

@@ -61,7 +61,6 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   const { config } = loaded;
   const tenantLimits = new TenantLimits(loaded, createBindingReader(bindings));
   await tenantLimits.reload();
-  const limits = new EdgeLimits(tenantLimits);
   const metrics = new Metrics(FAMILIES);
   const logger = createLogger({
     clock,
@@ -88,7 +87,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     objects: store,
     codecs,
     clock,
-    limits,
+    limits: new EdgeLimits(tenantLimits),
     logger,
     meter: metrics,
     form: "plain",
@@ -99,7 +98,9 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     cacheBytes: CACHE_BYTES,
     keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
   });
-  const bucket = schemaless.withSchema(schema ?? (await discoverSchema(schemaless)));
+  const discovered = schema === undefined ? await discoverSchema(schemaless) : undefined;
+  const bucket = schemaless.withSchema(schema ?? discovered!);
+  const limits = new EdgeLimits(tenantLimits, discovered);
   const requests = new BucketDeleteRequests({ objects: store, clock, logger });
   const common = { limits, clock, logger, metrics };
   const active = new ActiveDeletes({ ...common, requests, meter: metrics, search: bunSearch });
