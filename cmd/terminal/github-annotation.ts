@@ -6,16 +6,16 @@ import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { OutputEntry } from "./output.ts";
 
 /** Maps log levels to workflow commands. Any other level is a notice. */
-const COMMANDS: Readonly<Record<string, string>> = {
-  critical: "error",
-  fatal: "error",
-  error: "error",
-  warn: "warning",
-};
+const COMMANDS = new Map([
+  ["critical", "error"],
+  ["fatal", "error"],
+  ["error", "error"],
+  ["warn", "warning"],
+]);
 
 export function formatAnnotation({ labels, line, number }: OutputEntry): string {
   const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
-  const command = COMMANDS[level.toLowerCase()] ?? "notice";
+  const command = COMMANDS.get(level.toLowerCase()) ?? "notice";
   const file = labelValue(labels, "filename");
   const properties = [
     ...(file === "" ? [] : [`file=${percentEncode(file, PROPERTY)}`]),

@@ -11,15 +11,15 @@ const LINE_MAX = 10_000;
 const RED = 31;
 const YELLOW = 33;
 const GREY = 90;
-const COLOURS: Readonly<Record<string, number>> = {
-  critical: RED,
-  fatal: RED,
-  error: RED,
-  warn: YELLOW,
-  warning: YELLOW,
-  debug: GREY,
-  trace: GREY,
-};
+const COLOURS = new Map([
+  ["critical", RED],
+  ["fatal", RED],
+  ["error", RED],
+  ["warn", YELLOW],
+  ["warning", YELLOW],
+  ["debug", GREY],
+  ["trace", GREY],
+]);
 
 export class Highlighter {
   readonly #patterns: readonly Regex[];
@@ -34,7 +34,7 @@ export class Highlighter {
     if (line.length > LINE_MAX || line.includes("\x1b")) return line;
     const marked = match === false ? line : this.#highlightMatches(line);
     const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
-    const colour = COLOURS[level.toLowerCase()];
+    const colour = COLOURS.get(level.toLowerCase());
     return colour === undefined ? marked : `\x1b[${colour}m${marked}\x1b[39m`;
   }
 

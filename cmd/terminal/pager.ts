@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
+import { closedPipe } from "./output.ts";
 
 /** Returns undefined if stdout is not interactive or no pager is available. */
 export function findPager(): string | undefined {
@@ -80,5 +81,5 @@ export class Pager {
 
 /** The user quit the pager, so no more output is needed. */
 function exitWithPager(): void {
-  process.exit(0);
+  process.exit(closedPipe.exitCode);
 }

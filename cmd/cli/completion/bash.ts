@@ -43,7 +43,7 @@ export function printBash(commands: readonly CommandDescription[]): string {
 _lokits() {
   local cur="\${COMP_WORDS[COMP_CWORD]}" prev="\${COMP_WORDS[COMP_CWORD-1]}"
   local command="" action="" words="" at
-  # Bash cuts --name=value into three words.
+  # Bash splits --name=value into three words.
   if [ "$cur" = "=" ]; then cur=""
   elif [ "$prev" = "=" ]; then prev="\${COMP_WORDS[COMP_CWORD-2]}"
   fi

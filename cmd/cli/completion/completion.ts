@@ -27,7 +27,8 @@ Examples:
     args,
     run: async ({ rawArgs }) => {
       const [shell] = parseFlags(rawArgs, { args: {} }).positionals;
-      const print = shell === undefined ? undefined : SCRIPTS[shell];
+      const print =
+        shell !== undefined && Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
       if (print === undefined)
         throw new UsageError(`expected bash, zsh or fish but got "${shell ?? ""}"`);
       await writeStdout(print(await describeCommands()));

@@ -23,7 +23,7 @@ _lokits() {
   commands=(
 ${names.join("\n")}
   )
-  # Options of servers and of output may stand before the command.
+  # Server and output options may come before the command.
   local -i at=2
   while (( at < CURRENT )) && (( ! \${commands[(I)\${words[at]}:*]} )); do (( at++ )); done
   if (( at >= CURRENT )); then

@@ -151,3 +151,15 @@ test("an interrupted run keeps its completed parts and removes temporary files",
     },
   );
 });
+
+test("a part duration below one second is rejected", async () => {
+  await withFakeLoki(serveLines, async (addr) => {
+    const range = ["--from", String(T0), "--to", String(T0 + 1_000_000_000n)];
+    for (const duration of ["250ms", "0s"]) {
+      const parts = ["--parallel-max-workers=2", `--parallel-duration=${duration}`];
+      const { code, stderr } = await lokits(["query", '{a="b"}', ...addr, ...range, ...parts]);
+      assert.match(stderr, /--parallel-duration must be at least 1s/);
+      assert.equal(code, 2);
+    }
+  });
+});

@@ -29,7 +29,7 @@ export const PARTS_ARGS: ArgsDef = {
   "parallel-max-workers": {
     type: "string",
     valueHint: "N",
-    description: "Parts downloaded at a time; more than one turns --limit off",
+    description: "Number of concurrent downloads; more than one disables --limit",
     default: "1",
   },
   "part-path-prefix": {
@@ -42,7 +42,7 @@ export const PARTS_ARGS: ArgsDef = {
     type: "boolean",
     description: "Print the parts in order and remove their files",
   },
-  "keep-parts": { type: "boolean", description: "With --merge-parts: leave the files" },
+  "keep-parts": { type: "boolean", description: "With --merge-parts: keep the part files" },
 };
 
 export interface PartsPlan {
@@ -68,11 +68,14 @@ export function planParts(flags: Flags, userQuery: UserQuery): PartsPlan | undef
   }
   if (isMetric(userQuery.text)) return undefined;
   if (flags.text("store") !== undefined || flags.on("stdin") || flags.positionals.length > 1)
-    throw new UsageError("--parallel-max-workers is for servers: a bucket or file is read at once");
+    throw new UsageError("--parallel-max-workers applies only to servers, not to buckets or files");
   if (at !== undefined || explain !== undefined || around !== undefined)
-    throw new UsageError("--parallel-max-workers is for log lines without --now, --explain and -C");
+    throw new UsageError("--parallel-max-workers cannot be combined with --now, --explain or -C");
+  const lengthNs = parseDuration("parallel-duration", flags.text("parallel-duration")!);
+  // Part files are named by whole seconds, so shorter parts would overwrite each other.
+  if (lengthNs < 1_000_000_000n) throw new UsageError("--parallel-duration must be at least 1s");
   return {
-    lengthNs: parseDuration("parallel-duration", flags.text("parallel-duration")!),
+    lengthNs,
     workers,
     prefix: flags.text("part-path-prefix"),
     overwrite: flags.on("overwrite-completed-parts"),

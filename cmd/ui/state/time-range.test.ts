@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { UTC } from "../../../core/lib/go/zone.ts";
+import { loadZone, UTC } from "../../../core/lib/go/zone.ts";
 import { formatRange, LAST_HOUR, parseRange, secondsToNs } from "./time-range.ts";
 import { formatFragment, parseFragment } from "./url-fragment.ts";
 
@@ -51,4 +51,14 @@ test("a view survives a round trip through the URL fragment", () => {
 test("invalid fragment parameters fall back to their defaults", () => {
   const { range, tenant, screen } = parseFragment("#from=&to=now&tenant=a;rm&screen=x&cols=%25");
   assert.deepEqual([range, tenant, screen], [LAST_HOUR, "", "overview"]);
+});
+
+test("ranges follow the local clock across a daylight saving change", () => {
+  const berlin = { ...timeContext, zone: loadZone("Europe/Berlin")! };
+  for (const [typed, shown] of [
+    ["2026-03-29", "2026-03-29 00:00 – 2026-03-30 00:00"],
+    ["2026-10-25", "2026-10-25 00:00 – 2026-10-26 00:00"],
+    ["2026-10-24 22:00 to 06:00", "2026-10-24 22:00 – 2026-10-25 06:00"],
+  ] as const)
+    assert.equal(formatRange(parseRange(typed, berlin)!, berlin), shown);
 });

@@ -52,7 +52,7 @@ export function parseRange(
   if (start === undefined) return undefined;
   if (second !== undefined) return parseRangeEnd(start, second, timeContext);
   const isDay = !/:|^\d{10,}$|ago|^now/.test(first);
-  if (isDay) return toTimeRange({ start, end: start + DAY });
+  if (isDay) return toTimeRange({ start, end: addCalendarDay(start, zone) });
   return toTimeRange({ start: start - TIMESTAMP_MARGIN, end: start + TIMESTAMP_MARGIN });
 }
 
@@ -106,7 +106,16 @@ function parseRangeEnd(
   );
   if (end === undefined) return undefined;
   if (end > start) return toTimeRange({ start, end });
-  return isClock ? toTimeRange({ start, end: end + DAY }) : undefined;
+  return isClock ? toTimeRange({ start, end: addCalendarDay(end, timeContext.zone) }) : undefined;
+}
+
+/** Returns the same local time on the next day, which daylight saving can put 23 or 25 hours away. */
+function addCalendarDay(time: bigint, zone: Zone): bigint {
+  const offsetAt = (ns: bigint) => secondsToNs(zone.at(Number(ns / 1_000_000_000n)).seconds);
+  const next = time + DAY;
+  const adjusted = next + offsetAt(time) - offsetAt(next);
+  // The offsets differ if the clock change skips that local time.
+  return offsetAt(adjusted) === offsetAt(next) ? adjusted : next;
 }
 
 export function toTimeRange({ start, end }: Bounds): TimeRange {
