@@ -86,7 +86,7 @@ test("--store writes old lines with tenants and metadata to a bucket, and resume
     writeFileSync(harness.log, `${late}at=2024-05-01T00:00:00Z id=7\nteam=b id=8\n`);
     assert.equal((await lokits(args)).stderr, "3 lines ingested\n");
     appendFileSync(harness.log, early);
-    assert.equal((await lokits(args)).stderr, "1 lines ingested\n");
+    assert.equal((await lokits(args)).stderr, "1 line ingested\n");
     const span = ["--from", "2024-04-30T00:00:00Z", "--to", "2024-05-03T00:00:00Z", "-o", "raw"];
     const found = await lokits(["query", '{job="t"} | id="7"', "--org-id", "b", ...span, ...store]);
     assert.deepEqual([found.stdout, harness.server.requests], [late + early, []]);

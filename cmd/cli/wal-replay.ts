@@ -19,7 +19,7 @@ import { Output } from "../terminal/output.ts";
 import { LINE_ARGS, LINE_REPEATABLE, lineOptions } from "./query/query-flags.ts";
 
 const args: ArgsDef = {
-  dir: { type: "positional", description: "Folder of the WAL", required: true },
+  dir: { type: "positional", description: "WAL directory", required: true },
   verify: {
     type: "boolean",
     description: "Only verify; print the location of any damage and exit with 1",
@@ -51,13 +51,13 @@ Examples:
 async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable: LINE_REPEATABLE });
   const [dir] = flags.positionals;
-  if (dir === undefined) throw new UsageError("the folder of a WAL is wanted");
+  if (dir === undefined) throw new UsageError("a WAL directory is required");
   if (flags.on("stdin")) console.error("warning: --stdin has no effect on wal-replay");
   const disk = new DiskLogDisk(dir);
   const names = existsSync(dir) ? readdirSync(dir) : [];
   if (!names.some((name) => /^(checkpoint\.)?\d+$/.test(name))) {
     const hint = names.includes("wal") ? `: did you mean ${join(dir, "wal")}?` : "";
-    throw new Error(`${dir} holds no WAL${hint}`);
+    throw new Error(`${dir} contains no WAL${hint}`);
   }
   const damages: Damage[] = [];
   const onDamage = (damage: Damage) => {

@@ -8,8 +8,8 @@ export const CLIENT_ARGS: ArgsDef = {
     description: "Tenant, sent as X-Scope-OrgID (LOKI_ORG_ID)",
     valueHint: "ID",
   },
-  username: { type: "string", description: "User of HTTP basic auth (LOKI_USERNAME)" },
-  password: { type: "string", description: "Password of HTTP basic auth (LOKI_PASSWORD)" },
+  username: { type: "string", description: "Username for HTTP basic auth (LOKI_USERNAME)" },
+  password: { type: "string", description: "Password for HTTP basic auth (LOKI_PASSWORD)" },
   "bearer-token": {
     type: "string",
     description: "Token for the Authorization header (LOKI_BEARER_TOKEN)",
@@ -21,12 +21,12 @@ export const CLIENT_ARGS: ArgsDef = {
   },
   "auth-header": {
     type: "string",
-    description: "Header for user or token (LOKI_AUTH_HEADER)",
+    description: "Name of the authorization header (LOKI_AUTH_HEADER)",
     default: "Authorization",
   },
   header: {
     type: "string",
-    description: "Another header, may be repeated",
+    description: "Additional HTTP header, may be repeated",
     valueHint: "Name: value",
   },
   "query-tags": {
@@ -35,7 +35,7 @@ export const CLIENT_ARGS: ArgsDef = {
   },
   "ca-cert": {
     type: "string",
-    description: "Certificates to trust (LOKI_CA_CERT_PATH)",
+    description: "CA certificates to trust (LOKI_CA_CERT_PATH)",
     valueHint: "FILE",
   },
   cert: {
@@ -50,16 +50,16 @@ export const CLIENT_ARGS: ArgsDef = {
   },
   "tls-skip-verify": {
     type: "boolean",
-    description: "Trust any certificate (LOKI_TLS_SKIP_VERIFY)",
+    description: "Skip TLS certificate verification (LOKI_TLS_SKIP_VERIFY)",
   },
   "proxy-url": {
     type: "string",
-    description: "HTTP proxy to go through (LOKI_HTTP_PROXY_URL)",
+    description: "HTTP proxy URL (LOKI_HTTP_PROXY_URL)",
     valueHint: "URL",
   },
   envproxy: {
     type: "boolean",
-    description: "Go through HTTP_PROXY or HTTPS_PROXY (LOKI_ENV_PROXY)",
+    description: "Use HTTP_PROXY or HTTPS_PROXY (LOKI_ENV_PROXY)",
   },
   compress: {
     type: "boolean",
@@ -125,6 +125,6 @@ export const GLOBAL_ARGS: ArgsDef = {
       "Time zone for output and for times without one: Local, UTC or a name such as Europe/Berlin",
   },
   "log.level": { type: "string", description: "Has no effect" },
-  cpuprofile: { type: "string", description: "logcli's; use bun --cpu-prof" },
-  memprofile: { type: "string", description: "logcli's; use bun --heap-prof" },
+  cpuprofile: { type: "string", description: "Not supported; use bun --cpu-prof" },
+  memprofile: { type: "string", description: "Not supported; use bun --heap-prof" },
 };

@@ -53,7 +53,7 @@ test("a non-Loki response is reported with an excerpt", async () => {
       headers: { "content-type": "text/html" },
     });
   const html =
-    /not Loki's JSON but 1\d\d\d characters of text\/html: <html> <body>Sign in<\/body> x{1,180}…; is --addr right\?\n$/;
+    /not Loki's JSON but 1\d\d\d characters of text\/html: <html> <body>Sign in<\/body> x{1,180}…; check --addr\n$/;
   const json = (body: unknown) => () => Response.json(body);
   await Promise.all([
     assertFails(page, ["query", "{}"], html),
@@ -62,21 +62,25 @@ test("a non-Loki response is reported with an excerpt", async () => {
     assertFails(
       page,
       ["tail", "{}"],
-      /Tailing logs failed: http:\S+ answers 200 and no WebSocket: <html>/,
+      /Tailing logs failed: http:\S+ returned 200 instead of a WebSocket upgrade: <html>/,
     ),
-    assertFails(json(null), ["query", "{}"], /has not "data" with "resultType"/),
+    assertFails(json(null), ["query", "{}"], /invalid response: expected "data" with "resultType"/),
     assertFails(
       json({ data: { resultType: "streams", result: 3 } }),
       ["query", "{}"],
-      /has not "data"/,
+      /invalid response: expected "data"/,
     ),
     assertFails(
       json({ data: "x" }),
       ["labels"],
-      /has not a list "data" as Loki's has: \{"data":"x"\}/,
+      /invalid response: expected a list "data", got \{"data":"x"\}/,
     ),
-    assertFails(json({}), ["stats", "{}"], /has not a number "bytes"/),
-    assertFails(json(LABELS), ["volume", "{}"], /has not "data" with "resultType"/),
+    assertFails(json({}), ["stats", "{}"], /invalid response: expected a number "bytes"/),
+    assertFails(
+      json(LABELS),
+      ["volume", "{}"],
+      /invalid response: expected "data" with "resultType"/,
+    ),
   ]);
 });
 
@@ -116,7 +120,7 @@ test("a broken connection is reported with its request and without Bun's advice"
   const tail = await lokits(["tail", "{}", "--addr", `http://127.0.0.1:${await freePort()}`, "-q"]);
   assert.match(
     tail.stderr,
-    /Tailing logs failed: no connection to http:\/\/127.0.0.1:\d+: ECONNREFUSED/,
+    /Tailing logs failed: cannot connect to http:\/\/127.0.0.1:\d+: ECONNREFUSED/,
   );
   assert.equal(tail.code, 1);
 });
@@ -163,7 +167,7 @@ test("credentials come from flags or the URL and never appear on stderr", async 
   };
   assert.match(
     await expectUsageError("--header", "a b: s3cret"),
-    /"a b" cannot be the name of a header/,
+    /"a b" is not a valid header name/,
   );
   assert.match(
     await expectUsageError("--bearer-token", "s3cret\n"),
@@ -171,7 +175,7 @@ test("credentials come from flags or the URL and never appear on stderr", async 
   );
   assert.match(
     await expectUsageError("--proxy-url", "user:s3cret@host"),
-    /--proxy-url is no address/,
+    /--proxy-url is not a valid URL/,
   );
   assert.match(await expectUsageError("--addr", "ftp://u:s3cret@host"), /--addr is "ftp:\/\/host"/);
 });

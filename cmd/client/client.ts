@@ -197,9 +197,9 @@ function buildHeaders(flags: Flags): Record<string, string> {
 
 function assertHeader(name: string, value: string): void {
   if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name))
-    throw new UsageError(`"${name}" cannot be the name of a header`);
+    throw new UsageError(`"${name}" is not a valid header name`);
   if (/[^\t\x20-\x7e\x80-\xff]/.test(value))
-    throw new UsageError(`what header ${name} is to say has letters that no header can have`);
+    throw new UsageError(`the value of header ${name} contains invalid characters`);
 }
 
 function buildAuthorization(flags: Flags): string | undefined {
@@ -269,10 +269,13 @@ function loadClientCertificate(flags: Flags): { cert?: string; key?: string } {
   const keyFile = flags.text("key");
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
-    throw new UsageError("--cert and --key are wanted together");
+    throw new UsageError("--cert and --key must be used together");
   const cert = readOptionFile("cert", certFile);
   const key = readOptionFile("key", keyFile);
-  validateTls({ cert, key }, `--cert ${certFile} and --key ${keyFile} are no pair in PEM`);
+  validateTls(
+    { cert, key },
+    `--cert ${certFile} and --key ${keyFile} are not a valid PEM key pair`,
+  );
   return { cert, key };
 }
 
@@ -289,7 +292,7 @@ function validateTls(options: { ca?: string; cert?: string; key?: string }, prob
     // Deno accepts a key that does not match the certificate.
     const { cert, key } = options;
     if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key)))
-      throw new Error("the key is not the certificate's");
+      throw new Error("the key does not match the certificate");
   } catch (error) {
     throw new UsageError(`${problem}: ${error instanceof Error ? error.message : String(error)}`);
   }
@@ -303,7 +306,7 @@ function chooseProxy(flags: Flags): string | undefined {
   if (flagProxy !== undefined) {
     // The message omits the URL, which may contain a password.
     if (!/^https?:\/\//.test(flagProxy) || !URL.canParse(flagProxy))
-      throw new UsageError("--proxy-url is no address, want http://host:port");
+      throw new UsageError("--proxy-url is not a valid URL, want http://host:port");
     return flagProxy;
   }
   return flags.on("envproxy") ? envProxy : undefined;

@@ -70,7 +70,7 @@ export function parseQueryResult(body: unknown): QueryResult {
       return { kind: "scalar", timeMs, value: parseSampleValue(value) };
     }
     default:
-      throw new Error(`the server answered with the result type ${data.resultType}`);
+      throw new Error(`the server returned the unsupported result type ${data.resultType}`);
   }
 }
 

@@ -13,7 +13,7 @@ export async function readResponseJson(response: Response): Promise<unknown> {
   } catch {
     const type = response.headers.get("content-type") ?? "no content type";
     throw new Error(
-      `the answer is not Loki's JSON but ${text.length} characters of ${type}: ${excerpt(text)}; is --addr right?`,
+      `the response is not Loki's JSON but ${text.length} characters of ${type}: ${excerpt(text)}; check --addr`,
     );
   }
 }
@@ -34,7 +34,7 @@ export function getNumberField(body: unknown, name: string): number {
 /** The error for JSON that lacks what Loki's API always has. */
 export function unexpectedResponse(expected: string, body: unknown): Error {
   const text = excerpt(JSON.stringify(body) ?? "nothing");
-  return new Error(`the answer has not ${expected} as Loki's has: ${text}; is --addr right?`);
+  return new Error(`invalid response: expected ${expected}, got ${text}; check --addr`);
 }
 
 /** The beginning of a long text, in one line. */

@@ -55,11 +55,11 @@ test("--ca-cert, --cert, --key and --tls-skip-verify configure TLS, and invalid 
         url,
       );
       await assertFails(2, /--ca-cert text has no certificate, want PEM/, url, "--ca-cert", "text");
-      await assertFails(2, /--cert and --key are wanted together/, url, "--cert", "client.pem");
+      await assertFails(2, /--cert and --key must be used together/, url, "--cert", "client.pem");
       const mismatched = ["--cert", "client.pem", "--key", "server.key"];
       await assertFails(
         2,
-        /--cert client.pem and --key server.key are no pair in PEM/,
+        /--cert client.pem and --key server.key are not a valid PEM key pair/,
         url,
         ...mismatched,
       );

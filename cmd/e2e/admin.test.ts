@@ -40,7 +40,7 @@ async function fetchMembers(server: RunningServer, path: string) {
   return JSON.parse((await get(server, path, "application/json")).text).shards;
 }
 
-testWithServer("the rings of a process have it as their one member", [], async (server) => {
+testWithServer("a single process is the only member of its rings", [], async (server) => {
   const [member, ...others] = await fetchMembers(server, "/ring");
   assert.deepEqual(others, []);
   assert.deepEqual([member.id, member.state, member.zone], [hostname(), "ACTIVE", ""]);

@@ -71,7 +71,10 @@ test("a hanging flush on shutdown times out, is logged and exits with 1", async 
   const flags = ["-ingester.flush-on-shutdown=true", "-server.graceful-shutdown-timeout=2s"];
   await withStalledFlush("silence", flags, async ({ stop, linesAfterwards }) => {
     const { code, log } = await stop();
-    assert.match(log, /level=error .*msg="lokits stopped, and not all .*the store did not answer/);
+    assert.match(
+      log,
+      /level=error .*msg="lokits stopped, but the shutdown was incomplete .*the store did not answer/,
+    );
     assert.equal(code, 1);
     assert.equal(await linesAfterwards(), "kept\n");
   });

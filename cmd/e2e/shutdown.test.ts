@@ -78,7 +78,10 @@ test("a failed flush on shutdown is logged and loses nothing", async () => {
     await rm(chunks, { recursive: true });
     await writeFile(chunks, "");
     assert.equal(await server.stop(), 1);
-    assert.match(server.log(), /level=error .*msg="lokits stopped, and not all .*ENOTDIR/);
+    assert.match(
+      server.log(),
+      /level=error .*msg="lokits stopped, but the shutdown was incomplete .*ENOTDIR/,
+    );
     await rm(chunks);
     const second = await startServer([], { cwd });
     const query = ["query", '{app="a"}', "--addr", second.url, "-o", "raw"];

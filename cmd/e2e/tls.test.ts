@@ -77,8 +77,10 @@ const tlsTest = (name: string, run: () => Promise<void>) =>
 const hashPassword = (password: string) =>
   Bun.password.hash(password, { algorithm: "bcrypt", cost: 4 });
 
-tlsTest("each certificate reads and writes its own tenant, and a third none", async () => {
-  const auth = `querier: {multi_tenant_queries_enabled: true}
+tlsTest(
+  "each certificate can access only its own tenant, and an unknown one has no access",
+  async () => {
+    const auth = `querier: {multi_tenant_queries_enabled: true}
 auth:
   users: [{name: dora, password_hash: '${await hashPassword(PASSWORD)}', read: [one]}]
   certificates:
@@ -86,100 +88,104 @@ auth:
     - {name: bert, alt_name: 'URI:spiffe://x/bert', read: [two, three], write: [two], default_tenant: two}
     - {name: root, common_name: root, admin: ['*']}
 `;
-  await withTlsServer({ auth }, async ({ server: { url, log }, clientTls, certificates }) => {
-    const anna = { tls: clientTls("anna") };
-    const bert = { tls: clientTls("bert") };
-    const carl = { tls: clientTls("carl") };
-    assert.equal((await sendPush(url, "line of anna", anna)).status, 204);
-    assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
-    assert.match((await sendQuery(url, anna)).text, /line of anna/);
-    assert.match((await sendQuery(url, bert)).text, /line of bert/);
-    for (const [client, foreign] of [
-      [anna, "two"],
-      [bert, "one"],
-      [anna, "one|two"],
-      [bert, "two|one"],
-    ] as const) {
-      const response = await sendQuery(url, { ...client, tenant: foreign });
-      assert.equal(response.status, 403, foreign);
-      assert.equal(response.text, "these credentials may not read the tenant of this request\n");
-      assert.equal((await sendPush(url, "x", { ...client, tenant: foreign })).status, 403);
-    }
-    assert.match((await sendQuery(url, { ...bert, tenant: "two|three" })).text, /line of bert/);
-    assert.equal((await sendPush(url, "x", { ...bert, tenant: "three" })).status, 403);
+    await withTlsServer({ auth }, async ({ server: { url, log }, clientTls, certificates }) => {
+      const anna = { tls: clientTls("anna") };
+      const bert = { tls: clientTls("bert") };
+      const carl = { tls: clientTls("carl") };
+      assert.equal((await sendPush(url, "line of anna", anna)).status, 204);
+      assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
+      assert.match((await sendQuery(url, anna)).text, /line of anna/);
+      assert.match((await sendQuery(url, bert)).text, /line of bert/);
+      for (const [client, foreign] of [
+        [anna, "two"],
+        [bert, "one"],
+        [anna, "one|two"],
+        [bert, "two|one"],
+      ] as const) {
+        const response = await sendQuery(url, { ...client, tenant: foreign });
+        assert.equal(response.status, 403, foreign);
+        assert.equal(response.text, "these credentials may not read the tenant of this request\n");
+        assert.equal((await sendPush(url, "x", { ...client, tenant: foreign })).status, 403);
+      }
+      assert.match((await sendQuery(url, { ...bert, tenant: "two|three" })).text, /line of bert/);
+      assert.equal((await sendPush(url, "x", { ...bert, tenant: "three" })).status, 403);
 
-    for (const pending of [
-      sendQuery(url, carl),
-      sendPush(url, "x", carl),
-      sendQuery(url, { ...carl, tenant: "one" }),
-    ]) {
-      const { status, text } = await pending;
-      assert.equal(status, 403);
+      for (const pending of [
+        sendQuery(url, carl),
+        sendPush(url, "x", carl),
+        sendQuery(url, { ...carl, tenant: "one" }),
+      ]) {
+        const { status, text } = await pending;
+        assert.equal(status, 403);
+        assert.equal(
+          text,
+          "the client certificate of this connection is none of those that auth.certificates lists\n",
+        );
+      }
+      await until("the refusal to be told", () =>
+        /sign-in refused.*kind=certificate common_name=carl sha256=[\da-f]{64}/.test(log()),
+      );
+      for (const name of ["mallory", "late"]) {
+        await assert.rejects(
+          sendQuery(url, { tls: { ...clientTls(name), ca: certificates.text("ca.pem") } }),
+          name,
+        );
+      }
+      await assert.rejects(sendQuery(url, { tls: clientTls() }));
+      await until("the handshake to be told", () => log().includes("TLS handshake refused"));
+      assert.match(
+        log(),
+        /level=warn .*msg="TLS handshake refused" peer=127.0.0.1 why="unable to verify the first/,
+      );
+      const { text: metrics } = await sendRequest(`${url}/metrics`, anna);
+      for (const code of ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "CERT_HAS_EXPIRED"]) {
+        assert.match(metrics, new RegExp(`lokits_tls_handshake_failures_total{code="${code}"} 1`));
+      }
+
+      const dora = basic("dora", PASSWORD);
+      assert.match((await sendQuery(url, { ...carl, authorization: dora })).text, /line of anna/);
       assert.equal(
-        text,
-        "the client certificate of this connection is none of those that auth.certificates lists\n",
+        (await sendQuery(url, { ...anna, authorization: basic("dora", "x") })).status,
+        401,
       );
-    }
-    await until("the refusal to be told", () =>
-      /sign-in refused.*kind=certificate common_name=carl sha256=[\da-f]{64}/.test(log()),
-    );
-    for (const name of ["mallory", "late"]) {
-      await assert.rejects(
-        sendQuery(url, { tls: { ...clientTls(name), ca: certificates.text("ca.pem") } }),
-        name,
+
+      assert.match(await readFirstTailFrame(url, anna), /line of anna/);
+      assert.equal(await readFirstTailFrame(url, { ...anna, tenant: "two" }), "closed");
+      assert.equal(await readFirstTailFrame(url, carl), "closed");
+
+      assert.equal((await sendRequest(`${url}/metrics`, carl)).status, 200);
+      const flush = { method: "POST" };
+      assert.equal((await sendRequest(`${url}/flush`, { ...flush, ...anna })).status, 403);
+      assert.equal(
+        (await sendRequest(`${url}/flush`, { ...flush, tls: clientTls("root") })).status,
+        204,
       );
-    }
-    await assert.rejects(sendQuery(url, { tls: clientTls() }));
-    await until("the handshake to be told", () => log().includes("TLS handshake refused"));
-    assert.match(
-      log(),
-      /level=warn .*msg="TLS handshake refused" peer=127.0.0.1 why="unable to verify the first/,
-    );
-    const { text: metrics } = await sendRequest(`${url}/metrics`, anna);
-    for (const code of ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "CERT_HAS_EXPIRED"]) {
-      assert.match(metrics, new RegExp(`lokits_tls_handshake_failures_total{code="${code}"} 1`));
-    }
+    });
+  },
+);
 
-    const dora = basic("dora", PASSWORD);
-    assert.match((await sendQuery(url, { ...carl, authorization: dora })).text, /line of anna/);
-    assert.equal(
-      (await sendQuery(url, { ...anna, authorization: basic("dora", "x") })).status,
-      401,
-    );
-
-    assert.match(await readFirstTailFrame(url, anna), /line of anna/);
-    assert.equal(await readFirstTailFrame(url, { ...anna, tenant: "two" }), "closed");
-    assert.equal(await readFirstTailFrame(url, carl), "closed");
-
-    assert.equal((await sendRequest(`${url}/metrics`, carl)).status, 200);
-    const flush = { method: "POST" };
-    assert.equal((await sendRequest(`${url}/flush`, { ...flush, ...anna })).status, 403);
-    assert.equal(
-      (await sendRequest(`${url}/flush`, { ...flush, tls: clientTls("root") })).status,
-      204,
-    );
-  });
-});
-
-tlsTest("where a certificate is not required, who has none signs in by another way", async () => {
-  const auth = `auth:
+tlsTest(
+  "when certificates are optional, a client without one can use other credentials",
+  async () => {
+    const auth = `auth:
   users: [{name: dora, password_hash: '${await hashPassword(PASSWORD)}', read: [one]}]
   certificates: [{common_name: anna, read: [one], write: [one]}]
 `;
-  await withTlsServer(
-    { mode: "VerifyClientCertIfGiven", auth },
-    async ({ server: { url }, clientTls }) => {
-      assert.equal((await sendPush(url, "line of anna", { tls: clientTls("anna") })).status, 204);
-      const authorization = basic("dora", PASSWORD);
-      assert.match(
-        (await sendQuery(url, { tls: clientTls(), authorization })).text,
-        /line of anna/,
-      );
-      assert.equal((await sendQuery(url, { tls: clientTls() })).status, 401);
-      await assert.rejects(sendQuery(url, { tls: clientTls("mallory") }));
-    },
-  );
-});
+    await withTlsServer(
+      { mode: "VerifyClientCertIfGiven", auth },
+      async ({ server: { url }, clientTls }) => {
+        assert.equal((await sendPush(url, "line of anna", { tls: clientTls("anna") })).status, 204);
+        const authorization = basic("dora", PASSWORD);
+        assert.match(
+          (await sendQuery(url, { tls: clientTls(), authorization })).text,
+          /line of anna/,
+        );
+        assert.equal((await sendQuery(url, { tls: clientTls() })).status, 401);
+        await assert.rejects(sendQuery(url, { tls: clientTls("mallory") }));
+      },
+    );
+  },
+);
 
 tlsTest(
   "any certificate of the authority may be enough, and one that is listed has its own tenants",

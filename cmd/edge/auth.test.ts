@@ -12,13 +12,13 @@ import { loadEdgeConfig } from "./config.ts";
 
 test("an open worker allows /flush only if server.admin_routes is open", async () => {
   assert.equal(await flush({}), 403);
-  assert.equal(await flush({ LOKITS_CONFIG: "server: {admin_routes: open}" }), "let in");
+  assert.equal(await flush({ LOKITS_CONFIG: "server: {admin_routes: open}" }), "allowed");
 });
 
 test("LOKITS_TOKEN is required for admin routes even with LOKITS_OPEN", async () => {
   const token = "t".repeat(20);
   const bindings = { LOKITS_TOKEN: token };
-  assert.equal(await flush(bindings, { authorization: `Bearer ${token}` }), "let in");
+  assert.equal(await flush(bindings, { authorization: `Bearer ${token}` }), "allowed");
   assert.equal(await flush(bindings), 401);
 });
 
@@ -37,5 +37,5 @@ async function flush(overrides: Bindings, headers: Record<string, string> = {}) 
   });
   const request = new Request("http://localhost/flush", { method: "POST", headers });
   const rejection = await authorize(request, { path: "/flush", access: "operate", env: undefined });
-  return rejection?.status ?? "let in";
+  return rejection?.status ?? "allowed";
 }

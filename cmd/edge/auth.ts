@@ -26,10 +26,10 @@ import { CredentialLoader } from "../server/auth/credentials.ts";
 import { type Bindings, createBindingReader, getTextBinding } from "./bindings.ts";
 
 const NO_AUTH_MESSAGE =
-  "requests would not be authenticated: bind a secret LOKITS_TOKEN, or give LOKITS_CONFIG an auth block; LOKITS_OPEN=true opens it all the same";
+  "requests would not be authenticated: bind a secret LOKITS_TOKEN, or give LOKITS_CONFIG an auth block; LOKITS_OPEN=true allows unauthenticated access";
 
 const ARGON2_MESSAGE =
-  "auth.users has a hash of argon2, which takes more memory than a worker has: make it with lokits hash-password --algorithm bcrypt";
+  "auth.users has an argon2 hash, which needs more memory than a worker has; replace it using lokits hash-password --algorithm bcrypt";
 
 /** Long enough not to be guessed. */
 const TOKEN_LENGTH_MIN = 20;
@@ -52,7 +52,9 @@ export async function createEdgeAuth(
   if (isOpen && getTextBinding(bindings, "LOKITS_OPEN") !== "true")
     throw new BadRequest(NO_AUTH_MESSAGE);
   if (token !== undefined && token.length < TOKEN_LENGTH_MIN) {
-    throw new BadRequest(`LOKITS_TOKEN has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`);
+    throw new BadRequest(
+      `LOKITS_TOKEN has ${token.length} characters, want at least ${TOKEN_LENGTH_MIN}`,
+    );
   }
   const read = createBindingReader(bindings);
   const settings = await new CredentialLoader(config, { clock, logger }).settings(read);

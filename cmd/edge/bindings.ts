@@ -25,7 +25,7 @@ export function createBindingReader(bindings: Bindings): (name: string) => Promi
   return async (name) => {
     const text = getTextBinding(bindings, name);
     if (text === undefined)
-      throw new BadRequest(`a worker has no files: bind a text named ${name}`);
+      throw new BadRequest(`a worker has no files: add a text binding named ${name}`);
     return text;
   };
 }

@@ -47,11 +47,11 @@ export class ScheduledJobs {
       const schema = bucket.schema!;
       const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, logger, meter };
       const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });
-      if (stored.lines > 0) logger.log("info", "stored what was pushed", { ...stored });
+      if (stored.lines > 0) logger.log("info", "flushed staged pushes", { ...stored });
       if (compacts) await runPass(guarded);
     }).finally(() => leaveLeases(options));
     if (otherLease !== undefined)
-      logger.log("info", "another is at work", { holder: otherLease.holder });
+      logger.log("info", "another worker holds the lease", { holder: otherLease.holder });
   }
 
   #buildPassOptions(bucket: Bucket): PassOptions {

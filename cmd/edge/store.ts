@@ -24,7 +24,7 @@ import { readS3Address } from "../stores/s3-address.ts";
 import { type Bindings, getBucketBinding, getTextBinding } from "./bindings.ts";
 
 const NO_BUCKET_MESSAGE =
-  "a worker wants a bucket: bind an R2 bucket as LOKITS_BUCKET, or set LOKITS_STORE to s3://bucket, gs://bucket or azure://container";
+  "a worker requires a bucket: bind an R2 bucket as LOKITS_BUCKET, or set LOKITS_STORE to s3://bucket, gs://bucket or azure://container";
 
 /** Throws BadRequest for invalid settings. */
 export async function openStore(bindings: Bindings, logger: Logger): Promise<ObjectStore> {

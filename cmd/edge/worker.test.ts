@@ -48,7 +48,7 @@ for (const runtime of ["deno", "bun"]) {
 }
 
 const testStartFailure = (name: string, bindings: Record<string, string>, message: RegExp) =>
-  test(`a worker ${name} does not open, and says why`, { skip }, async () => {
+  test(`a worker ${name} fails to start and reports the cause`, { skip }, async () => {
     await withWorker({ bindings, r2Buckets }, async (worker) => {
       const response = await worker.request("/loki/api/v1/labels");
       assert.equal(response.status, 500);
@@ -56,9 +56,9 @@ const testStartFailure = (name: string, bindings: Record<string, string>, messag
     });
   });
 
-testStartFailure("that nobody closed", {}, /bind a secret LOKITS_TOKEN/);
+testStartFailure("without authentication", {}, /bind a secret LOKITS_TOKEN/);
 testStartFailure(
-  "with a password that it cannot check",
+  "with an argon2 password hash",
   { LOKITS_CONFIG: 'auth: {users: [{name: a, password_hash: "$argon2id$v=19$x", read: [fake]}]}' },
   /--algorithm bcrypt/,
 );
@@ -83,5 +83,5 @@ async function assertServes(worker: WorkerClient): Promise<void> {
     ).text();
   const plain = await script("identity");
   assert.ok(plain.includes("function"));
-  assert.ok((await script("gzip")) === plain, "it is packed once");
+  assert.ok((await script("gzip")) === plain, "the script is compressed only once");
 }

@@ -88,9 +88,9 @@ test("openServer() sends its options and ignores the CLI's environment variables
 
 test("invalid queries and queries of the wrong kind are rejected with a clear message", async () => {
   const logs = library.openFiles(import.meta.filename);
-  await assert.rejects(logs.series("{} |= `x`"), /gives lines: lines\(\) has them/);
+  await assert.rejects(logs.series("{} |= `x`"), /is a log query; use lines\(\)/);
   const lines = logs.lines("sum(count_over_time({}[1h]))");
-  await assert.rejects(lines.next(), /gives numbers: series\(\) has them/);
+  await assert.rejects(lines.next(), /is a metric query; use series\(\)/);
   await assert.rejects(logs.lines("{} |=").next(), /syntax error/);
   await assert.rejects(logs.lines("x", { from: "soon" }).next(), /--from is "soon"/);
   assert.throws(() => library.openFiles([]), /at least one file/);

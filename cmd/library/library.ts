@@ -128,7 +128,7 @@ async function* extractLines(
   onWarning: OnWarning,
 ): AsyncGenerator<Line, void> {
   if (response.kind !== "lines") {
-    throw new Error("the query gives numbers: series() has them");
+    throw new Error("this is a metric query; use series()");
   }
   // Lines of one stream share their labels.
   const cache = new WeakMap<Labels, Readonly<Record<string, string>>>();
@@ -146,7 +146,7 @@ async function* extractLines(
 }
 
 function extractSeries(response: QueryResponse, onWarning: OnWarning): Series[] {
-  if (response.kind !== "metric") throw new Error("the query gives lines: lines() has them");
+  if (response.kind !== "metric") throw new Error("this is a log query; use lines()");
   for (const warning of response.diagnostics.warnings) onWarning(warning);
   return toSeries(response.result);
 }

@@ -122,7 +122,7 @@ async function runAndInterrupt(
   const ended = new Promise<number | null>((done) => child.once("close", done));
   child.stdin.on("error", () => {}); // The child may exit before reading all input.
   child.stdin.write(stdin);
-  await until("the command is at work", isAtWork);
+  await until("the command is running", isAtWork);
   process.kill(-child.pid!, "SIGINT");
   return { code: await ended, stderr };
 }

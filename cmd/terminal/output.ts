@@ -94,7 +94,7 @@ async function writeUnescaped(text: string): Promise<void> {
       // A reader that closes the pipe early (head, less) is not a failure.
       if (error && (error as NodeJS.ErrnoException).code === "EPIPE")
         process.exit(closedPipe.exitCode);
-      else if (error) reject(new Error(`stdout cannot be written: ${error.message}`));
+      else if (error) reject(new Error(`cannot write to stdout: ${error.message}`));
       else resolve();
     });
   });

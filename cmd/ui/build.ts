@@ -19,7 +19,7 @@ export async function buildPage(): Promise<PageFiles> {
   for (const output of outputs) files[output.path.replace(/^.*[\\/]/, "")] = await output.text();
   const findOutputPath = (pattern: RegExp) => {
     const name = Object.keys(files).find((file) => pattern.test(file));
-    if (name === undefined) throw new Error(`the page was built without ${pattern}`);
+    if (name === undefined) throw new Error(`the UI was built without ${pattern}`);
     return `page/${name}`;
   };
   const index = await readFile(join(folder, "index.html"), "utf8");

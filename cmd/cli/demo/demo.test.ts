@@ -12,7 +12,7 @@ test("demo fills a folder, and each query that it prints finds something there",
   await inFolder(async (cwd) => {
     const { stdout, code } = await lokits(["demo"], { cwd });
     assert.equal(code, 0);
-    assert.match(stdout, /^12602 lines of the last hour of a shop are in lokits-demo\./);
+    assert.match(stdout, /^12602 lines of sample shop logs for the last hour are in lokits-demo\./);
     const commands = stdout.split("\n").filter((line) => line.startsWith("lokits "));
     assert.equal(commands.length, 5);
     const results = await Promise.all(
@@ -32,7 +32,7 @@ test("demo rejects a non-empty folder", async () => {
     await lokits(["demo", "a b"], { cwd });
     const again = await lokits(["demo", "a b"], { cwd });
     assert.equal(again.code, 1);
-    assert.match(again.stderr, /a b has files in it already: remove it, or name another folder/);
+    assert.match(again.stderr, /a b is not empty; remove it or choose another directory/);
   });
 });
 

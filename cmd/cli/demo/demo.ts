@@ -29,7 +29,7 @@ export const command = defineCommand({
     name: "demo",
     description: `Generate an hour of sample logs and print queries to try
 
-The folder is a bucket as Loki writes them; no server is needed. Remove it when you are done.
+The directory is a bucket in Loki's format; no server is needed. Remove it when you are done.
 
 Examples:
   lokits demo --serve
@@ -51,7 +51,7 @@ async function demo(rawArgs: readonly string[]): Promise<number> {
   if (flags.text("listen")) throw new UsageError("--listen needs --serve");
   const folder = positionals[0] ?? FOLDER;
   if (!(await isEmptyOrMissing(folder))) {
-    throw new Error(`${folder} has files in it already: remove it, or name another folder`);
+    throw new Error(`${folder} is not empty; remove it or choose another directory`);
   }
   const sink = await StoreSink.open({ store: folder, config: undefined, tenant: undefined });
   const streams = generateShopLogs(nsToMs(runtime.clock.now()));
@@ -59,7 +59,7 @@ async function demo(rawArgs: readonly string[]): Promise<number> {
   await sink.close();
   const lines = streams.reduce((sum, { entries }) => sum + entries.length, 0);
   await writeStdout(
-    `${lines} lines of the last hour of a shop are in ${folder}. What went wrong there?\n\n${formatSuggestions(folder)}\n# To see it in the web UI: lokits demo --serve\n`,
+    `${lines} lines of sample shop logs for the last hour are in ${folder}. Try these queries:\n\n${formatSuggestions(folder)}\n# To see it in the web UI: lokits demo --serve\n`,
   );
   return 0;
 }
@@ -76,13 +76,13 @@ async function isEmptyOrMissing(folder: string): Promise<boolean> {
 /** The suggested queries, each with the question that it answers. */
 export const QUESTIONS: readonly (readonly [question: string, query: string])[] = [
   [
-    "Which part has errors, and since when?",
+    "Which service has errors, and since when?",
     `'sum by (app) (count_over_time({app=~".+"} |= "error" [5m]))' --step 5m`,
   ],
-  ["What does it say?", `'{app="payments"} | json | level != "info"' --forward --limit 3`],
+  ["What are the errors?", `'{app="payments"} | json | level != "info"' --forward --limit 3`],
   ["What happened to one order?", `'{namespace="shop"} |= "A-1420"' --forward`],
   [
-    "How long do people wait?",
+    "How slow are the requests?",
     `'quantile_over_time(0.95, {app="web"} | json | unwrap took_ms [5m]) by (path)' --step 5m`,
   ],
   ["What was logged around the first warning?", `'{app="payments"} |= "has expired"' -C 2`],

@@ -46,7 +46,7 @@ async function checkTable(
   const all = [...keys, ...tenantKeys];
   const files = all.filter((key) => isBoltKey(key) === isBolt(period));
   if (files.length === 0 && all.length > 0)
-    return failure(`${all[0]} is no ${period.store} index`, SCHEMA_FIX);
+    return failure(`${all[0]} is not a ${period.store} index`, SCHEMA_FIX);
   for (const key of files) {
     signal.throwIfAborted();
     const file = await bucket.files.open(key);
@@ -72,7 +72,7 @@ async function checkChunk(
   const bytes = naming && (await chunks.readRange(location, undefined, signal));
   if (naming === undefined || bytes === undefined) {
     return failure(
-      `the index names ${key}, which is missing`,
+      `the index references ${key}, which is missing`,
       `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY_FIX}`,
     );
   }

@@ -19,7 +19,7 @@ export function configProbe(settings: CheckedSettings): Probe {
           ? [ok("valid")]
           : problems.map((text) => failure(`a start would fail: ${text}`, fix))),
         ...warnings.map((text) =>
-          warning(text, "review the setting that is named; the server starts with this warning"),
+          warning(text, "review this setting; the server starts with this warning"),
         ),
       ];
     },

@@ -31,7 +31,7 @@ export function deletesProbe(settings: AppSettings): Probe {
           isApplied
             ? warning(text, fix)
             : failure(
-                `${text}; their lines would show again`,
+                `${text}; the deleted lines would reappear`,
                 "set compactor.retention_enabled: true",
               ),
         ];
@@ -40,12 +40,12 @@ export function deletesProbe(settings: AppSettings): Probe {
         ...report(
           "Loki",
           lokiRequests.filter((request) => !known.has(requestName(request))),
-          "stop Loki's compactor before that of lokits starts, which takes them over",
+          "stop Loki's compactor before starting the lokits compactor, which takes over the requests",
         ),
         ...report(
           "lokits",
           ownRequests,
-          "before a move back to Loki, wait until `lokits delete list` shows them as processed",
+          "before rolling back to Loki, wait until `lokits delete list` shows them as processed",
         ),
         ...requests
           .unread()

@@ -250,7 +250,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
       "a cache that is none",
       memcached.address,
       new URL(minio.endpoint).host,
-      /^error cache: .*does not answer as memcached/,
+      /^error cache: .*is not a memcached server/,
     ],
     [
       "a wrong Alertmanager path",
@@ -313,7 +313,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     try {
       await assertReported(/^error deletes: .*t.cbb858bf.*retention_enabled/);
       const applied = healthy.replace("{", '{"compactor":{"retention_enabled":true},');
-      await assertReported(/^warning deletes: .*t.cbb858bf.*takes them over/, applied);
+      await assertReported(/^warning deletes: .*t.cbb858bf.*takes over the requests/, applied);
     } finally {
       await bucket.delete(key);
     }

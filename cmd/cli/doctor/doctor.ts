@@ -17,7 +17,7 @@ const DOCTOR_ARGS: ArgsDef = {
   strict: { type: "boolean", description: "Exit with 1 for warnings too" },
   timeout: {
     type: "string",
-    description: "Limit for each check; default: 30s",
+    description: "Timeout for each check; default: 30s",
     valueHint: "DURATION",
   },
 };
@@ -27,7 +27,7 @@ export const command = defineCommand<ArgsDef>({
     name: "doctor",
     description: `Check a configuration against the services it names
 
-It only reads, and joins no ring. Give it the flags and the environment of the server. The exit code is 1 if it finds an error.
+The checks are read-only and do not join the ring. Run it with the server's flags and environment. The exit code is 1 if it finds an error.
 
 Examples:
   lokits doctor -config.file=/etc/loki/config.yaml -config.expand-env

@@ -22,7 +22,7 @@ const STOP_FIRST = "flush and stop Loki before lokits starts";
 export function parseLokiVersion(text: string): LokiRelease {
   const [, major, minor] = /^v?(\d+)\.(\d+)(\.[\w.-]+)?$/.exec(text) ?? [];
   if (minor === undefined)
-    throw new UsageError(`--loki-version is "${text}", want one such as 3.5.8`);
+    throw new UsageError(`--loki-version is "${text}", want a version such as 3.5.8`);
   return { major: Number(major), minor: Number(minor) };
 }
 
@@ -39,7 +39,7 @@ export function lokiProbe(
         ...checkSharedBucket(config, schema, release),
         ...(sharesRings(config) ? checkSharedCluster(config, schema, release) : []),
       ];
-      return results.length === 0 ? [ok("no unsafe mix")] : results;
+      return results.length === 0 ? [ok("no known incompatibilities")] : results;
     },
   };
 }
@@ -54,11 +54,11 @@ function* checkSharedBucket(
   release: LokiRelease,
 ): Generator<Result> {
   if (!isBefore(release, 3, 8))
-    yield warning("lokits is not tested with releases after 3.7", "rehearse the move on a copy");
+    yield warning("lokits is not tested with releases after 3.7", "test the migration on a copy");
   if (isBefore(release, 2, 9) && schema.some((period) => period.schema === "v13"))
     yield failure(
       "this release cannot read schema v13",
-      "add that period after the move, or upgrade Loki first",
+      "add that period after the migration, or upgrade Loki first",
     );
   const expected = release.major >= 3 ? "3" : "2";
   if (readCompatibilityRelease(config) !== expected)
@@ -90,8 +90,8 @@ export function* checkSharedCluster(
     );
   if (config.text("query_range.shard_aggregations") !== "")
     yield failure(
-      "Loki's frontend asks for sketches, which lokits' queriers do not give",
-      "remove query_range.shard_aggregations before the first querier moves",
+      "Loki's frontend requests sketches, which lokits queriers do not support",
+      "remove query_range.shard_aggregations before migrating the first querier",
     );
   const hasGateway =
     config.text("storage_config.boltdb_shipper.index_gateway_client.server_address") !== "" ||

@@ -82,10 +82,10 @@ export function cacheProbes(config: Config): Probe[] {
               socket.write("get lokits-doctor\r\n");
               const [response] = await Promise.race([once(socket, "data"), once(socket, "close")]);
               if (!/^(END|VALUE)/.test(String(response)))
-                throw new Error(`${address} does not answer as memcached`);
+                throw new Error(`${address} is not a memcached server`);
             },
           );
-          return [ok(`memcached answers at ${name}`)];
+          return [ok(`memcached responds at ${name}`)];
         },
       }),
     ),

@@ -47,9 +47,9 @@ const COMMON_FIXES: readonly (readonly [RegExp, string])[] = [
   [/ENOTFOUND|EAI_AGAIN|ESERVFAIL/, "correct the name, or run the check where the server runs"],
   [
     /UNABLE_TO_VERIFY|SELF_SIGNED|UNABLE_TO_GET_ISSUER|self.signed|unable to verify/,
-    "put the authority's certificate into /etc/ssl/certs, or name it in SSL_CERT_FILE or the client's CA setting",
+    "add the CA certificate to /etc/ssl/certs, or set it in SSL_CERT_FILE or the client's CA setting",
   ],
-  [/ALTNAME/, "use a host name that the certificate has, or set the client's TLS server name"],
+  [/ALTNAME/, "use a host name listed in the certificate, or set the client's TLS server name"],
   [/NoSuchBucket/, "correct the name of the bucket, or create it"],
   [
     /SignatureDoesNotMatch|InvalidAccessKeyId|AuthenticationFailed/,

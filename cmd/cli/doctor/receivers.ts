@@ -35,8 +35,7 @@ export function receiverProbes(config: Config): Probe[] {
 
 function alertmanagerProbe({ endpoint, lookup }: AlertTarget): Probe {
   const { host, hostname, origin } = new URL(endpoint.url);
-  const fix =
-    "correct ruler.alertmanager_url, which has no /api/… at its end, or start Alertmanager";
+  const fix = "correct ruler.alertmanager_url (without a trailing /api/…), or start Alertmanager";
   const checkHost = async (address: string, signal: AbortSignal) => {
     const url = Object.assign(new URL(endpoint.url), { host: address });
     url.pathname = `${url.pathname.replace(/\/$/, "")}/api/v2/status`;
@@ -69,7 +68,7 @@ function remoteWriteProbe({ name, endpoint, headers }: WriteTarget): Probe {
     fix,
     run: async (signal) => {
       const status = await getStatus(endpoint, headers, signal);
-      const text = `answers ${status} to GET`;
+      const text = `GET returned ${status}`;
       if (status < 300 || [400, 405, 415].includes(status)) return [ok(text)];
       // Gateways that route by method may reject a GET and still accept samples.
       return [

@@ -22,7 +22,7 @@ import { diagnose, failure, ok, type Probe, type Result, warning } from "./probe
 
 const DIAL_MS = 5000;
 const GOSSIP_FIX =
-  "check memberlist.join_members, cluster_label, TLS and cluster_auth, and that a member runs";
+  "check memberlist.join_members, cluster_label, TLS and cluster_auth, and that a member is running";
 
 export function ringProbes(config: Config): Probe[] {
   if (findRingBackend(config, "ingester") === undefined) return [];

@@ -18,7 +18,7 @@ const args: ArgsDef = {
   cost: {
     type: "string",
     valueHint: "COUNT",
-    description: "Rounds: argon2id's passes (2), or the power of two of bcrypt's (12)",
+    description: "Work factor: argon2id iterations (default 2) or bcrypt cost (default 12)",
   },
 };
 
@@ -27,16 +27,19 @@ export const command = defineCommand({
     name: "hash-password",
     description: `Hash a password for auth.users
 
-It asks for the password on a terminal, and else reads it from standard input. Every push with a
-password that the server has not seen for five minutes costs it one such hash.
+Prompts for the password on a terminal; otherwise reads it from standard input. The server caches
+a verified password for five minutes.
 
 Examples:
   lokits hash-password
   lokits hash-password --algorithm bcrypt < password.txt > /etc/lokits/grafana.hash
 
+Configuration:
   auth:
     users:
-      - {name: grafana, password_hash_file: /etc/lokits/grafana.hash, read: ['*']}`,
+      - name: grafana
+        password_hash_file: /etc/lokits/grafana.hash
+        read: ['*']`,
   },
   args,
   run: ({ rawArgs }) => run(rawArgs),
@@ -76,7 +79,7 @@ async function promptWithConfirmation(): Promise<string | undefined> {
   const first = await promptSecret("password: ");
   if (first === undefined) return undefined;
   const second = await promptSecret("again: ");
-  if (second !== undefined && second !== first) throw new Error("the two passwords differ");
+  if (second !== undefined && second !== first) throw new Error("the passwords do not match");
   return second;
 }
 
@@ -89,7 +92,7 @@ async function readStdin(): Promise<string> {
   for await (const buffer of process.stdin) {
     buffers.push(buffer as Buffer);
     size += (buffer as Buffer).length;
-    if (size > STDIN_BYTES_MAX) throw new Error(`more than ${STDIN_BYTES_MAX} bytes came`);
+    if (size > STDIN_BYTES_MAX) throw new Error(`the input exceeds ${STDIN_BYTES_MAX} bytes`);
   }
   // Strip the newline that echo appends.
   return decodeUtf8(Buffer.concat(buffers)).replace(/\r?\n$/, "");
@@ -112,7 +115,7 @@ function checkPassword(password: string, { algorithm }: HashOptions): void {
   const size = new TextEncoder().encode(password).length;
   if (algorithm === "bcrypt" && size > BCRYPT_BYTES_MAX) {
     throw new Error(
-      `the password has ${size} bytes, bcrypt takes ${BCRYPT_BYTES_MAX}; use argon2id`,
+      `the password has ${size} bytes, but bcrypt accepts at most ${BCRYPT_BYTES_MAX}; use argon2id`,
     );
   }
 }

@@ -32,12 +32,11 @@ lokits \\- a log database for Grafana Loki\\(aqs buckets, and a CLI for them
 ${commands.map(printCommand).join("\n")}
 .SH ENVIRONMENT
 LOKI_ADDR, LOKI_ORG_ID, LOKI_USERNAME, LOKI_PASSWORD, LOKI_BEARER_TOKEN and the
-others that options name stand for these options.
+other variables listed above provide defaults for their options.
 NO_COLOR turns colours off.
 .SH EXIT STATUS
-0 when all went well, 1 when something failed, 2 when the command line makes no
-sense, 130 after Ctrl\\-C. With a \\-\\-fail\\-on option 1 means only what that says,
-and a failure is 3.
+0 on success, 1 on failure, 2 on a usage error, 130 after Ctrl\\-C.
+With a \\-\\-fail\\-on option, 1 means that its condition was met, and 3 a failure.
 `;
 }
 

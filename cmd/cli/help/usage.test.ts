@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { renderFlagReference } from "../../../scripts/generate/flag-reference.ts";
 import { lokits } from "../../testing/process.ts";
 import { describeCommands } from "../commands.ts";
 import { groupOptions, printUsage } from "./usage.ts";
@@ -78,4 +79,11 @@ test("help looks as recorded at four widths", () => {
       assert.equal(text, readFileSync(file, "utf8"), `${name} at ${width}`);
     }
   }
+});
+
+test("docs/reference/flags.md is current", async () => {
+  const file = join(import.meta.dirname, "../../../docs/reference/flags.md");
+  const text = await renderFlagReference(commands);
+  if (process.env["RECORD"] === "1") writeFileSync(file, text);
+  assert.equal(readFileSync(file, "utf8"), text, "update it: RECORD=1 bun test ./cmd/cli/help");
 });

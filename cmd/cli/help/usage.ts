@@ -67,7 +67,7 @@ export function groupOptions(
     title,
     pick(names).filter((option) => !common.includes(option)),
   ]);
-  const all: [string, OptionDescription[]][] = [["Usual options", common], ...groups];
+  const all: [string, OptionDescription[]][] = [["Common options", common], ...groups];
   return all.filter(([, group]) => group.length > 0);
 }
 
@@ -176,7 +176,7 @@ const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
 const GROUPING_THRESHOLD = 15;
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  "What to read": [
+  Input: [
     ...["store", "config.file", "store-config", "remote-schema", "schema-store", "stdin", "label"],
     ...[
       "from-json",
@@ -219,7 +219,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...["stats", "quiet", "analyze-labels"],
   ],
   "Query analysis": ["format", "explain", "analyze"],
-  "In scripts": ["fail-on-match", "fail-on-empty", "allow-empty", "strict"],
+  Scripting: ["fail-on-match", "fail-on-empty", "allow-empty", "strict"],
   "Parallel download": [
     ...["parallel-max-workers", "parallel-duration", "part-path-prefix"],
     ...["overwrite-completed-parts", "merge-parts", "keep-parts"],

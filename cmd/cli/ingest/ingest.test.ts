@@ -70,7 +70,7 @@ test("a line without a readable timestamp follows the previous line, with a warn
   );
   assert.match(
     stderr,
-    /warning: 2 of 3 lines have no readable time: 2 come after the line before, the first: ts=soon n=2\n/,
+    /warning: no timestamp in 2 of 3 lines: 2 placed after the previous line; first such line: ts=soon n=2\n/,
   );
 });
 
@@ -83,7 +83,7 @@ test("a field that no line has ends the run before anything is written", async (
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /none of the first \d+ lines has a time .* in --timestamp-field nope, nothing/,
+    /no timestamp found in --timestamp-field nope in the first \d+ lines, so nothing/,
   );
   assert.equal(made, false);
   const few = await ingestAndQuery("a\nb\n", ["--timestamp-field", "ts"]);
@@ -93,7 +93,7 @@ test("a field that no line has ends the run before anything is written", async (
   ]);
   assert.match(
     late.stderr,
-    /warning: 3 of 4 lines have no readable time: 1 come after the line before, 2 have the time when their text was changed, the first: n=1\n/,
+    /warning: no timestamp in 3 of 4 lines: 1 placed after the previous line, 2 given the file's modification time \(for a pipe, the current time\); first such line: n=1\n/,
   );
 });
 
@@ -110,9 +110,9 @@ test("invalid flags are rejected before any input is read", async () => {
     assert.equal(code, 2);
     assert.match(stderr, message);
   };
-  await assertRejected(
-    ["--timestamp-format", "Unix"],
-    /--timestamp-format needs the --timestamp-field/,
+  await assertRejected(["--label", "my-app=x"], /invalid name "my-app"; use letters/);
+await assertRejected(["--timestamp-format", "Unix"],
+    /--timestamp-format requires --timestamp-field/,
   );
   await assertRejected(
     ["--timestamp-field", "ts", "--timestamp-format", "iso"],

@@ -25,6 +25,7 @@ import {
 import { type Sink, StoreSink } from "../../stores/import/sinks.ts";
 import { timeFormat } from "../../stores/import/timestamps.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
@@ -36,7 +37,7 @@ import { ServerSink } from "./server-sink.ts";
 const args: ArgsDef = {
   files: {
     type: "positional",
-    description: "Files or globs; none for standard input",
+    description: "Files or globs; standard input by default",
     required: false,
   },
   label: { type: "string", description: "Label of the stream, may be repeated", valueHint: "k=v" },
@@ -59,11 +60,11 @@ const args: ArgsDef = {
   "from-json": {
     type: "boolean",
     description:
-      "Lines are objects with labels, line and timestamp, as query --output jsonl prints",
+      "Read JSON objects with labels, line and timestamp, as printed by query --output jsonl",
   },
   "detect-level": {
     type: "boolean",
-    description: "Store the level that query finds in files, as detected_level",
+    description: "Detect each line's level and store it as detected_level",
   },
   "timestamp-field": TIME_FIELD_ARG,
   "timestamp-format": {
@@ -75,7 +76,7 @@ const args: ArgsDef = {
   "time-format": TIME_FORMAT_ARG,
   multiline: MULTILINE_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
-  quiet: { type: "boolean", alias: "q", description: "No progress on stderr" },
+  quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
 
 export const command = defineCommand({
@@ -83,11 +84,11 @@ export const command = defineCommand({
     name: "ingest",
     description: `Send log files to a server or write them to a bucket
 
-A line has the time that it begins with, or that of its time field; one without a time comes right after the line
-before. Lines may be in any order: they are sorted in bounded memory, with a
-temporary file below $TMPDIR. With --store they may be of any age.
+Timestamps are read from the start of each line or from its time field. A line without one is placed
+after the previous line. Lines may be in any order: they are sorted in bounded memory, with a
+temporary file in $TMPDIR. With --store they may be of any age.
 
-With promtail's configuration it follows logs and sends them until it is stopped; lokits ingest -help has those flags.
+With a Promtail configuration it runs as an agent until stopped; lokits ingest -help lists the agent's flags.
 
 Examples:
   lokits ingest --label app=shop /var/log/shop/*.log
@@ -213,11 +214,13 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   if (untimed.lines > 0) {
     const after = untimed.lines - untimed.ahead;
     const which = [
-      ...(after > 0 ? [`${after} come after the line before`] : []),
-      ...(untimed.ahead > 0 ? [`${untimed.ahead} have the time when their text was changed`] : []),
+      ...(after > 0 ? [`${after} placed after the previous line`] : []),
+      ...(untimed.ahead > 0
+        ? [`${untimed.ahead} given the file's modification time (for a pipe, the current time)`]
+        : []),
     ].join(", ");
     console.error(
-      `warning: ${untimed.lines} of ${lines} lines have no readable time: ${which}, the first: ${untimed.first.slice(0, 120)}`,
+      `warning: no timestamp in ${untimed.lines} of ${pluralize(lines, "line")}: ${which}; first such line: ${untimed.first.slice(0, 120)}`,
     );
   }
   // A query covers the last hour by default, and would not find older lines.
@@ -225,7 +228,10 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     console.error(
       `time range: --from ${printSeconds(span.first)} --to ${printSeconds(span.last + NS_PER_SECOND)}`,
     );
-  console.error(`${signal.aborted ? "interrupted: " : ""}${lines} lines ingested`);
+  // Bun's console.error would print this in red.
+  process.stderr.write(
+    `${signal.aborted ? "interrupted: " : ""}${pluralize(lines, "line")} ingested\n`,
+  );
   return signal.aborted ? INTERRUPTED : unread > 0 ? 1 : 0;
 }
 
@@ -277,7 +283,7 @@ class TimestampFieldGuard {
   #reject(): never {
     const field = this.#field === undefined ? "" : ` in --timestamp-field ${this.#field}`;
     throw new Error(
-      `none of the first ${this.#lines} lines has a time that can be read${field}, nothing was written; the first: ${this.#first.slice(0, 120)}`,
+      `no timestamp found${field} in the first ${pluralize(this.#lines, "line")}, so nothing was written; first line: ${this.#first.slice(0, 120)}`,
     );
   }
 }
@@ -291,7 +297,7 @@ function parseTimestampFlags(
   const format = flags.text("timestamp-format");
   if (field === undefined && format === undefined) return { modifiedMs };
   if (field === undefined && !flags.on("from-json")) {
-    throw new UsageError("--timestamp-format needs the --timestamp-field that it is about");
+    throw new UsageError("--timestamp-format requires --timestamp-field");
   }
   const zone = flags.given("timezone") ? resolveTimezone(flags) : undefined;
   return {

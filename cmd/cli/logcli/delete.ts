@@ -15,14 +15,18 @@ const args: ArgsDef = {
     description: "create QUERY, list or cancel",
     required: true,
   },
-  query: { type: "positional", description: "What to delete, with create", required: false },
+  query: {
+    type: "positional",
+    description: "With create: the query that selects the lines to delete",
+    required: false,
+  },
   ...API_ARGS,
   "max-interval": {
     type: "string",
     description: "With create: split the request into ranges of at most this length",
     valueHint: "DURATION",
   },
-  "request-id": { type: "string", description: "With cancel: the request", valueHint: "ID" },
+  "request-id": { type: "string", description: "With cancel: the request ID", valueHint: "ID" },
   force: { type: "boolean", description: "With cancel: even if it is partly processed" },
 };
 
@@ -61,7 +65,8 @@ async function run(rawArgs: readonly string[]): Promise<number> {
 
 async function create(flags: Flags): Promise<number> {
   const [, query] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is wanted: what it finds is deleted");
+  if (query === undefined)
+    throw new UsageError("a query is required to select the lines to delete");
   const now = runtime.clock.now();
   const { start, end } = defaultToLastHour(parseWindow(flags, now), now);
   const seconds = (time: bigint) => String(time / 1_000_000_000n);
@@ -116,7 +121,7 @@ async function list(flags: Flags): Promise<number> {
 
 async function cancel(flags: Flags): Promise<number> {
   const id = flags.text("request-id");
-  if (id === undefined) throw new UsageError("--request-id is wanted");
+  if (id === undefined) throw new UsageError("--request-id is required");
   const params = new URLSearchParams({ request_id: id });
   if (flags.on("force")) params.set("force", "true");
   await send(flags, "DELETE", params);

@@ -24,7 +24,7 @@ const args: ArgsDef = {
   },
   step: {
     type: "string",
-    description: "Sent to the server",
+    description: "Query step, passed to the server",
     default: "10s",
     valueHint: "DURATION",
   },
@@ -53,7 +53,7 @@ interface Field {
 async function detectedFields(rawArgs: readonly string[]): Promise<number> {
   const flags = parseApiFlags(rawArgs, { args });
   const [query, field] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is wanted");
+  if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);
   const params = api.window();
   params.set("query", query);

@@ -8,7 +8,7 @@ const args: ArgsDef = {
   label: { type: "positional", description: "Print the values of this label", required: false },
   selector: {
     type: "positional",
-    description: "Only those that streams of this selector have",
+    description: "Only consider streams that match this selector",
     required: false,
   },
   ...API_ARGS,

@@ -18,8 +18,11 @@ const args: ArgsDef = {
     description: "Label to group by, may be repeated",
     valueHint: "NAME",
   },
-  aggregateByLabels: { type: "boolean", description: "Sums by label name and not by series" },
-  table: { type: "boolean", description: "A table, as on a terminal" },
+  aggregateByLabels: {
+    type: "boolean",
+    description: "Aggregate by label name instead of by series",
+  },
+  table: { type: "boolean", description: "Print a table (the default on a terminal)" },
 };
 
 const rangeArgs: ArgsDef = {
@@ -60,7 +63,7 @@ Examples:
 async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean): Promise<number> {
   const flags = parseApiFlags(rawArgs, { args, repeatable: ["targetLabels"] });
   const [query] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is wanted");
+  if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);
   const params = api.window();
   params.set("query", query);
@@ -73,7 +76,8 @@ async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean
   const path = `/loki/api/v1/index/${ranged ? "volume_range" : "volume"}`;
   const body = await api.get(path, params);
   const result = parseQueryResult(body);
-  if (result.kind === "streams") throw new Error("the server answered with lines");
+  if (result.kind === "streams")
+    throw new Error("the server returned log lines instead of volumes");
   if (flags.text("output") === "jsonl") await print(formatMetricLines(result));
   else if (flags.on("table") || process.stdout.isTTY === true)
     await print(formatMetricTable(result, { zone: resolveTimezone(flags), width: tableWidth() }));

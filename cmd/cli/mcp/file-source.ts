@@ -28,7 +28,7 @@ const PLAIN = { isFixed: false, ignoresCase: false, wholeWords: false, isInverte
 /** Globs, folders and archives are expanded once; each call reads the files as they are by then. */
 export async function fileSource(flags: Flags): Promise<Source> {
   if (flags.positionals.includes("-"))
-    throw new UsageError("standard input carries the protocol: name files");
+    throw new UsageError("standard input carries the protocol; specify files instead");
   const { paths, found, errors } = await expandPaths(flags.positionals);
   errors.forEach(warn);
   const logs: NamedLog[] = [];
@@ -80,7 +80,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
         },
         async labels(name, { start, end }, limit) {
           if ((start ?? end) !== undefined)
-            note("labels are of the whole files, not of the time range");
+            note("labels cover the whole files, regardless of the time range");
           return name === "filename"
             ? inputs.map((text) => text.name)
             : await collectLineLabels(inputs, name, limit);

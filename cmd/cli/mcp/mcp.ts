@@ -47,7 +47,7 @@ Examples:
       flags.given("addr"),
     ].filter(Boolean).length;
     if (named > 1 || (named === 0 && flags.text("addr") === undefined))
-      throw new UsageError("name one source: files, --store or --addr");
+      throw new UsageError("specify one source: files, --store or --addr");
     if (!hasFiles && ["time-format", "timestamp-field"].some(flags.given))
       throw new UsageError("--time-format and --timestamp-field are for files");
     const source = hasFiles

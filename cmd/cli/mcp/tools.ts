@@ -41,7 +41,7 @@ const RANGE = {
   to: text("End, exclusive").optional(),
 };
 const CONTEXT_ARGS = { before: count(10, 100), after: count(10, 100) };
-const TOP = { top: count(5, 20, 1).describe("Rows of each list") };
+const TOP = { top: count(5, 20, 1).describe("Rows per list") };
 
 type Call = Session & { readonly note: (text: string) => void };
 
@@ -115,14 +115,14 @@ function createServer(source: Source, zone: Zone): McpServer {
 
   tool(
     "query",
-    "Run a LogQL log or metric query. Gives one JSON object per line or sample.",
+    "Run a LogQL log or metric query. Returns one JSON object per line or sample.",
     {
       query: text(
         isFiles
           ? 'Literal text, or LogQL in which {} is all files: {} |~ "(?i)timeout"'
           : 'LogQL: {app="shop"} |= "timeout"',
       ),
-      limit: count(50, 500, 1).describe("Most log lines"),
+      limit: count(50, 500, 1).describe("Maximum number of log lines"),
       direction: z.enum(["forward", "backward"]).default(isFiles ? "forward" : "backward"),
       step: text("Step of a metric query, such as 5m").optional(),
       ...RANGE,
@@ -187,7 +187,7 @@ function createServer(source: Source, zone: Zone): McpServer {
     "Show the lines of a stream around a time, within six hours.",
     {
       query: text("Selector with the labels of the line"),
-      time: text("Its timestamp"),
+      time: text("Timestamp of the line"),
       ...CONTEXT_ARGS,
     },
     async (input, call) => {
@@ -213,7 +213,9 @@ function createServer(source: Source, zone: Zone): McpServer {
     SUMMARY,
     {
       query: text("LogQL log query"),
-      baseline_offset: text("Compare with the same range so much earlier, such as 1d").optional(),
+      baseline_offset: text(
+        "Compare with the same range shifted back by this duration, such as 1d",
+      ).optional(),
       ...TOP,
       ...RANGE,
     },
@@ -226,7 +228,7 @@ function createServer(source: Source, zone: Zone): McpServer {
           : parseDuration("baseline_offset", input.baseline_offset);
       // "1h ago" was resolved a moment before "now".
       if (offset !== undefined && (start === undefined || end - start > offset + 1_000_000_000n))
-        throw new Error("baseline_offset needs a range that is no longer than it");
+        throw new Error("baseline_offset must be at least as long as the time range");
       const baseline =
         offset === undefined
           ? undefined

@@ -46,7 +46,7 @@ export async function resolveBucketTenant(
   const tenants = await buckets.tenants();
   if (tenants.length > 1) {
     throw new UsageError(
-      `the bucket has ${tenants.length} tenants (${tenants.slice(0, 5).join(", ")}…): say which with --org-id`,
+      `the bucket has ${tenants.length} tenants (${tenants.slice(0, 5).join(", ")}…): choose one with --org-id`,
     );
   }
   return tenants[0] === undefined ? SINGLE_TENANT : literalTenant(tenants[0]);

@@ -150,7 +150,7 @@ test("query falls back to pagination on a server without streaming", async () =>
     assert.deepEqual(requests, ["true 0", "page 1000", "page 1000", "page 1000"]);
     const around = await lokits([...base, ...times, "-C", "1"]);
     assert.equal(around.code, 1);
-    assert.match(around.stderr, /the server cannot do this: it has no streams of lines/);
+    assert.match(around.stderr, /requires streaming responses, which the server does not support/);
   } finally {
     await server.stop(true);
   }

@@ -146,7 +146,7 @@ test("UTF-16 and byte order marks are decoded, and other bytes are preserved", a
   assert.deepEqual((await querySamples("encodings/crlf.log")).lines, ["a", "b"]);
   const latin = join(FILES, "encodings/latin1.jsonl");
   const { troubles } = await querySamples("encodings/latin1.jsonl");
-  assert.match(troubles.join(), /latin1\.jsonl is in an old code page/);
+  assert.match(troubles.join(), /latin1\.jsonl uses a legacy code page/);
   const printed = execFileSync("sh", [
     "-c",
     `"$@" query Jos "$0" -q | od -An -c`,

@@ -38,7 +38,7 @@ export async function queryFileMetrics(
   const { result, stats, warnings } = await querier
     .prepare([SINGLE_TENANT], request)
     .run(userQuery.signal ?? NEVER_ABORTED);
-  if (result.kind === "streams") throw new Error("a metric query gave lines");
+  if (result.kind === "streams") throw new Error("a metric query returned log lines");
   if (times.untimed > 0) options.onRemark(describeUntimedLines(times));
   const gaps =
     request.kind === "range" && userQuery.step === undefined
@@ -52,7 +52,7 @@ export async function queryFileMetrics(
 }
 
 function describeUntimedLines({ lines, untimed }: { lines: number; untimed: number }): string {
-  const hint = "--time-format says how times are written";
+  const hint = "set the format with --time-format";
   return untimed === lines
     ? `none of ${lines} lines has a recognised timestamp, so the file's modification time is used: ${hint}`
     : `${untimed} of ${lines} lines have no recognised timestamp and use the previous line's: ${hint}`;

@@ -32,8 +32,7 @@ export async function followFiles(
     },
 ): Promise<Followed> {
   const parsed = parseQuery(userQuery.text);
-  if (!isLogExpr(parsed))
-    throw new UsageError("only lines can be followed, and this query gives numbers");
+  if (!isLogExpr(parsed)) throw new UsageError("a metric query cannot be followed");
   const followed = new Map<string, FollowedFile>();
   const logs: { file: LogFile; path: string }[] = [];
   const { paths, found } = await expandPaths(patterns);

@@ -25,7 +25,7 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [["x", "empty.log", GATE], 3, /no lines/],
   [["x", "empty.log", GATE, "--allow-empty"], 0, ""],
   [['{app="x"} |= "boom"', "plain.log", GATE], 3, /matches no file/],
-  [["boom", "plain.log", GATE, "--to", "2020-01-01", "-q"], 3, /no time was found/],
+  [["boom", "plain.log", GATE, "--to", "2020-01-01", "-q"], 3, /no timestamp was found/],
   [['sum(count_over_time(<filename=~".+">[1h]))', "plain.log", GATE], 1, /"1"/],
   [['count_over_time(|= "boom" [1h])', "plain.log", GATE], 3, /parse error/],
   [["ERROR.*boom", "plain.log", GATE], 0, /add -E/],

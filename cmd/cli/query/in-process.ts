@@ -59,7 +59,7 @@ function queryLines(querier: Querier, userQuery: LocalQuery): QueryResponse {
 async function queryMetric(querier: Querier, userQuery: LocalQuery): Promise<QueryResponse> {
   const prepared = querier.prepare([userQuery.tenant], await buildMetricRequest(userQuery));
   const { result, stats, warnings } = await prepared.run(userQuery.signal ?? NEVER_ABORTED);
-  if (result.kind === "streams") throw new Error("a metric query gave lines");
+  if (result.kind === "streams") throw new Error("a metric query returned log lines");
   return { kind: "metric", result, diagnostics: createDiagnostics(warnings, () => stats) };
 }
 

@@ -65,7 +65,7 @@ export class InputFile implements FileStream {
     if (!options.keepsOpen && file.size !== undefined) input.close();
     if (input.isForeign)
       options.onRemark(
-        `${file.name} is in an old code page, not in UTF-8: letters beyond ASCII are left as they are, and not found`,
+        `${file.name} uses a legacy code page, not UTF-8: non-ASCII characters are printed unchanged and will not match`,
       );
     return input;
   }

@@ -166,8 +166,11 @@ function getRotationIndex({ name }: InputFile): number {
 /** Parses the `k=v` of `--label`. */
 export function parseLabelFlag(text: string): Label {
   const equalsIndex = text.indexOf("=");
-  if (equalsIndex <= 0 || !/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(text.slice(0, equalsIndex))) {
-    throw new UsageError(`--label is "${text}", want name=value`);
-  }
-  return [text.slice(0, equalsIndex), text.slice(equalsIndex + 1)];
+  if (equalsIndex <= 0) throw new UsageError(`--label is "${text}", want name=value`);
+  const name = text.slice(0, equalsIndex);
+  if (!/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name))
+    throw new UsageError(
+      `--label: invalid name "${name}"; use letters, digits and underscores, and do not start with a digit`,
+    );
+  return [name, text.slice(equalsIndex + 1)];
 }

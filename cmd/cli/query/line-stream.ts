@@ -52,7 +52,7 @@ export async function* readStreamedEntries(
       warnings.push(...(record.warnings ?? []));
       if (record.error === undefined) continue;
       if (entries.length > 0) yield entries;
-      throw new Error(`the server ended the answer: ${record.error.trim()}`);
+      throw new Error(`the server aborted the response: ${record.error.trim()}`);
     }
     if (entries.length > 0) yield entries;
   }
@@ -70,7 +70,8 @@ function toOutputEntry(
     labelCache.set(key, set);
   }
   const time = parseRfc3339(timestamp);
-  if (time === undefined) throw new Error(`the server gave a line of the time "${timestamp}"`);
+  if (time === undefined)
+    throw new Error(`the server returned the invalid timestamp "${timestamp}"`);
   const around = group === undefined ? {} : { group, match: match === true };
   return { time, labels: set, line, metadata: parseResponseLabels(structuredMetadata), ...around };
 }
@@ -84,5 +85,5 @@ async function* splitLines(body: ReadableStream<Uint8Array>): AsyncGenerator<str
     rest = lines.pop()!;
     if (lines.length > 0) yield lines;
   }
-  if (rest !== "") throw new Error("the server's answer ends in the middle of a line");
+  if (rest !== "") throw new Error("the server's response ends in the middle of a line");
 }

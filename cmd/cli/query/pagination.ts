@@ -99,7 +99,7 @@ export function linesRequest({ categorize }: UserQuery): RequestInit {
 /** Repeats logcli's message, including its typo, and adds a hint. */
 function overlapError(batch: number, lines: number): Error {
   return new Error(
-    `Invalid batch size ${batch}, the next query will have ${lines} overlapping entries (lines of one time, which no page can be set between). ` +
+    `Invalid batch size ${batch}, the next query will have ${lines} overlapping entries (lines with the same timestamp cannot be split across pages). ` +
       `Please increase your batch size to at least ${lines + 1} to account for overlapping entryes, or take all lines with --limit 0`,
   );
 }
@@ -107,7 +107,7 @@ function overlapError(batch: number, lines: number): Error {
 export function parseEntries(body: unknown, forward: boolean): OutputEntry[] {
   const result = parseQueryResult(body);
   if (result.kind !== "streams")
-    throw new Error(`the server answered with a ${result.kind} where lines were asked for`);
+    throw new Error(`the server returned a ${result.kind} instead of log lines`);
   const entries = result.streams.flatMap(({ labels, entries: list }) =>
     list.map(({ parsed = [], ...entry }) => {
       const others = [...(entry.metadata ?? []), ...parsed];

@@ -122,7 +122,7 @@ test("a closed pipe ends a command quietly, and a full disk is an error", async 
           errorText += bytes.toString();
         });
         const [status] = await once(full, "close");
-        const expected = /^lokits [a-z -]+: stdout cannot be written: ENOSPC: [^\n]*\n$/;
+        const expected = /^lokits [a-z -]+: cannot write to stdout: ENOSPC: [^\n]*\n$/;
         assert.deepEqual(
           [status, expected.test(errorText)],
           [1, true],

@@ -60,7 +60,10 @@ export const QUERY_ARGS: ArgsDef = {
     valueHint: "TIME",
   },
   ...LINE_ARGS,
-  table: { type: "boolean", description: "Print metric results as a table, as on a terminal" },
+  table: {
+    type: "boolean",
+    description: "Print metric results as a table (the default on a terminal)",
+  },
   ...SEARCH_ARGS,
   label: {
     type: "string",
@@ -70,28 +73,28 @@ export const QUERY_ARGS: ArgsDef = {
   context: {
     type: "string",
     alias: "C",
-    description: "Lines of the same stream around each line",
+    description: "Context lines before and after each match",
     valueHint: "N",
   },
   "after-context": {
     type: "string",
     alias: "A",
-    description: "Lines after each line",
+    description: "Context lines after each match",
     valueHint: "N",
   },
   "before-context": {
     type: "string",
     alias: "B",
-    description: "Lines before each line",
+    description: "Context lines before each match",
     valueHint: "N",
   },
   ...PARTS_ARGS,
-  tail: { type: "boolean", alias: "t", description: "logcli's name for --follow" },
+  tail: { type: "boolean", alias: "t", description: "Alias of --follow" },
   follow: { type: "boolean", alias: "f", description: "Follow the query, as lokits tail does" },
   "delay-for": {
     type: "string",
     valueHint: "N",
-    description: "With --tail: seconds that lines are held back, 0 to 5",
+    description: "With --tail: seconds to wait for late lines, 0 to 5",
     default: "0",
   },
   format: { type: "boolean", description: "Print the formatted query without running it" },
@@ -141,7 +144,7 @@ export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInp
   const now = systemClock.now();
   const isForward = flags.on("forward");
   const isBackward = flags.on("backward");
-  if (isForward && isBackward) throw new UsageError("either --forward or --backward, not both");
+  if (isForward && isBackward) throw new UsageError("use either --forward or --backward, not both");
   // Like logcli on stdin, a file search is unlimited unless --limit is given.
   const isFollowed = flags.on("tail") || flags.on("follow");
   const isUnlimited = isText && !isFollowed && !flags.given("limit");

@@ -21,7 +21,7 @@ export const WINDOW_ARGS: ArgsDef = {
   to: { type: "string", description: "End, exclusive", valueHint: "TIME" },
   since: {
     type: "string",
-    description: "Look back from --to (1h on a server; all of time on buckets and files)",
+    description: "Look back from --to (1h on a server; unlimited on buckets and files)",
     valueHint: "DURATION",
   },
 };
@@ -35,7 +35,7 @@ export const TIME_FORMAT_ARG: ArgsDef[string] = {
 
 export const TIME_FIELD_ARG: ArgsDef[string] = {
   type: "string",
-  description: "Field of JSON or logfmt lines that has their time, such as ts or event.time",
+  description: "JSON or logfmt field that contains the timestamp, such as ts or event.time",
   valueHint: "NAME",
 };
 
@@ -73,7 +73,7 @@ export const SEARCH_ARGS: ArgsDef = {
     alias: "l",
     description: "Print only the names of files with matches",
   },
-  "line-number": { type: "boolean", alias: "n", description: "Print the number of each line" },
+  "line-number": { type: "boolean", alias: "n", description: "Print line numbers" },
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
   multiline: MULTILINE_ARG,
@@ -100,7 +100,7 @@ export const STORE_ARGS: ArgsDef = {
   },
   "schema-store": {
     type: "string",
-    description: "With --remote-schema: which of its stores has that file",
+    description: "With --remote-schema: the store that contains the schema file",
     valueHint: "NAME",
   },
 };
@@ -118,7 +118,7 @@ export const LINE_ARGS: ArgsDef = {
     ...OUTPUT_ARG,
     options: ["default", "raw", "jsonl", "lines", "github", "pretty"],
     description:
-      "Output format; lines is as grep prints them, github marks them in GitHub Actions, pretty lays out JSON and logfmt",
+      "Output format; lines is like grep, github prints GitHub Actions annotations, pretty reformats JSON and logfmt",
   },
   "output-timestamp-format": {
     type: "enum",
@@ -126,25 +126,25 @@ export const LINE_ARGS: ArgsDef = {
     default: "rfc3339",
     description: "Format of printed timestamps",
   },
-  "no-labels": { type: "boolean", description: "Leave labels out" },
+  "no-labels": { type: "boolean", description: "Do not print labels" },
   "exclude-label": {
     type: "string",
-    description: "Label to leave out, may be repeated",
+    description: "Label to omit, may be repeated",
     valueHint: "NAME",
   },
   "include-label": {
     type: "string",
-    description: "The only labels to print, may be repeated",
+    description: "Print only this label, may be repeated",
     valueHint: "NAME",
   },
   "include-common-labels": {
     type: "boolean",
-    description: "Print labels that all lines share with each line",
+    description: "Print common labels on every line",
   },
   "labels-length": {
     type: "string",
     valueHint: "N",
-    description: "Width that labels are padded to",
+    description: "Pad labels to this width",
     default: "0",
   },
   pager: {

@@ -60,7 +60,7 @@ Examples:
 async function query(rawArgs: readonly string[], { instant = false } = {}): Promise<number> {
   const flags = parseQueryFlags(rawArgs);
   const [text, ...files] = flags.positionals;
-  if (text === undefined) throw new UsageError("a query is wanted");
+  if (text === undefined) throw new UsageError("a query is required");
   try {
     return await runQuery(flags, { text, files, instant });
   } catch (error) {
@@ -126,15 +126,16 @@ function withQuiet(flags: Flags): Flags {
  */
 function searchesFiles(flags: Flags, text: string, files: readonly string[]): boolean {
   if (flags.on("stdin") && files.length > 0)
-    throw new UsageError("either --stdin or files, not both");
+    throw new UsageError("use either --stdin or files, not both");
   if (flags.on("stdin") || files.length > 0) return true;
   const hasExplicitSource = flags.given("addr") || !isServer(flags);
   if (hasExplicitSource || !hasNoSelector(text, parseSearchFlags(flags))) return false;
-  if (existsSync(text)) throw new UsageError(`${text} is a file: want a text or a query before it`);
+  if (existsSync(text))
+    throw new UsageError(`${text} is a file; put the search text or query before it`);
   // A terminal, or /dev/null as under cron: nothing was piped in.
   if (fstatSync(0).isCharacterDevice()) {
     throw new UsageError(
-      `"${text}" names no streams of a server, such as {app="shop"}: name files to search, or pipe lines in`,
+      `a server query needs a stream selector, such as {app="shop"}; to search files for "${text}", list them or pipe them in`,
     );
   }
   return true;

@@ -127,8 +127,7 @@ export async function searchFiles(
     skipsLineLabels: isPlainSearch(request.text, search) && (isCounted || printsTextOnly),
   });
   if (isCounted) {
-    if (response.kind !== "lines")
-      throw new UsageError("-c and -l go with lines, and this query gives numbers");
+    if (response.kind !== "lines") throw new UsageError("-c and -l do not apply to a metric query");
     const isLiteral = isPlainSearch(request.text, search) && !NON_LITERAL_FLAGS.some(flags.given);
     const counts = isLiteral
       ? await countLiteral(request.text, search.ignoresCase, files)
@@ -206,7 +205,7 @@ function findUncheckedReason(
   );
   return (
     untimed &&
-    `${escapeForTerminal(untimed.name)} was not checked: its lines have no times, and may be in the range`
+    `${escapeForTerminal(untimed.name)} was not checked: its lines have no timestamps, and may be in the range`
   );
 }
 
@@ -220,7 +219,7 @@ async function follow(
   }: InputFilesOptions &
     FileQueryOptions & { printer: PrinterOptions; adapt: (files: InputFiles) => UserQuery },
 ): Promise<number> {
-  if (patterns.length === 0) throw new UsageError("piped input is followed anyway: leave out -f");
+  if (patterns.length === 0) throw new UsageError("piped input is always followed; omit -f");
   const stop = new AbortController();
   const removeHandlers = onStop(["SIGINT", "SIGTERM"], () => stop.abort());
   try {

@@ -24,7 +24,7 @@ export interface TextSearch {
 
 export function parseSearchFlags(flags: Flags): TextSearch {
   if (flags.on("fixed-strings") && flags.on("extended-regexp"))
-    throw new UsageError("either -F or -E, not both");
+    throw new UsageError("use either -F or -E, not both");
   return {
     isRegex: flags.on("extended-regexp"),
     isFixed: flags.on("fixed-strings"),
@@ -99,7 +99,7 @@ export function searchToLogql(text: string, selector: string, search: TextSearch
   for (const [name, isOn] of Object.entries(search))
     if (isOn)
       throw new UsageError(
-        `${FLAG_HINTS[name as keyof TextSearch]} goes with words, and this is a query`,
+        `${FLAG_HINTS[name as keyof TextSearch]} applies only to a text search, not to a LogQL query`,
       );
   if (!/^\s*[|!]/.test(text)) return withSelector(text, selector);
   const fullQuery = `${selector} ${text}`;

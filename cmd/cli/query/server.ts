@@ -81,7 +81,9 @@ async function tryOpenStream(
   try {
     const stream = await openStream(client, params, quiet, linesRequest(userQuery));
     if (stream === undefined && isNeeded) {
-      throw new Error("the server cannot do this: it has no streams of lines, as lokits has");
+      throw new Error(
+        "this requires streaming responses, which the server does not support; use a lokits server",
+      );
     }
     return stream;
   } catch (error) {

@@ -25,11 +25,11 @@ export function missingTimeRemarks(inputs: readonly InputFile[]): string[] {
   return [
     ...withFileNames(
       inputs.filter(hasNoTimes),
-      `no time was found in the lines, so the modification time is used ${hint}`,
+      `no timestamp was found in the lines, so the modification time is used ${hint}`,
     ),
     ...withFileNames(
       inputs.filter((input) => untimed(input) > 0),
-      `no time was found in ${count} of the lines, so that of the line before is used ${hint}`,
+      `no timestamp was found in ${count} of the lines, so the previous line's timestamp is used ${hint}`,
     ),
   ];
 }

@@ -58,7 +58,7 @@ const TIMEOUT_MS = 10_000;
 async function ring(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
   const seed = flags.text("join") ?? flags.positionals[0];
-  if (seed === undefined) throw new UsageError("--join HOST is wanted: a member of the cluster");
+  if (seed === undefined) throw new UsageError("--join HOST is required: a member of the cluster");
   const keyring = await readKeyring(flags.text("secret-file"));
   // A member that is still in `accept` mode responds unencrypted.
   const envelope = new Envelope({ label: flags.text("label") ?? "", keyring, mode: () => "send" });

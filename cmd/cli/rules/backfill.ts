@@ -27,6 +27,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { rulerNetwork } from "../../server/ruler/ruler-network.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { parseWindow } from "../../terminal/time-flags.ts";
 import { openBucketQuerier, printWarnings } from "../logcli/loki-api.ts";
@@ -36,7 +37,6 @@ import {
   INTERVAL_ARG,
   parseIntervalMs,
   parseToolFlags,
-  pluralize,
   readValidRuleFiles,
 } from "./rule-files.ts";
 
@@ -47,12 +47,12 @@ const args: ArgsDef = {
   "remote-write": {
     type: "string",
     valueHint: "URL",
-    description: "Send the samples there and print none; user and password may be in it",
+    description: "Send samples to this URL instead of printing them; it may include credentials",
   },
   "remote-write-token-file": {
     type: "string",
     valueHint: "FILE",
-    description: "Bearer token for it",
+    description: "File with the bearer token for --remote-write",
   },
   ...STORE_ARGS,
   ...CLIENT_ARGS,
@@ -63,7 +63,7 @@ const args: ArgsDef = {
 export const command: CommandDef = defineCommand({
   meta: {
     name: "rules backfill",
-    description: `Evaluate recording rules over the past, as OpenMetrics or remote write
+    description: `Evaluate recording rules on past logs, as OpenMetrics or remote write
 
 Examples:
   lokits rules backfill shop.yaml --from 2026-11-01 --to 2026-11-08 > shop.om
@@ -84,7 +84,7 @@ const REMOTE_WRITE_WINDOW_MS = 1_800_000;
 async function run(flags: Flags): Promise<number> {
   const now = runtime.clock.now();
   const { start, end = now } = parseWindow(flags, now);
-  if (start === undefined) throw new UsageError("--from or --since is wanted");
+  if (start === undefined) throw new UsageError("--from or --since is required");
   const fullRange = { firstMs: nsToMsCeil(start), lastMs: nsToMs(end) };
   const write = createRemoteWriter(flags);
   const recordings = await loadRecordingRules(flags);
@@ -213,7 +213,7 @@ function createRemoteWriter(
       const failure = await deliver(endpoint, request, network);
       if (failure === undefined) return;
       const hint = /out of (bounds|order)|too old/.test(failure.text)
-        ? "; Prometheus takes old samples only within its out_of_order_time_window"
+        ? "; Prometheus accepts old samples only within its out_of_order_time_window"
         : "";
       if (!failure.isRetryable || attempt === ATTEMPTS_MAX)
         throw new Error(

@@ -3,6 +3,7 @@ import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { lintRules } from "../../../core/ruler/tools/lint.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
 import {
   FILES_ARG,
   type Finding,
@@ -12,7 +13,6 @@ import {
   type NamedFile,
   parseIntervalMs,
   parseToolFlags,
-  pluralize,
   REPORT_ARG,
   readRuleFiles,
 } from "./rule-files.ts";

@@ -13,7 +13,7 @@ import { parseDuration } from "../../terminal/time-flags.ts";
 
 export const FILES_ARG = {
   type: "positional",
-  description: "Files, or folders with files that end in .yaml or .yml",
+  description: "Files, or directories of .yaml and .yml files",
   required: true,
 } as const;
 
@@ -22,21 +22,21 @@ export const REPORT_ARG: ArgsDef[string] = {
   alias: "o",
   options: ["default", "jsonl", "github"],
   default: "default",
-  description: "How findings are printed",
+  description: "Output format",
 };
 
 export const INTERVAL_ARG = {
   type: "string",
   valueHint: "DURATION",
   default: "1m",
-  description: "Evaluation interval of groups that set none",
+  description: "Default evaluation interval of rule groups",
 } as const;
 
 /** A ruler ignores a second document, so a sync would delete its groups. */
 const SECOND_DOCUMENT = {
   kind: "rule",
   text: "only the first YAML document is read",
-  advice: "give each document a file of its own",
+  advice: "put each document in a separate file",
 } as const;
 
 export interface NamedFile extends RuleFile {
@@ -53,7 +53,7 @@ export function parseToolFlags(rawArgs: readonly string[], args: ArgsDef): Flags
   const client =
     "addr" in args ? { repeatable: CLIENT_REPEATABLE, environment: CLIENT_ENVIRONMENT } : {};
   const flags = parseFlags(rawArgs.slice(1), { args, ...client });
-  if (flags.positionals.length === 0) throw new UsageError("files or folders are wanted");
+  if (flags.positionals.length === 0) throw new UsageError("files or folders are required");
   return flags;
 }
 
@@ -87,7 +87,7 @@ export async function readYamlFiles(
     }
   }
   if (texts.size === 0 && names.length > 0)
-    throw new Error(`${names.join(", ")}: no files of ${kind} that end in .yaml or .yml`);
+    throw new Error(`${names.join(", ")}: no .yaml or .yml files with ${kind}`);
   return texts;
 }
 
@@ -134,8 +134,4 @@ export function formatFinding(
   return escapeForTerminal(
     `${file}:${line}:${column}: ${level === "warn" ? "warning: " : ""}${message}`,
   );
-}
-
-export function pluralize(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -27,10 +27,10 @@ Examples:
 Tools:
   rules check     Report what a ruler would reject
   rules lint      Also find likely mistakes
-  rules test      Run unit tests: lines in, alerts out
+  rules test      Run unit tests for rules
   rules diff      Compare files with a server's rules
   rules sync      Upload rule files to a server
-  rules backfill  Evaluate recording rules over the past`,
+  rules backfill  Evaluate recording rules on past logs`,
   },
   args: {},
   run: ({ rawArgs: [word = ""] }) => {

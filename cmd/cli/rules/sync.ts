@@ -13,25 +13,20 @@ import { excerpt } from "../../client/response.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
-import {
-  FILES_ARG,
-  type NamedFile,
-  parseToolFlags,
-  pluralize,
-  readValidRuleFiles,
-} from "./rule-files.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
+import { FILES_ARG, type NamedFile, parseToolFlags, readValidRuleFiles } from "./rule-files.ts";
 
 const PATH = "/loki/api/v1/rules";
 
 const syncArgs: ArgsDef = {
   files: FILES_ARG,
-  prune: { type: "boolean", description: "Also delete the namespaces that no file has" },
+  prune: { type: "boolean", description: "Also delete namespaces that are not in the files" },
   output: {
     type: "enum",
     alias: "o",
     options: ["default", "jsonl"],
     default: "default",
-    description: "How changes are printed",
+    description: "Output format",
   },
   ...CLIENT_ARGS,
 };
@@ -126,7 +121,7 @@ async function fetchNamespaces(client: Client): Promise<Namespaces> {
         ] as const,
     );
   if (yaml.problems.some(({ kind }) => kind !== "rule"))
-    throw new Error(`the server's answer is no list of rules: ${excerpt(text)}`);
+    throw new Error(`the server's response is not a list of rules: ${excerpt(text)}`);
   return new Map(namespaces);
 }
 
@@ -148,7 +143,7 @@ async function apply(client: Client, { action, namespace, group, after }: Change
   } catch (cause) {
     const [message] = (cause as Error).message.split(" attempts remaining");
     const hint = /rule local store/.test(message!)
-      ? "; the server only reads its folder of rules, unless ruler.storage.local.writable is set"
+      ? "; the server's rule directory is read-only unless ruler.storage.local.writable is set"
       : "";
     throw new Error(`${action} ${namespace}/${group}: ${message}${hint}`, { cause });
   }

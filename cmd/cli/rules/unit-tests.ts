@@ -6,13 +6,13 @@ import { readTestFile } from "../../../core/ruler/tools/test-file.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
 import {
   FILES_ARG,
   type Finding,
   formatFinding,
   listErrors,
   parseToolFlags,
-  pluralize,
   REPORT_ARG,
   readRuleFiles,
   readYamlFiles,
@@ -20,14 +20,14 @@ import {
 
 const args: ArgsDef = {
   files: FILES_ARG,
-  run: { type: "string", description: "Only tests whose name has this text" },
+  run: { type: "string", description: "Run only tests whose name contains this text" },
   output: REPORT_ARG,
 };
 
 export const command: CommandDef = defineCommand({
   meta: {
     name: "rules test",
-    description: `Run unit tests of rules: lines in, alerts out
+    description: `Test rules against sample lines and expected alerts
 
 Examples:
   lokits rules test shop.test.yaml

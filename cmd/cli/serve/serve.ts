@@ -71,7 +71,7 @@ export async function serve(
     await app.stop();
   } catch (error) {
     // Unflushed data is in the WAL, and the next start replays it.
-    app.logger.log("error", "lokits stopped, and not all was done that a stop does", {
+    app.logger.log("error", "lokits stopped, but the shutdown was incomplete", {
       err: error,
     });
     return exitSoon(1);
@@ -109,7 +109,7 @@ async function verifyConfig(settings: VerifiedSettings): Promise<number> {
   if (loaded.listTargets) {
     for (const warning of warnings) logger.log("warn", warning);
     await print([targetsPage({ legacy: loaded.config.bool("legacy_read_target") })]);
-    console.error(`this release starts ${SUPPORTED_TARGETS.join(", ")}`);
+    console.error(`supported targets: ${SUPPORTED_TARGETS.join(", ")}`);
     return 0;
   }
   const { wrong, missing } = await findStartProblems(settings);

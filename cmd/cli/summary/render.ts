@@ -8,6 +8,7 @@ import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import type { Zone } from "../../../core/lib/go/zone.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
 
 export interface RenderOptions {
   /** The maximum number of rows in each list. */
@@ -232,10 +233,6 @@ function sparkline(name: string, counts: readonly number[]): string[] {
     : [
         `  ${name.padEnd(8)} ${counts.map((count) => BARS[Math.ceil((8 * count) / max)]).join("")} ≤${max}`,
       ];
-}
-
-function pluralize(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 function formatDuration(ms: number): string {

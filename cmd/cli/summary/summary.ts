@@ -45,7 +45,7 @@ const args: ArgsDef = {
   files: {
     type: "positional",
     description:
-      "Files, folders or archives; none for standard input; or a log query for a bucket or server",
+      "Files, folders or archives; standard input by default; or a log query for a bucket or server",
     required: false,
   },
   baseline: {
@@ -56,7 +56,7 @@ const args: ArgsDef = {
   "baseline-offset": {
     type: "string",
     valueHint: "DURATION",
-    description: "Compare with the same time range so much earlier",
+    description: "Compare with the same time range shifted back by this duration",
   },
   "baseline-from": {
     type: "string",
@@ -71,7 +71,7 @@ const args: ArgsDef = {
   top: {
     type: "string",
     valueHint: "N",
-    description: `Rows of each list, at most ${TOP_MAX}`,
+    description: `Rows per list, at most ${TOP_MAX}`,
     default: "5",
   },
   output: {
@@ -87,7 +87,7 @@ const args: ArgsDef = {
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
-  quiet: { type: "boolean", alias: "q", description: "No progress on stderr" },
+  quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
 
 export const command = defineCommand({
@@ -161,7 +161,7 @@ async function run(flags: Flags): Promise<number> {
   const hasWindow = (window.start ?? window.end) !== undefined;
   if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
     for (const { name } of texts.filter(hasNoTimes))
-      note(`${name}: no time was found in the lines, so all of them were read`);
+      note(`${name}: no timestamp was found in the lines, so all of them were read`);
   guessedTimeRemarks(texts, zone.name, {
     isZoneGiven: flags.given("timezone") || !hasWindow,
   }).forEach(warn);
@@ -186,7 +186,7 @@ function parseQueryArgument(flags: Flags): string | undefined {
   ) {
     if (second !== undefined)
       throw new UsageError(
-        "either a query or files; to filter files, pipe lokits query -o raw into summary",
+        "specify either a query or files; to filter files, pipe lokits query -o raw into summary",
       );
     if (!flags.given("baseline"))
       for (const name of ["time-format", "timestamp-field"].filter(flags.given))
@@ -196,7 +196,7 @@ function parseQueryArgument(flags: Flags): string | undefined {
   if (flags.given("addr") || hasBucketFlag(flags))
     throw new UsageError('a bucket or server needs a query, such as {app="shop"}');
   if (first === undefined && fstatSync(0).isCharacterDevice())
-    throw new UsageError("name files or a query, or pipe lines in");
+    throw new UsageError("specify files or a query, or pipe logs to standard input");
   return undefined;
 }
 
@@ -207,7 +207,7 @@ function parseBaselineWindow(
 ): (Window & { scale: number }) | undefined {
   const [offset, from, to] = ["baseline-offset", "baseline-from", "baseline-to"].map(flags.text);
   if (["baseline", "baseline-offset", "baseline-from"].filter(flags.given).length > 1)
-    throw new UsageError("only one of --baseline, --baseline-offset and --baseline-from");
+    throw new UsageError("use only one of --baseline, --baseline-offset and --baseline-from");
   if (to !== undefined && from === undefined)
     throw new UsageError("--baseline-to needs --baseline-from");
   if (offset === undefined && from === undefined) return undefined;

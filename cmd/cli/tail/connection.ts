@@ -1,6 +1,7 @@
 /** One WebSocket connection of `tail`, and why it ended. */
 
 import type { Client } from "../../client/client.ts";
+import { runtime } from "../../platform/runtime.ts";
 import { describeConnectionError, excerpt } from "../../client/response.ts";
 import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
 
@@ -100,20 +101,13 @@ export async function diagnoseConnection(client: Client, target: string): Promis
     const request = { headers: client.headers, ...client.transport, signal };
     const response = await fetchWithTransport(client.base + target, request);
     const text = excerpt(await response.text());
-    return `${client.base} answers ${response.status} and no WebSocket${text === "" ? "" : `: ${text}`}`;
+    return `${client.base} returned ${response.status} instead of a WebSocket upgrade${text === "" ? "" : `: ${text}`}`;
   } catch (error) {
-    return `no connection to ${client.base}: ${describeConnectionError(error)}`;
+    return `cannot connect to ${client.base}: ${describeConnectionError(error)}`;
   }
 }
 
 /** Sleeps, and returns early on abort. */
 export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    const wake = () => {
-      clearTimeout(timer);
-      resolve();
-    };
-    signal.addEventListener("abort", wake, { once: true });
-  });
+  await runtime.clock.sleep(ms, signal).catch((error) => { if (!signal.aborted) throw error; });
 }

@@ -126,7 +126,7 @@ function parseFrame(text: string): Frame {
   try {
     return JSON.parse(text) as Frame;
   } catch {
-    throw new Error(`a frame of the tail is no JSON: ${excerpt(text)}`);
+    throw new Error(`a tail frame is not valid JSON: ${excerpt(text)}`);
   }
 }
 

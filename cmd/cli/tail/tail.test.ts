@@ -183,17 +183,20 @@ test("tail reports an invalid frame, a rejected upgrade and --stdin", async () =
     async (addr) => {
       const run = await lokits(["tail", "{}", ...addr, "-q"]);
       assert.deepEqual([run.code, run.stdout], [1, ""]);
-      assert.match(run.stderr, /^lokits tail: a frame of the tail is no JSON: <html>\n$/);
+      assert.match(run.stderr, /^lokits tail: a tail frame is not valid JSON: <html>\n$/);
     },
   );
   const rejecting = Bun.serve({ port: 0, fetch: () => new Response("no org id", { status: 401 }) });
   try {
     const run = await lokits(["tail", "{}", "--addr", rejecting.url.href, "-q"]);
-    assert.match(run.stderr, /Tailing logs failed: \S+ answers 401 and no WebSocket: no org id\n$/);
+    assert.match(
+      run.stderr,
+      /Tailing logs failed: \S+ returned 401 instead of a WebSocket upgrade: no org id\n$/,
+    );
     assert.equal(run.code, 1);
   } finally {
     await rejecting.stop(true);
   }
   const stdin = await lokits(["query", "-t", "{}", "--stdin"]);
-  assert.deepEqual([stdin.code, /piped input is followed anyway/.test(stdin.stderr)], [2, true]);
+  assert.deepEqual([stdin.code, /piped input is always followed/.test(stdin.stderr)], [2, true]);
 });

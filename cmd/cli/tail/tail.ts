@@ -42,11 +42,11 @@ const args: ArgsDef = {
     default: "1h",
     valueHint: "DURATION",
   },
-  from: { type: "string", description: "Begin with lines since this time", valueHint: "TIME" },
+  from: { type: "string", description: "Start from this time", valueHint: "TIME" },
   "delay-for": {
     type: "string",
     valueHint: "N",
-    description: "Seconds that lines are held back for slow senders, 0 to 5",
+    description: "Seconds to wait for late lines, 0 to 5",
     default: "0",
   },
   ...LINE_ARGS,
@@ -77,7 +77,7 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
     environment: CLIENT_ENVIRONMENT,
   });
   const [query] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is wanted");
+  if (query === undefined) throw new UsageError("a query is required");
   rejectExtraArgs(flags, args);
   return await follow(flags, query).catch((error) => {
     throw withSyntaxHint(error, query);
@@ -121,7 +121,7 @@ export async function follow(flags: Flags, query: string): Promise<number> {
     if (failures++ >= tries) {
       throw new Error(
         everOpen
-          ? `no connection after ${RECONNECTS_MAX} tries: ${reason}`
+          ? `no connection after ${RECONNECTS_MAX} attempts: ${reason}`
           : `Tailing logs failed: ${reason}`,
       );
     }
@@ -156,7 +156,7 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
     return true;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    console.error(`Lines that came meanwhile may be missing: ${reason}`);
+    console.error(`Lines sent while disconnected may be missing: ${reason}`);
     return false;
   } finally {
     printer.resume();

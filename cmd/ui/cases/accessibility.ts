@@ -6,34 +6,37 @@ import { pageTest, SHOP } from "../testing/fixture.ts";
 
 const SCREENSHOTS = new URL("../../../fixtures/page/", import.meta.url);
 
-pageTest("screens: the search, and the README's pictures of it", async ({ page, user, open }) => {
-  await open('{namespace="shop"} != "GET"');
-  await user.waitForText(/1,000 of 3,\d+ lines/);
-  await user.selectMinutes(35, 45);
-  await page.mouse.move(0, 0);
-  await user.pressKeys("e");
-  await page.locator("#lines").evaluate((list) => list.scrollBy(0, 15 * 24));
-  await user.pressKeys("e", "Enter");
-  await user.waitForText("Lines around");
-  await page.locator("#lines").blur();
-  for (const colorScheme of ["dark", "light"] as const) {
-    await page.emulateMedia({ colorScheme });
-    const screenshot = await page.screenshot();
-    assert.ok(screenshot.length <= 200_000, `${screenshot.length} bytes`);
-    if (process.env["LOKITS_PICTURES"] === undefined) continue;
-    await mkdir(SCREENSHOTS, { recursive: true });
-    await writeFile(new URL(`${colorScheme}.png`, SCREENSHOTS), screenshot);
-  }
-  await checkAccessibility(page, "search");
-});
+pageTest(
+  "the search screen is accessible, and its screenshots are small",
+  async ({ page, user, open }) => {
+    await open('{namespace="shop"} != "GET"');
+    await user.waitForText(/1,000 of 3,\d+ lines/);
+    await user.selectMinutes(35, 45);
+    await page.mouse.move(0, 0);
+    await user.pressKeys("e");
+    await page.locator("#lines").evaluate((list) => list.scrollBy(0, 15 * 24));
+    await user.pressKeys("e", "Enter");
+    await user.waitForText("Show context");
+    await page.locator("#lines").blur();
+    for (const colorScheme of ["dark", "light"] as const) {
+      await page.emulateMedia({ colorScheme });
+      const screenshot = await page.screenshot();
+      assert.ok(screenshot.length <= 200_000, `${screenshot.length} bytes`);
+      if (process.env["LOKITS_PICTURES"] === undefined) continue;
+      await mkdir(SCREENSHOTS, { recursive: true });
+      await writeFile(new URL(`${colorScheme}.png`, SCREENSHOTS), screenshot);
+    }
+    await checkAccessibility(page, "search");
+  },
+);
 
-pageTest("screens: dialogs, which give the focus back", async ({ page, user, open }) => {
+pageTest("dialogs are accessible and restore focus when closed", async ({ page, user, open }) => {
   await open('{app="payments"} |= "certificate"', { cols: "level" });
   for (const path of [
     ["Share"],
     ["Saved"],
     ["Download"],
-    ["Keys"],
+    ["Keyboard shortcuts"],
     ["Table"],
     ["View", "Columns"],
     ["View", "Plain text"],
@@ -49,19 +52,19 @@ pageTest("screens: dialogs, which give the focus back", async ({ page, user, ope
   }
   const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const light = await background();
-  await user.activate("Light or dark");
+  await user.activate("Toggle theme");
   await page.reload();
   assert.notEqual(await background(), light);
-  await user.activate("Light or dark");
+  await user.activate("Toggle theme");
   await user.activate("View");
   await checkAccessibility(page, "view");
   await user.fill("Time", "soon", "Enter");
-  await user.waitForText("That is no time");
+  await user.waitForText("Invalid time range");
   await checkAccessibility(page, "time");
 });
 
 pageTest(
-  "screens: on a phone fields are a sheet",
+  "the field list opens as a sheet on a phone",
   async ({ page, user, open }) => {
     await page.setViewportSize({ width: 320, height: 640 });
     await open(SHOP);
@@ -74,13 +77,13 @@ pageTest(
   { ownTab: true },
 );
 
-pageTest("screens: a search that finds nothing says why", async ({ page, user, open }) => {
+pageTest("an empty result explains its cause", async ({ page, user, open }) => {
   await open('{app="payments"} |= "error" | json | total > 1000');
   await user.waitForText(/\|= "error"102/, "tr");
   await checkAccessibility(page, "filtered");
   await user.fill("Query", '{app="nothing"}', "Enter");
   await user.waitForText("No stream has these labels");
   await user.fill("Query", '{pod="archive-1"}', "Enter");
-  await user.activate("Go there");
+  await user.activate("Jump to newest");
   await user.waitForText(/^500 lines/, ".result-bar");
 });

@@ -74,7 +74,7 @@ pageTest(
       assert.equal(await page.evaluate(() => isSecureContext), false);
       await user.fill("Name", "ann");
       await user.fill("Password", "wrong", "Enter");
-      await user.waitForText("Name or password is wrong");
+      await user.waitForText("Invalid name or password");
       await checkAccessibility(page, "sign-in");
       await user.activate(/^Stay signed in/);
       await user.fill("Password", PASSWORD, "Enter");
@@ -97,7 +97,7 @@ pageTest(
       await expectLines("cake sold", "tea sold");
 
       for (const name of ["Deletes", "New delete"]) await user.activate(name);
-      await user.fill("Lines of this query", '{app="till"} |= "tea"');
+      await user.fill("Log query", '{app="till"} |= "tea"');
       for (const name of ["Delete 1 line", "Search"]) await user.activate(name);
       await expectLines("cake sold");
       for (const name of ["Deletes", "Undo"]) await user.activate(name);
@@ -105,10 +105,10 @@ pageTest(
       await user.activate("ann · shop");
       await checkAccessibility(page, "tenants");
       await user.activate("bank");
-      await user.waitForText("you need the right admin");
+      await user.waitForText("you need the permission admin");
       await user.activate("Search");
       await expectLines("loan paid", "loan given");
-      for (const name of ["ann · bank", "All together"]) await user.activate(name);
+      for (const name of ["ann · bank", "All tenants"]) await user.activate(name);
       await expectLines("cake sold", "loan paid", "loan given", "tea sold");
       await user.pressKeys("j", "c");
       await user.waitForText("tea sold", "dialog");

@@ -18,7 +18,7 @@ const SAMPLES: readonly (readonly [sent: string, shown?: string])[] = [
 ];
 
 pageTest(
-  "markup, ANSI codes, marks of direction, lone surrogates and NUL appear as written",
+  "markup, ANSI codes, bidirectional controls, lone surrogates and NUL appear as written",
   async ({ page, user, open, url, endMs }) => {
     await push(
       url,
@@ -28,7 +28,7 @@ pageTest(
     );
     const shown = SAMPLES.map(([sent, shown = sent]) => shown);
     await open('{app="odd"}');
-    await user.waitForText("hue", ".text .a-red");
+    await user.waitForText("hue", ".text .ansi-red");
     await user.pressKeys("j", "Enter");
     await user.waitForText("a⟪U+D800⟫b", ".field");
     const links = await page

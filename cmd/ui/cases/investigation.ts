@@ -11,7 +11,7 @@ import { shopStreams } from "../testing/server.ts";
 
 const CAUSE = "the certificate of pay.example has expired";
 
-taskTest("job 1: what went wrong at a time", async ({ page, user, open, endMs }) => {
+taskTest("find the cause of errors at a given time", async ({ page, user, open, endMs }) => {
   await open(SHOP);
   await user.fill("Time", formatHourMinute(endMs - 25 * MINUTE), "Enter");
   await user.waitForText(/1,000 of 2,\d+ lines/);
@@ -27,7 +27,7 @@ taskTest("job 1: what went wrong at a time", async ({ page, user, open, endMs })
     await user.activate(page.locator(".line.warn"));
   }
   await user.waitForText(CAUSE, ".line.current");
-  await user.activate("Lines around", "c");
+  await user.activate("Show context", "c");
   await user.waitForText(CAUSE, "dialog .marked");
   assert.equal(await page.locator("dialog li").count(), 21);
   if (!user.byKeyboard) await checkAccessibility(page, "around");
@@ -39,7 +39,7 @@ taskTest("job 1: what went wrong at a time", async ({ page, user, open, endMs })
   await user.waitForText(CAUSE, "dialog .marked");
 });
 
-taskTest("job 3: a link shows others the same", async ({ page, user, open }) => {
+taskTest("a shared link restores the view and the selected line", async ({ page, user, open }) => {
   await open('{app="checkout"}', { from: "now-3h", to: "now", cols: "order:8" });
   await user.activate(page.locator("#line-0"), "j");
   const text = await page.locator(".current .text").innerText();
@@ -54,7 +54,7 @@ taskTest("job 3: a link shows others the same", async ({ page, user, open }) => 
   await user.waitForText(text, "dialog .marked");
 });
 
-taskTest("job 6: errors jumped, what is different", async ({ page, user, open }) => {
+taskTest("compare an error spike with the rest of the range", async ({ page, user, open }) => {
   await open(SHOP);
   await user.waitForText("error 204");
   await user.selectMinutes(35, 45);
@@ -68,7 +68,7 @@ taskTest("job 6: errors jumped, what is different", async ({ page, user, open })
   await user.waitForText(/^204 lines/, ".result-bar");
 });
 
-taskTest("job 7: one request in all services", async ({ page, user, open }) => {
+taskTest("trace a request across services", async ({ page, user, open }) => {
   await open('{app="checkout"} |= "A-1420"');
   await (user.byKeyboard ? user.pressKeys("j", "Enter") : user.activate(page.locator("#line-0")));
   await user.activate("Find A-1420 in all streams");
@@ -83,12 +83,12 @@ taskTest("job 7: one request in all services", async ({ page, user, open }) => {
   assert.deepEqual(await page.locator("mark").allTextContents(), Array(5).fill("A-1420"));
 });
 
-taskTest("job 9: a download has every line, loaded or not", async ({ page, user, open, endMs }) => {
+taskTest("a download includes lines that are not loaded", async ({ page, user, open, endMs }) => {
   await open('{app="checkout"}');
   await user.activate("Download");
   await user.activate("JSON lines");
   if (user.byKeyboard) await user.activate("Compress with gzip");
-  const [file] = await Promise.all([page.waitForEvent("download"), user.activate("Save the file")]);
+  const [file] = await Promise.all([page.waitForEvent("download"), user.activate("Save file")]);
   const bytes = await readFile(await file.path());
   const lines = String(user.byKeyboard ? gunzipSync(bytes) : bytes)
     .trimEnd()

@@ -6,47 +6,47 @@ import { createStream, push } from "../testing/server.ts";
 
 async function waitForRowInView(page: Page, row: number): Promise<void> {
   await page.waitForFunction((id) => {
-    const [list, line] = ["#lines", `#line-${id}.current:not(.unseen)`].map((name) =>
+    const [list, line] = ["#lines", `#line-${id}.current:not(.visually-hidden)`].map((name) =>
       document.querySelector(name)?.getBoundingClientRect(),
     );
     return list && line && line.top >= list.top - 1 && line.bottom <= list.bottom + 1;
   }, row);
 }
 
-pageTest(
-  "list: pages come while scrolling, and the document stays small",
-  async ({ page, user, open }) => {
-    await open(SHOP);
-    await user.pressKeys("j", "End");
-    await user.waitForText("2,000 of 12,602 lines");
-    await user.activate("Load all");
-    await user.waitForText(/^12,602 lines/, ".result-bar");
-    await user.pressKeys("j", "End");
-    await waitForRowInView(page, 12_601);
-    assert.ok((await page.locator("*").count()) < 500);
-    await user.fill("Find in loaded lines", "CERTIFICATE", "Shift+Enter", "Escape");
-    await user.waitForText("2 found");
-    await user.waitForText("has expired", ".current");
-    await user.pressKeys("N");
-    await user.waitForText("was renewed", ".current");
-  },
-);
-
-pageTest("list: the current row is in sight when rows are tall", async ({ page, user, open }) => {
-  await open('{pod="archive-1"}', { from: "now-7d", wrap: "1" });
-  await user.pressKeys("j");
-  for (const [key, row] of [
-    ["End", 499],
-    ["k", 498],
-    ["Home", 0],
-  ] as const) {
-    await user.pressKeys(key);
-    await waitForRowInView(page, row);
-  }
+pageTest("the list loads pages on scroll and keeps the DOM small", async ({ page, user, open }) => {
+  await open(SHOP);
+  await user.pressKeys("j", "End");
+  await user.waitForText("2,000 of 12,602 lines");
+  await user.activate("Load all");
+  await user.waitForText(/^12,602 lines/, ".result-bar");
+  await user.pressKeys("j", "End");
+  await waitForRowInView(page, 12_601);
+  assert.ok((await page.locator("*").count()) < 500);
+  await user.fill("Find in loaded lines", "CERTIFICATE", "Shift+Enter", "Escape");
+  await user.waitForText("2 found");
+  await user.waitForText("has expired", ".current");
+  await user.pressKeys("N");
+  await user.waitForText("was renewed", ".current");
 });
 
 pageTest(
-  "list: repeats and stack traces fold, long lines are cut, JSON is a tree",
+  "the list keeps the current row visible when rows are tall",
+  async ({ page, user, open }) => {
+    await open('{pod="archive-1"}', { from: "now-7d", wrap: "1" });
+    await user.pressKeys("j");
+    for (const [key, row] of [
+      ["End", 499],
+      ["k", 498],
+      ["Home", 0],
+    ] as const) {
+      await user.pressKeys(key);
+      await waitForRowInView(page, row);
+    }
+  },
+);
+
+pageTest(
+  "the list collapses repeats and stack traces, truncates lines and expands JSON",
   async ({ page, user, open, url, endMs }) => {
     const lines = [
       "server started",
@@ -58,7 +58,7 @@ pageTest(
     await push(url, [createStream({ app: "folded" }, lines, endMs - 1)]);
     await open('{app="folded"}');
     await user.activate("View");
-    await user.activate("Fold repeated lines");
+    await user.activate("Collapse repeated lines");
     await user.waitForText("×30retry", "#line-3");
     await user.waitForText(/panic\+2 lines$/, "#line-2");
     await user.pressKeys("Escape", "j", "Enter");
@@ -68,10 +68,10 @@ pageTest(
     await user.activate(/^Show all/);
     await user.waitForText(/xend$/, ".text");
     await user.pressKeys("c");
-    await user.activate("Until the last start");
+    await user.activate("Back to the last restart");
     await user.waitForText("server started", "dialog li:first-child");
     await user.pressKeys("Escape", "?");
-    await user.activate("Single letters are keys");
+    await user.activate("Enable single-key shortcuts");
     await user.pressKeys("Escape", "j");
     assert.equal(await page.locator(".current").getAttribute("id"), "line-1");
   },

@@ -5,7 +5,7 @@ import { checkAccessibility } from "../testing/accessibility.ts";
 import { pageTest, taskTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
 
-taskTest("job 2: follow a deploy", async ({ page, user, open, url }) => {
+taskTest("live tail follows, pauses and resumes", async ({ page, user, open, url }) => {
   const app = user.byKeyboard ? "deploy-b" : "deploy-a";
   const pushLines = (...lines: string[]) => push(url, [createStream({ app }, lines)]);
   await open(`{app="${app}"}`);
@@ -25,7 +25,7 @@ taskTest("job 2: follow a deploy", async ({ page, user, open, url }) => {
   await user.waitForText(/^1 new line$/, ".live span");
   assert.equal(await page.locator("#lines").getAttribute("aria-rowcount"), "81");
   if (!user.byKeyboard) await checkAccessibility(page, "live");
-  await user.activate("Go on", "Space");
+  await user.activate("Resume", "Space");
   await user.waitForText("probe failed", ".line.error");
   await user.activate("Clear");
   await pushLines("INFO rolled back");
@@ -33,7 +33,7 @@ taskTest("job 2: follow a deploy", async ({ page, user, open, url }) => {
 });
 
 pageTest(
-  "live: dropped lines and those of a broken connection are fetched, each once",
+  "live tail fetches dropped and missed lines exactly once",
   async ({ page, user, open, url }) => {
     // This proxy drops lines as a server does for a slow client, and forwards nothing after a
     // reconnect.

@@ -8,20 +8,20 @@ import { createStream, push, startPageServer } from "../testing/server.ts";
 
 const SMALL_QUERY = '{app="payments"} |= "certificate"';
 
-taskTest("job 4: which stream eats the disk", async ({ page, user, open }) => {
+taskTest("find the stream that uses the most storage", async ({ page, user, open }) => {
   await open(SMALL_QUERY);
   await user.activate("Storage");
   await user.waitForText(/^archive2\.\d MB/, "tbody tr:first-child");
-  await user.waitForText("Free on its disk");
-  await user.activate("What would go within a day?");
-  await user.waitForText("500 lines in 1 chunk would go");
+  await user.waitForText("Free disk space");
+  await user.activate("Expiring in 24 hours");
+  await user.waitForText("500 lines in 1 chunk will expire");
   if (!user.byKeyboard) await checkAccessibility(page, "storage");
   await user.activate("Split archive by the next label");
   await user.activate("archive-1");
   await user.waitForText(/^500 lines/, ".result-bar");
 });
 
-taskTest("job 5: delete and undo", async ({ page, user, open, url, endMs }) => {
+taskTest("create and cancel a delete request", async ({ page, user, open, url, endMs }) => {
   const app = user.byKeyboard ? "cards-b" : "cards-a";
   const query = `{app="${app}"} |= "card"`;
   // The last line is exactly at the end of the range, which is exclusive.
@@ -51,12 +51,12 @@ taskTest("job 5: delete and undo", async ({ page, user, open, url, endMs }) => {
   await user.waitForText(/^2 lines/, ".result-bar");
 });
 
-taskTest("job 8: lines do not arrive", async ({ page, user, open, url, endMs }) => {
+taskTest("find out why lines were rejected", async ({ page, user, open, url, endMs }) => {
   await assert.rejects(
     push(url, [createStream({ app: "late" }, ["a", "b", "c"], endMs - 20 * 1440 * MINUTE)]),
   );
   await open('{app="late"}');
-  await user.waitForText(/refused \d lines: too old/);
+  await user.waitForText(/rejected \d lines: too old/);
   await user.activate("Server");
   await user.waitForText(/too old.*reject_old_samples_max_age/, "tr");
   await user.waitForText("active", "tr");
@@ -84,7 +84,7 @@ pageTest(
           rules: [
             {
               alert: "Always",
-              expr: 'count_over_time({app="hello"} |= "the page" [1h])',
+              expr: 'count_over_time({app="hello"} |= "the web UI" [1h])',
               labels: { team: "a" },
             },
           ],
@@ -96,15 +96,15 @@ pageTest(
         await user.activate("Alerts");
         await user.waitForText("Alwaysfiring", ".item");
         await checkAccessibility(page, "alerts");
-        await user.activate("Lines behind");
+        await user.activate("Show logs");
         await user.waitForText(/^1 line/, ".result-bar");
         await user.activate("Server");
-        await user.activate("Write memory to the store");
-        await user.waitForText("writes its memory");
+        await user.activate("Flush");
+        await user.waitForText("flush started");
         await user.activate("Storage");
-        await user.waitForText(/for ever.*In the store[1-9]/);
+        await user.waitForText(/forever.*Total size[1-9]/);
         await user.activate("Deletes");
-        await user.waitForText("compactor.retention_enabled switches it on");
+        await user.waitForText("compactor.retention_enabled enables it");
       } finally {
         await server.stop("SIGKILL");
       }
@@ -113,7 +113,7 @@ pageTest(
   { needs: ["curl"] },
 );
 
-pageTest("a server's own patterns are shown", async ({ user }) => {
+pageTest("the sidebar shows the pattern ingester's patterns", async ({ user }) => {
   const server = await startPageServer("auth_enabled: false\npattern_ingester: {enabled: true}");
   try {
     await push(server.url, [
@@ -126,7 +126,7 @@ pageTest("a server's own patterns are shown", async ({ user }) => {
     await user.visit(server.url);
     await user.activate("Search");
     await user.activate("Patterns");
-    await user.waitForText(/paid by card <_>.*the server has seen/, ".side");
+    await user.waitForText(/paid by card <_>.*recently ingested lines/, ".side");
   } finally {
     await server.stop();
   }

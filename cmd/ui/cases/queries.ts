@@ -5,12 +5,12 @@ import { lokits } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { pageTest, taskTest } from "../testing/fixture.ts";
 
-taskTest("job 10: the cost of 30 days is known before", async ({ page, user, open }) => {
+taskTest("an expensive query shows its cost before it runs", async ({ page, user, open }) => {
   await open('{app="payments"}', { from: "now-30d", to: "now" });
   await user.fill("Query", '{app="archive"} |= "copied"');
   await user.waitForText(/2 streams, 2\.\d MB/, "#query-hint");
   await user.pressKeys("Enter");
-  await user.waitForText("may read a lot", "dialog");
+  await user.waitForText("may be expensive", "dialog");
   assert.equal(await page.locator(".line").count(), 0);
   if (!user.byKeyboard) await checkAccessibility(page, "cost");
   await user.activate("Explain");
@@ -40,12 +40,12 @@ pageTest(
       [" | le", "level"],
     ]) {
       await page.keyboard.type(typed!);
-      await user.waitForText(suggestion!, "#offer-0");
+      await user.waitForText(suggestion!, "#suggestion-0");
       await user.pressKeys("Tab");
     }
     await user.pressKeys("=");
-    await user.waitForText("the query ends too early, expecting", "#query-hint");
-    await user.waitForText('"info"', "#offers");
+    await user.waitForText("unexpected end of query, expecting", "#query-hint");
+    await user.waitForText('"info"', "#suggestions");
     await checkAccessibility(page, "completion");
     await user.pressKeys("ArrowUp", "Enter", "Enter");
     const written = '{app="checkout"} | logfmt | level="info"';
@@ -60,7 +60,7 @@ pageTest(
 );
 
 pageTest(
-  "numbers have a chart, a table, and exactly their lines behind them",
+  "a metric result has a chart and a table, and links to the lines it counted",
   async ({ page, user, open }) => {
     await open('{app="payments"}');
     await user.activate("Chart by level");
@@ -72,21 +72,21 @@ pageTest(
     );
     await user.waitForText('app="web"', "tr");
     await page.locator("canvas").waitFor();
-    await checkAccessibility(page, "numbers");
+    await checkAccessibility(page, "metric");
     await user.activate("Bars");
     const count = await page.locator("tbody b").first().innerText();
-    await user.activate("Lines behind");
+    await user.activate("Show logs");
     await user.waitForText(new RegExp(`^${count} lines`), ".result-bar");
   },
 );
 
-pageTest("saved searches come back, and their filters combine", async ({ user, open }) => {
+pageTest("saved searches persist, and their filters combine", async ({ user, open }) => {
   await open('{app="web"} != "\\"status\\":200"');
   await user.activate("Saved");
-  await user.fill("Name of this search", "Failures", "Enter");
+  await user.fill("Search name", "Failures", "Enter");
   await open('{app="web"}');
   await user.activate("Saved");
-  await user.activate("Use its filters");
+  await user.activate("Apply filters");
   await user.waitForText(/^(1[5-9]|2\d)\d lines/, ".result-bar");
   await user.pressKeys("Tab", "Tab", "Tab", "Space");
   await user.waitForText(/^102 lines/, ".result-bar");
@@ -95,7 +95,7 @@ pageTest("saved searches come back, and their filters combine", async ({ user, o
 });
 
 pageTest(
-  "shared commands give the same lines",
+  "shared commands return the same lines",
   async ({ page, user, open }) => {
     await open(`{app="database"} |= "'A-1420'"`);
     await user.activate("Share");

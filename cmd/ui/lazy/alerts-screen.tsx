@@ -67,7 +67,7 @@ export function FiringAlerts({ refreshCount }: { refreshCount: number }) {
     value?.rules.filter(({ state }) => state === "firing").map(({ name }) => name) ?? [];
   if (names.length === 0) return null;
   return (
-    <p class="problem">
+    <p class="error-message">
       <a href={viewUrl({ screen: "alerts" })}>{pluralize(names.length, "alert")} firing</a>:{" "}
       {abbreviate(names.join(", "))}
     </p>
@@ -88,7 +88,7 @@ export function AlertsScreen() {
           <>
             <ErrorMessage text={warnings.join("\n")} />
             {rules.length === 0 && (
-              <p class="soft">
+              <p class="muted">
                 This process evaluates no rules for this tenant. Add some with{" "}
                 <code>lokits rules sync</code>.
               </p>
@@ -104,7 +104,7 @@ export function AlertsScreen() {
                   </a>
                   {!rule.alerts?.length && <LinesLink rule={rule} labels={{}} />}
                 </div>
-                <code class="soft">{abbreviate(rule.query, 2000)}</code>
+                <code class="muted">{abbreviate(rule.query, 2000)}</code>
                 <ErrorMessage text={rule.lastError} />
                 {rule.alerts?.slice(0, ALERTS_SHOWN).map((alert, alertIndex) => (
                   <AlertRow key={alertIndex} rule={rule} alert={alert} />
@@ -137,7 +137,7 @@ function AlertRow({ rule, alert }: { rule: Rule; alert: Alert }) {
       </div>
       {Object.entries(alert.annotations).map(([name, text]) => (
         <p key={name}>
-          <span class="soft">{abbreviate(name)}:</span> {abbreviate(text, 1000)}
+          <span class="muted">{abbreviate(name)}:</span> {abbreviate(text, 1000)}
         </p>
       ))}
     </div>
@@ -156,5 +156,5 @@ function LinesLink({ rule, labels }: { rule: Rule; labels: LabelMap }) {
     Object.fromEntries(seriesLabels),
     (evaluatedMs > 0 ? evaluatedMs : Date.now()) / 1000,
   );
-  return source ? <a href={searchUrl(source.query, toTimeRange(source))}>Lines behind</a> : null;
+  return source ? <a href={searchUrl(source.query, toTimeRange(source))}>Show logs</a> : null;
 }

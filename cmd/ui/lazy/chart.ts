@@ -44,9 +44,9 @@ export function drawChart(
     return getComputedStyle(container).color;
   };
   const axis = {
-    stroke: colour("soft"),
+    stroke: colour("muted"),
     font: `12px ${getComputedStyle(container).fontFamily}`,
-    grid: { stroke: colour("line"), width: 1 },
+    grid: { stroke: colour("border"), width: 1 },
     ticks: { show: false },
   };
   const size = () => ({ width: container.clientWidth, height: container.clientHeight });

@@ -25,8 +25,8 @@ export function AsyncContent<T>({
       {"value" in result ? (
         children(result.value as T)
       ) : (
-        <p class="soft pending" role="status">
-          Asking the server …
+        <p class="muted pending" role="status">
+          Loading…
         </p>
       )}
     </>
@@ -72,7 +72,7 @@ export function Table({
           <tr>
             {headers.map((header) => (
               <th key={header} class={header[0] === "#" ? "number" : undefined}>
-                <span class={header[0] === "_" ? "unseen" : undefined}>
+                <span class={header[0] === "_" ? "visually-hidden" : undefined}>
                   {header.replace(/^[#_]/, "")}
                 </span>
               </th>
@@ -148,7 +148,7 @@ export function LineExcerpt({
     lines.some(({ labels }) => labels.stream[name] !== first[name]),
   );
   return (
-    <ol class="some wrapped">
+    <ol class="line-sample wrapped">
       {lines.map((line, index) => (
         <li
           key={index}

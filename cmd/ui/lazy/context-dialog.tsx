@@ -24,7 +24,7 @@ import { Dialog } from "./dialog.tsx";
 
 const EXPAND_LINES = 20;
 
-export function AroundDialog() {
+export function ContextDialog() {
   const [request, setRequest] = useState<ContextRequest>({
     ...contextTarget.value!,
     before: 10,
@@ -42,18 +42,18 @@ export function AroundDialog() {
   const expandToStartup = async () => {
     const before = await countLinesSinceStartup(request, searchSignal());
     if (before === undefined)
-      notify(`none of the ${formatCount(CONTEXT_LINES_MAX)} lines before tells of a start`);
+      notify(`no restart found in the previous ${formatCount(CONTEXT_LINES_MAX)} lines`);
     else setRequest({ ...request, before });
   };
   return (
     <Dialog
-      title={`Lines around ${formatClock(BigInt(request.place.time), zone.value)}`}
-      kind="broad"
+      title={`Context at ${formatClock(BigInt(request.place.time), zone.value)}`}
+      kind="wide-dialog"
     >
       <div class="row">
         <Button onClick={() => widen("before")}>{EXPAND_LINES} earlier</Button>
         <Button onClick={() => expandToStartup().catch((error) => notify(errorMessage(error)))}>
-          Until the last start
+          Back to the last restart
         </Button>
         <select
           class="end"

@@ -30,7 +30,7 @@ export function DeletesScreen() {
     return (
       <Card title="Deletes">
         <p>
-          Deleting lines is off here. The setting <code>{setting}</code> switches it on.
+          Deletion is disabled. The setting <code>{setting}</code> enables it.
           {setting === "compactor.retention_enabled" && (
             <>
               {" "}
@@ -55,7 +55,7 @@ function Deletes() {
   const problem = useSignal("");
   const result = useAsync(listDeletes, [changes.value]);
   const undo = async (request: DeleteRequest) => {
-    await reportOutcome(undoDelete(request), "undone: the lines are back", problem);
+    await reportOutcome(undoDelete(request), "delete cancelled; the lines are restored", problem);
     changes.value++;
   };
   const close = () => {
@@ -73,13 +73,13 @@ function Deletes() {
         )
       }
     >
-      <p class="soft">
-        Deleted lines vanish from answers at once, and from the store when the delete has become
-        final.
+      <p class="muted">
+        Deleted lines are hidden from queries immediately, and removed from storage once the request
+        is final.
       </p>
       {!hasAccess("admin") && (
         <p class="warning">
-          To delete or undo you need the right <code>admin</code> for this tenant.
+          To delete or undo you need the permission <code>admin</code> for this tenant.
         </p>
       )}
       <ErrorMessage text={problem.value} />
@@ -106,7 +106,7 @@ function DeleteRow({ request, undo }: { request: DeleteRequest; undo: () => unkn
     <div class="item row" role="group" aria-label={abbreviate(query)}>
       <div class="grow">
         <code>{abbreviate(query, 2000)}</code>
-        <p class="soft">
+        <p class="muted">
           {displayRange({ start: secondsToNs(start_time), end: secondsToNs(end_time + 0.001) })}
           {canUndo && ` · final at ${displayTime(secondsToNs(cancel_until))}`}
           {receipt &&
@@ -145,7 +145,7 @@ function NewDelete({ close }: { close: () => void }) {
       const range =
         time.value === undefined ? view.value.range : parseRange(time.value, timeContext);
       if (range === undefined)
-        throw new Error("That is no time. Try 3d, yesterday or 13:00 to 14:30.");
+        throw new Error("Invalid time range. Try 3d, yesterday or 13:00 to 14:30.");
       return query.value.trim() === ""
         ? undefined
         : await previewDelete(query.value, resolveRange(range, nowNs()), signal);
@@ -167,9 +167,9 @@ function NewDelete({ close }: { close: () => void }) {
     isSending.value = false;
   };
   return (
-    <Dialog title="New delete" kind="broad" close={close}>
+    <Dialog title="New delete" kind="wide-dialog" close={close}>
       <label>
-        Lines of this query{" "}
+        Log query{" "}
         <input
           class="mono"
           value={query.value}
@@ -180,7 +180,7 @@ function NewDelete({ close }: { close: () => void }) {
         />
       </label>
       <label>
-        In this time ({zone.value.name}){" "}
+        Time range ({zone.value.name}){" "}
         <input
           value={time.value ?? formatRange(view.value.range, timeContext)}
           onInput={({ currentTarget }) => (time.value = currentTarget.value)}

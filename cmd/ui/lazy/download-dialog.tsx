@@ -47,8 +47,8 @@ export function DownloadDialog() {
       {bytes > DOWNLOAD_BYTES_MAX ? (
         <>
           <p role="alert">
-            More than {formatBytes(DOWNLOAD_BYTES_MAX)} is too much for a browser. This command
-            saves all of it:
+            More than {formatBytes(DOWNLOAD_BYTES_MAX)} is too large to download in a browser. This
+            command saves all of it:
           </p>
           <Snippet
             name="command"
@@ -57,7 +57,7 @@ export function DownloadDialog() {
         </>
       ) : (
         <>
-          <p class="soft">
+          <p class="muted">
             Every matching line of {displayRange(request)}, loaded or not, oldest first.
           </p>
           <div class="row">
@@ -71,7 +71,7 @@ export function DownloadDialog() {
           </div>
           <div class="row">
             <Button kind="main" icon="download" onClick={() => attempts.value++}>
-              Save the file
+              Save file
             </Button>
             {attempts.value > 0 && !saved.isFresh && `${amount} …`}
             <span role="status">{saved.isFresh && saved.value && `Saved ${amount}`}</span>

@@ -34,7 +34,7 @@ export function NoLines({ query, bounds }: { query: string; bounds: Bounds }) {
       {reason.value?.kind !== "filtered" &&
         rejected.map(({ lines, why: reason, setting }, index) => (
           <p class="warning" key={index}>
-            The server has refused {pluralize(lines, "line")}: {reason}. <code>{setting}</code>
+            The server rejected {pluralize(lines, "line")}: {reason}. <code>{setting}</code>
           </p>
         ))}
     </section>
@@ -49,26 +49,26 @@ function Reason({ why: reason, query }: { why: EmptyReason; query: string }) {
       return (
         <>
           <h2>No stream has these labels</h2>
-          <p class="soft">
-            <code>{abbreviate(reason.selector)}</code> matches nothing of the last 30 days.
+          <p class="muted">
+            <code>{abbreviate(reason.selector)}</code> matches nothing in the last 30 days.
           </p>
           <Button kind="main" onClick={() => setQuery("")}>
             Show all streams
           </Button>
         </>
       );
-    case "elsewhen": {
+    case "outside-range": {
       const newest = BigInt(reason.newest);
       const end = (newest / MINUTE + 1n) * MINUTE;
       return (
         <>
-          <h2>No lines in this time</h2>
-          <p class="soft">The newest is from {displayTime(newest)}.</p>
+          <h2>No lines in this time range</h2>
+          <p class="muted">The newest is from {displayTime(newest)}.</p>
           <Button
             kind="main"
             onClick={() => setRange(toTimeRange({ start: end - 60n * MINUTE, end }))}
           >
-            Go there
+            Jump to newest
           </Button>
         </>
       );
@@ -76,10 +76,10 @@ function Reason({ why: reason, query }: { why: EmptyReason; query: string }) {
     case "filtered":
       return (
         <>
-          <h2>The filters leave no line</h2>
-          <p class="soft">
+          <h2>No matching lines</h2>
+          <p class="muted">
             Words search the text of a line. For labels and metadata, write <code>name=value</code>.
-            For that text itself, put it in quotes.
+            To search for that literal text, put it in quotes.
           </p>
           {reason.stages.length > 0 && (
             <Table name="Lines left after each stage" headers={["After", "_Share", "#Lines left"]}>

@@ -34,7 +34,7 @@ export function ExplainDialog() {
     [runs],
   );
   return (
-    <Dialog title="Explain" kind="broad">
+    <Dialog title="Explain" kind="wide-dialog">
       <AsyncContent result={result}>
         {({ text }) => <Snippet name="plan" text={text} />}
       </AsyncContent>
@@ -44,10 +44,10 @@ export function ExplainDialog() {
         </Button>
         <small role="status">
           {runs === 0
-            ? "From the index alone: no line has been read."
+            ? "Estimated from the index; no lines were read."
             : result.isFresh
               ? "Done."
-              : "Running …"}
+              : "Running…"}
         </small>
       </div>
     </Dialog>
@@ -56,10 +56,10 @@ export function ExplainDialog() {
 
 export function CostDialog() {
   return (
-    <Dialog title="This query may read a lot">
+    <Dialog title="This query may be expensive">
       <p>
-        By the index: <b>{formatCost(highCost.value!)}</b>. More labels between the braces, or less
-        time, make it cheaper.
+        Index estimate: <b>{formatCost(highCost.value!)}</b>. Add labels to the selector or shorten
+        the time range to read less.
       </p>
       <div class="row">
         <Button kind="main" onClick={() => runSearch({ ignoreCost: true, fromUrl: true })}>

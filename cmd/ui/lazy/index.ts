@@ -3,16 +3,16 @@
  * for each screen.
  */
 import { AlertsScreen, FiringAlerts } from "./alerts-screen.tsx";
-import { AroundDialog } from "./context-dialog.tsx";
+import { ContextDialog } from "./context-dialog.tsx";
 import { DeletesScreen } from "./deletes-screen.tsx";
 import { DownloadDialog } from "./download-dialog.tsx";
 import { EmptyState, NoLines } from "./empty-state.tsx";
 import { CostDialog, ExplainDialog } from "./explain-dialog.tsx";
 import { HistoryDialog } from "./history-dialog.tsx";
 import { LineDetail } from "./line-detail.tsx";
-import { ColumnsDialog, FieldsDialog, KeysDialog, PlainDialog } from "./list-dialogs.tsx";
+import { ColumnsDialog, FieldsDialog, PlainDialog, ShortcutsDialog } from "./list-dialogs.tsx";
 import { LiveBar } from "./live-bar.tsx";
-import { Numbers } from "./metric-result.tsx";
+import { MetricResult } from "./metric-result.tsx";
 import { Patterns } from "./patterns.tsx";
 import { SavedDialog } from "./saved-dialog.tsx";
 import { ServerScreen } from "./server-screen.tsx";
@@ -23,10 +23,10 @@ import { StorageScreen } from "./storage-screen.tsx";
 import { TextFilters } from "./text-filters.tsx";
 import { CountsDialog, DifferenceDialog } from "./volume-dialogs.tsx";
 
-export { offersAt } from "../state/suggestions.ts";
+export { getSuggestions } from "../state/suggestions.ts";
 
 export const COMPONENTS = {
-  AroundDialog,
+  ContextDialog,
   ColumnsDialog,
   CostDialog,
   CountsDialog,
@@ -34,14 +34,14 @@ export const COMPONENTS = {
   DownloadDialog,
   ExplainDialog,
   FieldsDialog,
-  KeysDialog,
+  ShortcutsDialog,
   PlainDialog,
   SavedDialog,
   ShareDialog,
   EmptyState,
   LineDetail,
   LiveBar,
-  Numbers,
+  MetricResult,
   Patterns,
   SignIn,
   TenantDialog,

@@ -25,7 +25,7 @@ export function LineDetail({ line }: { line: Line }) {
     <div class="detail" role="gridcell">
       <div class="row">
         <Button icon="listTree" onClick={() => showContext(line)}>
-          Lines around
+          Show context
         </Button>
         <Button icon="link" onClick={() => copyLineLink(line)}>
           Copy link
@@ -38,7 +38,7 @@ export function LineDetail({ line }: { line: Line }) {
             JSON tree
           </Button>
         )}
-        <code class="soft end">{formatRfc3339(BigInt(line.time))}</code>
+        <code class="muted end">{formatRfc3339(BigInt(line.time))}</code>
       </div>
       {asTree && <JsonTree text={line.text} />}
       {findIdentifiers(line.text, fields).map((text) => (
@@ -105,7 +105,7 @@ function JsonTree({ text }: { text: string }) {
     try {
       return parseJsonLossless(text);
     } catch {
-      return "is no JSON";
+      return "is not valid JSON";
     }
   }, [text]);
   return (
@@ -122,7 +122,7 @@ function JsonNode({ name, value, depth }: { name: string; value: unknown; depth:
   );
   const [isOpen, setOpen] = useState(depth === 0 || (depth === 1 && (keys?.length ?? 0) <= 10));
   const [shown, setShown] = useState(MEMBERS_PER_PAGE);
-  const label = <span class="q-word">{abbreviate(name)}</span>;
+  const label = <span class="syntax-word">{abbreviate(name)}</span>;
   if (keys === undefined)
     return (
       <div>

@@ -22,26 +22,26 @@ const WIDTH_MIN = 3;
 const WIDTH_MAX = 120;
 
 const SHORTCUTS: readonly (readonly [keys: string, text: string])[] = [
-  ["/", "Write the query"],
-  ["Ctrl+Space", "In the query: what could come next"],
-  ["t", "Set the time"],
+  ["/", "Edit the query"],
+  ["Ctrl+Space", "Show query suggestions"],
+  ["t", "Set the time range"],
   ["Esc", "Leave a text field"],
   ["r", "Run"],
-  ["l Space", "Live; pause it"],
-  ["j k", "Next line, line before; also ↓ ↑"],
-  ["Enter", "Open or close the line"],
-  ["c", "Lines around it"],
-  ["e E", "Next error, error before"],
-  ["w W", "Next warning, warning before"],
-  ["f n N", "Find in loaded lines; next, before"],
+  ["l Space", "Start or pause live tail"],
+  ["j k", "Next or previous line; also ↓ ↑"],
+  ["Enter", "Expand or collapse the line"],
+  ["c", "Show context"],
+  ["e E", "Next or previous error"],
+  ["w W", "Next or previous warning"],
+  ["f n N", "Find in loaded lines; next or previous match"],
   ["y", "Copy a link"],
   ["Shift+← Shift+→", "In the chart: select; Enter zooms"],
   ["Backspace", "Zoom out"],
 ];
 
-export function KeysDialog() {
+export function ShortcutsDialog() {
   return (
-    <Dialog title="Keys">
+    <Dialog title="Keyboard shortcuts">
       <dl class="keys">
         {SHORTCUTS.map(([keys, text]) => (
           <div key={keys}>
@@ -54,7 +54,7 @@ export function KeysDialog() {
           </div>
         ))}
       </dl>
-      <Switch state={letterShortcuts}>Single letters are keys</Switch>
+      <Switch state={letterShortcuts}>Enable single-key shortcuts</Switch>
     </Dialog>
   );
 }
@@ -117,7 +117,7 @@ export function ColumnsDialog() {
 export function PlainDialog() {
   const shown = lines.peek().slice(0, PLAIN_LINES);
   return (
-    <Dialog title={`${pluralize(shown.length, "line")} as plain text`} kind="broad">
+    <Dialog title={`${pluralize(shown.length, "line")} as plain text`} kind="wide-dialog">
       <pre tabIndex={0}>
         {shown
           .map(

@@ -21,12 +21,12 @@ export function LiveBar() {
   return (
     <>
       <section
-        class={`card row live${paused || connectionError ? " halted" : ""}`}
+        class={`card row live${paused || connectionError ? " paused" : ""}`}
         aria-label="Live"
       >
         <b role="status">
           {connectionError
-            ? `Not live: ${escapeText(connectionError)}`
+            ? `Disconnected: ${escapeText(connectionError)}`
             : paused
               ? "Paused"
               : "Following"}
@@ -36,7 +36,7 @@ export function LiveBar() {
             ? pluralize(tail.unseen.value, "new line")
             : `${formatCount(tail.perSecond.value)} lines/s`}
         </span>
-        <span class="unseen" role="status">
+        <span class="visually-hidden" role="status">
           {tail.announcement.value}
         </span>
         <div class="row end">
@@ -45,7 +45,7 @@ export function LiveBar() {
             icon={paused ? "play" : "pause"}
             onClick={() => (isPaused.value = !paused)}
           >
-            {paused ? "Go on" : "Pause"}
+            {paused ? "Resume" : "Pause"}
           </Button>
           <Button icon="flag" onClick={() => tail.mark()}>
             Mark

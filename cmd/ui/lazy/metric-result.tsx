@@ -33,7 +33,7 @@ const TOOLTIP_SERIES = 8;
 const AGGREGATES = ["min", "max", "last", "sum"] as const;
 const shape = signal<Shape>("Line");
 
-export function Numbers() {
+export function MetricResult() {
   const { series, step } = metricResult.peek()!;
   const request = activeSearch.peek()!;
   const { times, columns } = useMemo(() => buildSeriesTable(series, request, step), [series]);
@@ -70,14 +70,14 @@ export function Numbers() {
   if (columns.length === 0)
     return (
       <section class="card empty">
-        <h2>No series in this time</h2>
+        <h2>No series in this time range</h2>
       </section>
     );
 
   const selectedTime = displayTime(secondsToNs(times[point.value]!));
   const showLines = ({ labels }: SeriesColumn) => {
     const source = buildSourceQuery(request.query, labels, times[point.value]!);
-    if (source === undefined) return notify("no lines lie behind this query");
+    if (source === undefined) return notify("this query has no log selector");
     updateView({ range: toTimeRange(source), query: source.query });
     setQuery(source.query);
   };
@@ -97,11 +97,11 @@ export function Numbers() {
       actions={
         <>
           <small>
-            {columns.length > CHART_SERIES_MAX && `the ${CHART_SERIES_MAX} highest are drawn · `}
+            {columns.length > CHART_SERIES_MAX && `showing the top ${CHART_SERIES_MAX} · `}
             {formatDuration(tookMs.value)}
           </small>
           <StepSelect step={step} reload={() => runSearch({ fromUrl: true, ignoreCost: true })} />
-          <SegmentedControl name="Shape" state={shape} options={["Line", "Bars", "Stacked"]} />
+          <SegmentedControl name="Chart type" state={shape} options={["Line", "Bars", "Stacked"]} />
           <Button icon="download" onClick={saveCsv}>
             CSV
           </Button>
@@ -117,7 +117,7 @@ export function Numbers() {
       />
       <div class="row">
         <label class="row grow">
-          Moment
+          Time
           <input
             class="grow"
             type="range"
@@ -143,7 +143,9 @@ export function Numbers() {
         {listed.map(([rank, column]) => (
           <tr key={rank}>
             <td>
-              {rank < CHART_SERIES_MAX && <i class={`dot a-${COLOURS[rank % COLOURS.length]}`} />}
+              {rank < CHART_SERIES_MAX && (
+                <i class={`dot ansi-${COLOURS[rank % COLOURS.length]}`} />
+              )}
               <code>{abbreviate(column.name)}</code>
             </td>
             {aggregates.map((name) => (
@@ -156,7 +158,7 @@ export function Numbers() {
             </td>
             <td class="number">
               <Button kind="link" onClick={() => showLines(column)}>
-                Lines behind
+                Show logs
               </Button>
             </td>
           </tr>

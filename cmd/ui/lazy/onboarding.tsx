@@ -31,9 +31,8 @@ export function FirstUse() {
   return (
     <>
       <h2>No lines yet</h2>
-      <p class="soft">
-        This server is ready and has no lines of the last 30 days. Send it one, and it shows up
-        here.
+      <p class="muted">
+        This server is ready and has no logs from the last 30 days. New lines will appear here.
       </p>
       <TestLineButton />
       {searchesOlder.value ? (
@@ -43,7 +42,7 @@ export function FirstUse() {
           Find older lines
         </Button>
       )}
-      <h3>Send your own</h3>
+      <h3>Send your logs</h3>
       <ShipperSnippets />
     </>
   );
@@ -51,7 +50,7 @@ export function FirstUse() {
 
 export function TestLineButton() {
   if (hasMultipleTenants() || !hasAccess("write"))
-    return <p class="soft">A test line needs one tenant, and the right to write to it.</p>;
+    return <p class="muted">To send a test line, select a single tenant that you can write to.</p>;
   return (
     <Button kind="main" icon="play" onClick={sendTestLine}>
       Send a test line
@@ -71,7 +70,7 @@ export function ShipperSnippets() {
       />
       <Snippet {...snippets.find(({ name }) => name === selected.value)!} />
       {session.value?.name && (
-        <small>This server wants a sign-in: give the sender its credentials too.</small>
+        <small>This server requires authentication: add credentials to your log shipper.</small>
       )}
     </>
   );
@@ -98,9 +97,9 @@ function OlderLines() {
     return found;
   }, []);
   return (
-    <p class="soft">
+    <p class="muted">
       {problem ??
-        (isFresh && !value ? "No lines since the year 2000." : `Searching ${month.value} …`)}
+        (isFresh && !value ? "No lines since the year 2000." : `Searching ${month.value}…`)}
     </p>
   );
 }

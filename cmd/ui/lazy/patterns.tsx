@@ -32,7 +32,7 @@ export function Patterns() {
                     .split(/(<_>)/)
                     .map((piece, index) =>
                       index % 2 ? (
-                        <span class="q-word" key={index}>
+                        <span class="syntax-word" key={index}>
                           {piece}
                         </span>
                       ) : (
@@ -55,7 +55,7 @@ export function Patterns() {
             <small>
               {pluralize(found.patterns.length, "pattern")} in{" "}
               {found.fromServer
-                ? "the lines that the server has seen lately"
+                ? "recently ingested lines"
                 : pluralize(sample.value.length, "loaded line")}
               .
             </small>

@@ -15,7 +15,7 @@ import { AsyncContent, Card, Stats, Table } from "./components.tsx";
 const useRetention = (query: string) =>
   useAsync((signal) => getJson<Retention>(`loki/api/v1/retention?${query}`, signal), []);
 const formatPeriod = (seconds: number) =>
-  seconds > 0 ? formatDuration(1000 * seconds) : "for ever";
+  seconds > 0 ? formatDuration(1000 * seconds) : "forever";
 const size = (bytes: number | undefined) => bytes !== undefined && formatBytes(bytes);
 
 export function RetentionCard() {
@@ -36,9 +36,7 @@ export function RetentionCard() {
       title="Retention"
       actions={
         hasRetention && (
-          <Button onClick={() => setPreviewCount(previewCount + 1)}>
-            What would go within a day?
-          </Button>
+          <Button onClick={() => setPreviewCount(previewCount + 1)}>Expiring in 24 hours</Button>
         )
       }
     >
@@ -47,23 +45,24 @@ export function RetentionCard() {
           <>
             <Stats
               values={{
-                "Lines are kept": formatPeriod(enabled ? period_seconds : 0),
-                "Stored of this tenant": view.value.tenant !== "" && size(sizes?.tenant_bytes),
-                "In the store": size(sizes?.store_bytes),
-                "Limit of the store": size(retention_size || undefined),
-                "Free on its disk": size(sizes?.free_bytes),
+                "Retention period": formatPeriod(enabled ? period_seconds : 0),
+                "Tenant size": view.value.tenant !== "" && size(sizes?.tenant_bytes),
+                "Total size": size(sizes?.store_bytes),
+                "Size limit": size(retention_size || undefined),
+                "Free disk space": size(sizes?.free_bytes),
               }}
             />
             {!hasRetention && (
-              <p class="soft">
+              <p class="muted">
                 Nothing is removed until <code>compactor.retention_enabled</code> and{" "}
-                <code>limits_config.retention_period</code> are set, as by{" "}
+                <code>limits_config.retention_period</code> are set, for example with{" "}
                 <code>lokits serve --retention 30d</code>.
               </p>
             )}
             {enabled && period_seconds > 0 && Boolean(dailyBytes) && (
               <p>
-                At the last day's {size(dailyBytes)} a day, {formatPeriod(period_seconds)} settle at{" "}
+                At {size(dailyBytes)} per day, the projected size after{" "}
+                {formatPeriod(period_seconds)} is{" "}
                 <b>{formatBytes((dailyBytes! * period_seconds) / 86_400)}</b> before compression.
               </p>
             )}
@@ -76,7 +75,7 @@ export function RetentionCard() {
               ))}
             {waiting.map((change) => (
               <p class="warning" key={change}>
-                Not in force until <code>compactor.retention_confirm</code> is set:{" "}
+                Pending until <code>compactor.retention_confirm</code> is set:{" "}
                 {abbreviate(change, 1000)}
               </p>
             ))}
@@ -93,7 +92,7 @@ function Preview() {
     <AsyncContent result={useRetention("preview=24h")}>
       {({ would_go, if_confirmed }) => (
         <>
-          <RemovalTable removal={would_go!} when="within a day" />
+          <RemovalTable removal={would_go!} when="within 24 hours" />
           {if_confirmed!.chunks > 0 && (
             <RemovalTable removal={if_confirmed!} when="once the new rules are confirmed" />
           )}
@@ -114,10 +113,10 @@ function RemovalTable({
     <>
       <h3 aria-live="polite">
         {chunks === 0 ? "Nothing" : `${pluralize(lines, "line")} in ${pluralize(chunks, "chunk")}`}{" "}
-        would go {when}
+        will expire {when}
       </h3>
       {chunks > 0 && (
-        <Table name={`Would go ${when}`} headers={["Stream", "#Lines", "#Size"]}>
+        <Table name={`Expiring ${when}`} headers={["Stream", "#Lines", "#Size"]}>
           {streams.map(({ stream, lines, bytes }) => (
             <tr key={stream}>
               <td>

@@ -25,8 +25,8 @@ export function SavedDialog() {
         <input
           class="grow"
           name="name"
-          aria-label="Name of this search"
-          placeholder="Name of this search"
+          aria-label="Search name"
+          placeholder="Search name"
           required
           autofocus
           autocomplete="off"
@@ -35,7 +35,7 @@ export function SavedDialog() {
           Save
         </button>
       </Form>
-      <small>Query, time and columns stay in this browser.</small>
+      <small>The query, time range and columns are saved in this browser.</small>
       {savedSearches.value.map(({ name, view }) => (
         <SavedSearchRow key={name} name={name} query={view.query} savedView={view} />
       ))}
@@ -75,19 +75,19 @@ function SavedSearchRow({
         <div class="row end">
           {filters && (
             <Checkbox checked={draft.value.includes(` ${filters}`)} onChange={toggleFilter}>
-              Use its filters
+              Apply filters
             </Checkbox>
           )}
           {savedView && (
             <Button
               icon="trash2"
-              name={`Forget ${name}`}
+              name={`Remove ${name}`}
               onClick={() => saveSearch(name, undefined)}
             />
           )}
         </div>
       </div>
-      <code class="soft">{abbreviate(query)}</code>
+      <code class="muted">{abbreviate(query)}</code>
     </div>
   );
 }

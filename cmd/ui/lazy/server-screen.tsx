@@ -53,21 +53,21 @@ export function ServerScreen() {
           {({ rates, lines, streams, memoryBytes, atMs, startedMs }) => (
             <Stats
               values={{
-                "Lines a second": rates ? formatCount(rates.lines) : "…",
-                "Bytes a second": rates ? formatBytes(rates.bytes) : "…",
-                "Lines since the start": formatCount(lines),
+                "Lines per second": rates ? formatCount(rates.lines) : "…",
+                "Bytes per second": rates ? formatBytes(rates.bytes) : "…",
+                "Lines since startup": formatCount(lines),
                 "Streams in memory": formatCount(streams),
                 Memory: formatBytes(memoryBytes),
-                "Up for": startedMs > 0 && formatDuration(atMs - startedMs),
+                Uptime: startedMs > 0 && formatDuration(atMs - startedMs),
               }}
             />
           )}
         </AsyncContent>
       </Card>
-      <Card title="Refused lines" actions={<TestLineButton />}>
+      <Card title="Rejected lines" actions={<TestLineButton />}>
         {metrics.value && <RejectionTable metrics={metrics.value} />}
         <details>
-          <summary>How to send lines here</summary>
+          <summary>How to send logs</summary>
           <div class="stack">
             <ShipperSnippets />
           </div>
@@ -82,7 +82,7 @@ export function ServerScreen() {
 function RejectionTable({ metrics: { rejected } }: { metrics: ServerMetrics }) {
   if (rejected.length === 0) return <p>None since this process started.</p>;
   return (
-    <Table name="Refused lines by reason" headers={["Why", "#Lines", "Setting"]}>
+    <Table name="Rejected lines by reason" headers={["Reason", "#Lines", "Setting"]}>
       {rejected.map(({ why, lines, setting, tenant }) => (
         <tr key={tenant + why}>
           <td>
@@ -122,7 +122,7 @@ function ModulesCard({ refreshCount }: { refreshCount: number }) {
   const running = modules.value?.filter(([, state]) => state === "Running").length;
   return (
     <Card
-      title="Parts and ring"
+      title="Components"
       actions={
         modules.value && (
           <small>
@@ -144,7 +144,7 @@ function ModulesCard({ refreshCount }: { refreshCount: number }) {
         )}
       </AsyncContent>
       {ring.value && (
-        <Table name="Members of the ring" headers={["Member", "Address", "State", "#Heartbeat"]}>
+        <Table name="Ring members" headers={["Member", "Address", "State", "#Heartbeat"]}>
           {ring.value.shards.map(({ id, address, state, timestamp }) => (
             <tr key={id}>
               <td>{abbreviate(id)}</td>
@@ -175,7 +175,7 @@ function OperationsCard() {
     changes.value++;
   };
   return (
-    <Card title="Operating">
+    <Card title="Administration">
       {session.value!.tenants.admin.includes("*") ? (
         <div class="row">
           <label class="row">
@@ -191,22 +191,19 @@ function OperationsCard() {
           </label>
           <Button
             icon="hardDrive"
-            onClick={() =>
-              reportOutcome(post("flush", {}), "the server writes its memory to the store", problem)
-            }
+            onClick={() => reportOutcome(post("flush", {}), "flush started", problem)}
           >
-            Write memory to the store
+            Flush
           </Button>
         </div>
       ) : (
         <p>
-          This needs the right <code>admin</code> for all tenants.
+          This requires the permission <code>admin</code> for all tenants.
         </p>
       )}
       <ErrorMessage text={problem.value} />
       <small>
-        Only from the server's own machine, unless <code>server.admin_routes</code> opens it to
-        others.
+        Available only from localhost, unless <code>server.admin_routes</code> allows remote access.
       </small>
     </Card>
   );

@@ -26,15 +26,15 @@ export function ShareDialog() {
   const { value: line } = currentLine;
   return (
     <Dialog title="Share">
-      <p class="soft">
-        A link shows {displayRange(request)} whenever it is opened. A moving link always ends now.
+      <p class="muted">
+        A link shows {displayRange(request)} whenever it is opened. A relative link always ends now.
       </p>
       <div class="row">
         <Button kind="main" icon="link" onClick={copyLink}>
           Copy link
         </Button>
         {line && <Button onClick={() => copyLineLink(line)}>Copy link to the line</Button>}
-        <Button onClick={copyRelativeLink}>Copy moving link</Button>
+        <Button onClick={copyRelativeLink}>Copy relative link</Button>
         {grafana && (
           <a href={grafana} target="_blank" rel="noreferrer">
             Open in Grafana

@@ -22,9 +22,9 @@ import { Dialog } from "./dialog.tsx";
 export function SignIn() {
   useLayoutEffect(() => document.querySelector("input")?.focus(), [needsSignIn.value]);
   return (
-    <main class="screen door">
+    <main class="screen sign-in">
       {needsSignIn.value === "tenant" ? (
-        <Card title="This server has tenants">
+        <Card title="Select a tenant">
           <TenantForm />
         </Card>
       ) : (
@@ -52,8 +52,8 @@ function CredentialsForm() {
       await loadView();
     } catch (error) {
       const messages = {
-        401: `${isToken ? "The token" : "Name or password"} is wrong.`,
-        429: `Too many tries. Wait ${retryAfterSeconds.value} s.`,
+        401: `Invalid ${isToken ? "token" : "name or password"}.`,
+        429: `Too many attempts. Wait ${retryAfterSeconds.value} s.`,
       };
       problem.value =
         (error instanceof ApiError && messages[error.status as 401 | 429]) || errorMessage(error);
@@ -61,7 +61,7 @@ function CredentialsForm() {
   };
   return (
     <Form onSubmit={submit}>
-      <SegmentedControl name="Sign in by" state={method} options={["Password", "Token"]} />
+      <SegmentedControl name="Sign-in method" state={method} options={["Password", "Token"]} />
       {method.value === "Token" ? (
         <label>
           Token <input name="token" type="password" pattern="[ -~]+" required />
@@ -113,7 +113,7 @@ function TenantForm() {
   const choose = (tenant: string) => {
     problem.value = isTenant(tenant)
       ? ""
-      : "A tenant's name has letters, digits and ! - _ . * ' ( )";
+      : "A tenant ID may contain letters, digits and ! - _ . * ' ( )";
     if (problem.value !== "") return;
     updateView({ tenant, line: "" });
     void loadView();
@@ -125,7 +125,7 @@ function TenantForm() {
         <div class="row" role="group" aria-label="Your tenants">
           {choices.map((name) => (
             <Button key={name} pressed={name === view.value.tenant} onClick={() => choose(name)}>
-              {name.includes("|") ? "All together" : name}
+              {name.includes("|") ? "All tenants" : name}
             </Button>
           ))}
         </div>

@@ -22,7 +22,7 @@ export function StorageScreen() {
   const setting = settingToEnable("volume");
   const unavailableReason = hasMultipleTenants()
     ? "Choose one tenant to see its retention."
-    : settingToEnable("retention") && "The compactor knows it, and this process is none.";
+    : settingToEnable("retention") && "Retention details are available only on the compactor.";
   return (
     <>
       {setting ? (
@@ -109,7 +109,7 @@ function UsageCard() {
       <AsyncContent result={result}>
         {({ labels, label, usages }) =>
           usages.length === 0 ? (
-            <p>No stream has this label in this time.</p>
+            <p>No stream has this label in this time range.</p>
           ) : (
             <Table
               name="Bytes by value"
@@ -158,7 +158,7 @@ function UsageCard() {
       </AsyncContent>
       {highCardinality.map(({ label, cardinality }) => (
         <p class="warning" key={label}>
-          <code>{label}</code> has {formatCount(cardinality)} values, and each makes a stream. As
+          <code>{label}</code> has {formatCount(cardinality)} values, and each creates a stream. As
           structured metadata it would cost less.
         </p>
       ))}

@@ -29,11 +29,11 @@ interface Row {
 export function DifferenceDialog() {
   const result = useAsync(compare, []);
   return (
-    <Dialog title="What is different here?" kind="broad">
+    <Dialog title="What is different here?" kind="wide-dialog">
       <AsyncContent result={result}>
         {({ chosen: selected, here, elsewhere, patterns, fields }) => (
           <>
-            <p class="soft">
+            <p class="muted">
               A sample of {pluralize(here, "line")} of {displayRange(selected)}, compared with{" "}
               {pluralize(elsewhere, "line")} of the rest.
             </p>
@@ -53,7 +53,7 @@ export function DifferenceDialog() {
 }
 
 function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
-  if (rows.length === 0) return <p>No {title.toLowerCase()} differs by more than chance.</p>;
+  if (rows.length === 0) return <p>No {title.toLowerCase()} differs significantly.</p>;
   const largest = Math.max(...rows.flatMap(({ here, elsewhere }) => [here, elsewhere]));
   return (
     <Table
@@ -65,7 +65,7 @@ function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
         <tr key={index}>
           <td>
             <code>
-              <span class="soft">{kind}</span> {abbreviate(text, 300)}
+              <span class="muted">{kind}</span> {abbreviate(text, 300)}
             </code>
           </td>
           <td class="share">
@@ -75,7 +75,7 @@ function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
           <td class="number" data-label="here">
             <b>{formatPercent(here)}</b>
           </td>
-          <td class="number soft" data-label="elsewhere">
+          <td class="number muted" data-label="elsewhere">
             {formatPercent(elsewhere)}
           </td>
           <td class="number">{filters}</td>
@@ -119,7 +119,7 @@ async function compare(signal: AbortSignal) {
             />
             <Button
               icon="equalNot"
-              name="Without this pattern"
+              name="Exclude this pattern"
               onClick={() => addStage(`!> ${quote(pattern)}`)}
             />
           </>

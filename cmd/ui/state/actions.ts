@@ -57,7 +57,7 @@ export async function runSearch({
       { screen: "search", query: logql, ...(!fromUrl && { line: "" }) },
       { replace: fromUrl },
     );
-    const kind = !isLogQuery(logql) ? "numbers" : live ? "live" : "lines";
+    const kind = !isLogQuery(logql) ? "metric" : live ? "live" : "lines";
     const bounds = resolveRange(kind === "live" ? LAST_HOUR : view.value.range, nowNs());
     const query = resolveQuery(logql, bounds);
     const cost = await estimateCost(query, bounds, signal);
@@ -88,7 +88,7 @@ export async function toLogQl(text: string, signal?: AbortSignal): Promise<strin
 }
 
 export function toggleLive(): void {
-  if (hasMultipleTenants()) notify("Live follows one tenant: choose one");
+  if (hasMultipleTenants()) notify("Select a single tenant to use live tail");
   else if (!isLogQuery(splitInput(draft.value).logql))
     notify("Live needs a log query, not a metric query");
   else void runSearch({ live: !isLive.value });

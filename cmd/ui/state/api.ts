@@ -35,14 +35,14 @@ export async function apiFetch(path: string, options: RequestOptions = {}): Prom
   const { method = "GET", signal = null, body = null } = options;
   const response = await fetch(path, { method, headers, signal, body }).catch((error) => {
     if (signal?.aborted) throw error;
-    throw new ApiError(0, "the server does not answer");
+    throw new ApiError(0, "the server is not responding");
   });
   if (response.ok) return response;
   // A proxy's HTML error page adds nothing to its status.
   const isHtml = response.headers.get("content-type")?.startsWith("text/html");
   const text =
     (isHtml ? "" : (await response.text()).trim()) ||
-    `the server answered with status ${response.status}`;
+    `the server returned status ${response.status}`;
   if (response.status === 401) needsSignIn.value = text.includes("no org id") ? "tenant" : "name";
   if (response.status === 429) {
     retryAfterSeconds.value = Number(response.headers.get("retry-after") ?? 0);

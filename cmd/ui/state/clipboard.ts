@@ -19,7 +19,7 @@ export async function copyToClipboard(text: string, description: string): Promis
 function copyByCommand(text: string): boolean {
   const field = document.createElement("textarea");
   field.value = text;
-  field.className = "unseen";
+  field.className = "visually-hidden";
   // Within an open dialog nothing outside can be selected.
   const parent = document.querySelector("dialog[open]") ?? document.body;
   const focused = document.activeElement;

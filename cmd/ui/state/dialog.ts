@@ -5,7 +5,7 @@ import { type LineRef, toLineRef } from "./line-ref.ts";
 import { formatSelector } from "./query-edit.ts";
 
 export type DialogName =
-  | "AroundDialog"
+  | "ContextDialog"
   | "ColumnsDialog"
   | "CostDialog"
   | "CountsDialog"
@@ -14,7 +14,7 @@ export type DialogName =
   | "ExplainDialog"
   | "FieldsDialog"
   | "HistoryDialog"
-  | "KeysDialog"
+  | "ShortcutsDialog"
   | "PlainDialog"
   | "SavedDialog"
   | "ShareDialog"
@@ -40,5 +40,5 @@ export function showContext(line: Line): void {
 
 export function showContextAt(place: LineRef, selector: string): void {
   contextTarget.value = { place, selector };
-  openDialog("AroundDialog");
+  openDialog("ContextDialog");
 }

@@ -13,7 +13,7 @@ export type EmptyReason =
   /** No stream of the last month has these labels. */
   | { readonly kind: "unknown"; readonly selector: string }
   /** There are lines, at another time. */
-  | { readonly kind: "elsewhen"; readonly newest: string }
+  | { readonly kind: "outside-range"; readonly newest: string }
   /** There are lines, and the stages of the query leave none. */
   | { readonly kind: "filtered"; readonly stages: readonly StageLines[] };
 
@@ -43,7 +43,7 @@ export async function diagnoseEmptyResult(
     return { kind: "filtered", stages: [] };
   const end = nowNs();
   const newest = await fetchNewestTimestamp(selector, { start: end - LOOK_BACK, end }, signal);
-  if (newest !== undefined) return { kind: "elsewhen", newest };
+  if (newest !== undefined) return { kind: "outside-range", newest };
   return (await hasStreams(signal)) ? { kind: "unknown", selector } : { kind: "first" };
 }
 

@@ -33,7 +33,7 @@ export const highlightPattern = computed(() => {
     if (kind !== STRING && TOKEN_NAMES[kind] !== "or") operator = TOKEN_NAMES[kind]!;
     if (kind !== STRING || text === "") return [];
     if (operator === "|=") return escapeRegex(text);
-    // Only alternatives of literals: any other expression could make the browser backtrack for ever.
+    // Only alternatives of literals: any other expression could make the browser backtrack forever.
     const literals = text.replace("(?i)", "");
     if (
       operator !== "|~" ||

@@ -125,9 +125,9 @@ export class Tail {
     socket.onclose = ({ reason }) => {
       if (this.#controller.signal.aborted) return;
       const hint = this.#lastActivity
-        ? "the connection broke"
-        : "no connection (a proxy must pass on WebSockets and the Host header)";
-      this.connectionError.value = `${reason || hint}; trying again`;
+        ? "connection lost"
+        : "no connection (a proxy must forward WebSockets and the Host header)";
+      this.connectionError.value = `${reason || hint}; reconnecting`;
       if (this.#lastActivity)
         this.#gapStart ??= maxTime(this.#since, this.#lastActivity - BACKFILL_MARGIN_NS);
       // A WebSocket does not expose a 401, so detect it with an HTTP request.

@@ -10,7 +10,7 @@ import { serverUrl, updateView, view } from "./view.ts";
 const TEST_LABELS = { app: "hello" };
 
 export async function sendTestLine(): Promise<void> {
-  const values = [[String(nowNs()), "it works: this line came from the page"]];
+  const values = [[String(nowNs()), "it works: this line came from the web UI"]];
   const body = JSON.stringify({ streams: [{ stream: TEST_LABELS, values }] });
   const headers = { "Content-Type": "application/json" };
   try {

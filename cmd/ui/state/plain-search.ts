@@ -117,7 +117,9 @@ function parseTerms(words: string): Term[][] {
     const isUniform =
       group.every(({ name }) => name) || group.every(({ name, isNegated }) => !name && !isNegated);
     if (group.length > 1 && !isUniform)
-      throw new Error("OR joins either words or field comparisons, and no excluded words");
+      throw new Error(
+        "OR joins either words or field comparisons; it cannot mix them or include excluded words",
+      );
   }
   return groups;
 }

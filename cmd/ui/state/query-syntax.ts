@@ -17,7 +17,7 @@ import {
 } from "../../../core/logql/syntax/tokens.ts";
 import { maskVariables } from "./query-variables.ts";
 
-export type HighlightKind = "plain" | "name" | "string" | "number" | "word" | "sign" | "wrong";
+export type HighlightKind = "plain" | "name" | "string" | "number" | "word" | "sign" | "invalid";
 
 export interface HighlightSpan {
   readonly text: string;
@@ -75,7 +75,7 @@ function suggestSpelling(tokens: readonly Token[], stop: number): string | undef
 }
 
 function formatSyntaxError({ kind, text }: Token, expected: readonly string[]): string {
-  const what = kind === END ? "the query ends too early" : `unexpected ${text}`;
+  const what = kind === END ? "unexpected end of query" : `unexpected ${text}`;
   const listed =
     expected.length > EXPECTED_LISTED_MAX
       ? [...expected.slice(0, EXPECTED_LISTED_MAX), "…"]
@@ -116,9 +116,9 @@ function highlight(
     if (kind === END) break;
     const written = /^(?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^#]*)/.exec(text.slice(offset, next))![0];
     const end = offset + written.trimEnd().length;
-    push(end, offset === problemAt ? "wrong" : highlightKind(kind));
+    push(end, offset === problemAt ? "invalid" : highlightKind(kind));
   }
-  push(text.length, problemAt >= at && problemAt < text.length ? "wrong" : "plain");
+  push(text.length, problemAt >= at && problemAt < text.length ? "invalid" : "plain");
   return pieces;
 }
 

@@ -22,7 +22,7 @@ export const RENDER_INTERVAL_MS = 100;
 export const SAMPLE_LINES = 1000;
 
 export interface SearchRequest extends Bounds {
-  readonly kind: "lines" | "numbers" | "live";
+  readonly kind: "lines" | "metric" | "live";
   readonly query: string;
   readonly oldestFirst: boolean;
   readonly cost: Cost;
@@ -79,7 +79,7 @@ export async function search(request: SearchRequest): Promise<void> {
   const started = performance.now();
   activeSearch.value = request;
   if (request.kind === "lines") await loadLines(request, PAGE_LINES);
-  if (request.kind === "numbers") await loadMetrics(request);
+  if (request.kind === "metric") await loadMetrics(request);
   tookMs.value = performance.now() - started;
   if (request.kind !== "live" && cursor.value === undefined)
     recordThroughput(request.cost, tookMs.value);
@@ -132,8 +132,7 @@ async function loadLines(
       if (lines.value.length === 0) draw();
       else timer ??= setTimeout(draw, RENDER_INTERVAL_MS);
       for (const { text } of received) loadedLength += text.length;
-      if (loadedLength > LENGTH_MAX)
-        throw new Error("the page holds no more lines: narrow the search");
+      if (loadedLength > LENGTH_MAX) throw new Error("line limit reached; narrow the search");
     }
   } finally {
     draw();

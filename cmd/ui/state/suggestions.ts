@@ -17,7 +17,7 @@ const CACHE_TTL_MS = 30_000;
 /** Caches the last lookup, so that typing one word sends one request. */
 let last: { key: string; untilMs: number; found: Promise<readonly string[]> } | undefined;
 
-export async function offersAt(text: string, caret: number): Promise<Suggestions> {
+export async function getSuggestions(text: string, caret: number): Promise<Suggestions> {
   const context = getCompletionContext(text, caret);
   const { wanted } = context;
   const streams = wanted?.of === "fields" ? extractSelector(text) : undefined;

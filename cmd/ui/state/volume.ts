@@ -78,7 +78,7 @@ export async function loadStreamLabels(): Promise<void> {
 /** Another step or grouping supersedes the count under way. */
 let counting = new AbortController();
 
-export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
+export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
   const { query, start, end, cost } = activeSearch.value!;
   counting.abort();
   counting = new AbortController();
@@ -131,7 +131,7 @@ export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
         if (bar !== undefined) bar.bytes += Number(bytes);
       }
     }
-    if (!atAnyCost && !isWithinBudget(cost, AUTO_COUNT_BYTES_MAX)) return publish("bytes");
+    if (!ignoreCost && !isWithinBudget(cost, AUTO_COUNT_BYTES_MAX)) return publish("bytes");
     publish("counting");
     const counted = await fetchCounts("line_counts", { start, end }, { query, step, by }, signal);
     for (const { value, level, counts } of counted.series) {

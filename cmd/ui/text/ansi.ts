@@ -17,7 +17,7 @@ export function ansiSpans(text: string): Span[] {
   for (const [index, piece] of text.split(/\x1b\[([\d;]*)m/).entries()) {
     if (index % 2 === 0) {
       const classes = Object.values(style)
-        .flatMap((name) => (name ? `a-${name}` : []))
+        .flatMap((name) => (name ? `ansi-${name}` : []))
         .join(" ");
       if (piece !== "") spans.push({ text: piece, classes });
       continue;

@@ -7,10 +7,10 @@ import { detectLevel } from "./level.ts";
 
 test("ansiSpans() parses 16-colour, 256-colour and RGB codes, and hides no text", () => {
   for (const [codes, classes] of [
-    ["1;31", "a-red a-bold"],
-    ["92", "a-green"],
-    ["38;5;21", "a-blue"],
-    ["38;2;250;200;0", "a-yellow"],
+    ["1;31", "ansi-red ansi-bold"],
+    ["92", "ansi-green"],
+    ["38;5;21", "ansi-blue"],
+    ["38;2;250;200;0", "ansi-yellow"],
     ["48;2;1;31;4", ""],
     ["8;30;40", ""],
     ["31;39", ""],

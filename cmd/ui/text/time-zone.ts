@@ -1,4 +1,4 @@
-/** The zone in which the page shows and reads times: the browser's, or UTC. */
+/** The zone in which the UI shows and reads times: the browser's, or UTC. */
 import { signal } from "@preact/signals";
 import { UTC, type Zone } from "../../../core/lib/go/zone.ts";
 import { persistedString } from "../state/local-storage.ts";

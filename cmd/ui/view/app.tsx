@@ -56,12 +56,12 @@ export function App() {
               {abbreviate(identity, 24)} <Icon name="chevronDown" />
             </Button>
           )}
-          <Button icon="contrast" name="Light or dark" onClick={toggleTheme} />
+          <Button icon="contrast" name="Toggle theme" onClick={toggleTheme} />
           {isSignedIn && (
             <Button
               icon="circleQuestionMark"
-              name="Keys"
-              onClick={() => openDialog("KeysDialog")}
+              name="Keyboard shortcuts"
+              onClick={() => openDialog("ShortcutsDialog")}
             />
           )}
         </div>

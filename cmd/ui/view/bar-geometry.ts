@@ -39,7 +39,7 @@ export function chartLayers({ bars, by }: Volume): Layer[] {
     .slice(0, COLOURS.length)
     .map(([name], rank) => ({
       name,
-      kind: `a-${COLOURS[rank]}`,
+      kind: `ansi-${COLOURS[rank]}`,
       counts: bars.map(({ groups }) => groups.get(name) ?? 0),
     }));
   const rest = bars.map(({ lines }, at) => lines - sum(top.map(({ counts }) => counts[at]!)));

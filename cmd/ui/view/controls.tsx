@@ -36,7 +36,7 @@ export function Button({ onClick, icon, name, kind, pressed, children }: ButtonP
 }
 
 export function FilterButton({ field, without = false }: { field: Field; without?: boolean }) {
-  const name = `${without ? "Without" : "Only"} lines with ${field.name} ${abbreviate(field.value, 40)}`;
+  const name = `${without ? "Exclude" : "Only"} lines with ${field.name} ${abbreviate(field.value, 40)}`;
   return (
     <Button
       icon={without ? "equalNot" : "equal"}
@@ -154,7 +154,7 @@ export function Warnings() {
 
 export function ErrorMessage({ text }: { text: string | undefined }) {
   return text ? (
-    <p class="problem" role="alert">
+    <p class="error-message" role="alert">
       {escapeLines(text)}
     </p>
   ) : null;
@@ -162,7 +162,7 @@ export function ErrorMessage({ text }: { text: string | undefined }) {
 
 export function Notice() {
   return (
-    <p class={notice.value === "" ? "unseen" : "notice"} role="status">
+    <p class={notice.value === "" ? "visually-hidden" : "notice"} role="status">
       {abbreviate(notice.value, 300)}
     </p>
   );

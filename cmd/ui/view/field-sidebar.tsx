@@ -39,11 +39,7 @@ const expanded = signal<ReadonlyMap<string, boolean>>(new Map());
 export function Fields({ patterns }: { patterns: ComponentChildren }) {
   return (
     <section class={`side ${activeTab.value}`} aria-label="Fields and patterns">
-      <SegmentedControl
-        name="Beside the lines"
-        state={activeTab}
-        options={["Fields", "Patterns"]}
-      />
+      <SegmentedControl name="Sidebar tabs" state={activeTab} options={["Fields", "Patterns"]} />
       {activeTab.value === "Fields" ? sample.value.length > 0 && <FieldList /> : patterns}
     </section>
   );
@@ -166,7 +162,7 @@ function Values({ field }: { field: ListedField }) {
     [limit.value, origin === "stream", sample.value],
   );
   if (top === undefined)
-    return problem ? <ErrorMessage text={problem} /> : <small class="pending">Counting …</small>;
+    return problem ? <ErrorMessage text={problem} /> : <small class="pending">Counting…</small>;
   const hidden = top.distinct - top.values.length;
   const chart = () => {
     const { query } = activeSearch.value!;

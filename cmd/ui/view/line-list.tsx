@@ -67,7 +67,7 @@ export function LineList() {
   useLayoutEffect(() => {
     const list = container.current!;
     const before = heights.top(topmost);
-    for (const row of list.querySelectorAll<HTMLElement>(".line:not(.unseen)"))
+    for (const row of list.querySelectorAll<HTMLElement>(".line:not(.visually-hidden)"))
       heights.set(Number(row.ariaRowIndex) - 1, row.offsetHeight);
     const isSettled = heights.total === total && viewport.height === list.clientHeight;
     viewport.height = list.clientHeight;
@@ -97,7 +97,7 @@ export function LineList() {
   return (
     <>
       {columns.length > 0 && (
-        <div class="line heads" style={widths} aria-hidden="true">
+        <div class="line column-headers" style={widths} aria-hidden="true">
           <time>time</time>
           <b />
           {source.value.name && <span class="source">{source.value.name}</span>}
@@ -133,7 +133,7 @@ export function LineList() {
           redraw();
         }}
       >
-        <div class="all" role="presentation" style={{ height: `${contentHeight}px` }}>
+        <div class="scroll-content" role="presentation" style={{ height: `${contentHeight}px` }}>
           <div
             class="drawn"
             role="rowgroup"
@@ -141,7 +141,7 @@ export function LineList() {
           >
             {shown.map((row) => {
               const line = all[row]!;
-              const state = `${row < first || row >= last ? " unseen" : ""}${line === markedLine.value ? " marked" : ""}`;
+              const state = `${row < first || row >= last ? " visually-hidden" : ""}${line === markedLine.value ? " marked" : ""}`;
               return (
                 <LineRow
                   key={row}

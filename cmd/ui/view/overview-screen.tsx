@@ -46,7 +46,7 @@ export function OverviewScreen() {
   const total = (key: "lines" | "errors") => sum(services.map((item) => sum(item[key])));
   return (
     <>
-      <section class="ask brief" aria-label="Search">
+      <section class="query-bar compact" aria-label="Search">
         <QueryBox />
         <RangePicker />
       </section>
@@ -59,11 +59,11 @@ export function OverviewScreen() {
         <section class="card stack">
           <div class="row">
             <h2>Services</h2>
-            <p class={isFresh ? "soft" : "soft pending"} role="status">
+            <p class={isFresh ? "muted" : "muted pending"} role="status">
               {!isFresh
-                ? "Counting …"
+                ? "Counting…"
                 : overview &&
-                  `${formatCount(services.length)}, the worst first · ${pluralize(total("lines"), "line")} · ${pluralize(total("errors"), "error")}`}
+                  `${pluralize(services.length, "service")}, by incidents and error rate · ${pluralize(total("lines"), "line")} · ${pluralize(total("errors"), "error")}`}
             </p>
             <div class="row end">
               <Select
@@ -140,7 +140,7 @@ function ServiceRow({
       <div>
         <a href={searchUrl(selector)}>{abbreviate(name)}</a>
         {during && (
-          <small class={incident.kind === "errors" ? "a-red" : "a-yellow"}>
+          <small class={incident.kind === "errors" ? "ansi-red" : "ansi-yellow"}>
             {incident.kind === "silence"
               ? `No lines since ${displayTime(during.start)}`
               : `More ${incident.kind} ${displayRange(during)}`}

@@ -38,7 +38,7 @@ export function QueryBox() {
     close();
     const startedGeneration = generation.current;
     const { value, selectionStart } = field.current!;
-    const found = await (await loadLazyChunk())?.offersAt(value, selectionStart);
+    const found = await (await loadLazyChunk())?.getSuggestions(value, selectionStart);
     if (startedGeneration === generation.current) suggestions.value = found;
   };
   const accept = (index: number) => {
@@ -55,7 +55,7 @@ export function QueryBox() {
     else if (isTab && suggestions.value?.begun) accept(0);
     else if (step !== 0 && items.length > 0) {
       selected.value = (Math.max(selected.value + step, -1) + items.length) % items.length;
-      document.getElementById(`offer-${selected.value}`)?.scrollIntoView({ block: "nearest" });
+      document.getElementById(`suggestion-${selected.value}`)?.scrollIntoView({ block: "nearest" });
     } else if (step < 0 && draft.value === "") draft.value = view.value.query;
     else if (key === " " && ctrlKey) void suggest();
     else if (key === "Escape" && items.length > 0) close();
@@ -72,7 +72,7 @@ export function QueryBox() {
     <div class="query">
       <pre aria-hidden="true">
         {draftCheck.value?.pieces.map(({ text, kind }, index) => (
-          <span key={index} class={`q-${kind}`}>
+          <span key={index} class={`syntax-${kind}`}>
             {text}
           </span>
         )) ?? draft.value}{" "}
@@ -88,10 +88,10 @@ export function QueryBox() {
         {...({ role: "combobox", "aria-expanded": items.length > 0 } as object)}
         aria-label="Query"
         aria-autocomplete="list"
-        aria-controls="offers"
+        aria-controls="suggestions"
         aria-describedby={view.value.screen === "search" ? "query-hint" : undefined}
         aria-invalid={Boolean(draftCheck.value?.problem)}
-        aria-activedescendant={selected.value < 0 ? undefined : `offer-${selected.value}`}
+        aria-activedescendant={selected.value < 0 ? undefined : `suggestion-${selected.value}`}
         placeholder="Search: words, status>=500, LogQL"
         value={draft.value}
         onInput={({ currentTarget: { value }, data }) => {
@@ -109,10 +109,10 @@ export function QueryBox() {
         onClick={close}
       />
       <div
-        id="offers"
+        id="suggestions"
         class="panel"
         role="listbox"
-        aria-label="Could come next"
+        aria-label="Suggestions"
         tabIndex={-1}
         hidden={items.length === 0}
         onMouseDown={(event) => event.preventDefault()}
@@ -120,7 +120,7 @@ export function QueryBox() {
         {items.map(({ text, kind }, index) => (
           <div
             key={index}
-            id={`offer-${index}`}
+            id={`suggestion-${index}`}
             role="option"
             aria-selected={index === selected.value}
             onClick={() => accept(index)}

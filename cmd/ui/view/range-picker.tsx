@@ -55,8 +55,8 @@ export function RangePicker() {
         {isOpen.value && (
           // Safari does not focus buttons on click, so keep the focus in the field.
           <div class="panel" onMouseDown={(event) => event.preventDefault()}>
-            <p id="time-hint" role="status" class={isInvalid.value ? "wrong" : "soft"}>
-              {isInvalid.value && "That is no time. "}Type <kbd>14:05</kbd>, <kbd>3d</kbd> or{" "}
+            <p id="time-hint" role="status" class={isInvalid.value ? "invalid" : "muted"}>
+              {isInvalid.value && "Invalid time range. "}Type <kbd>14:05</kbd>, <kbd>3d</kbd> or{" "}
               <kbd>13:00 to 14:30</kbd>, or paste a time from a log.
             </p>
             <div class="choices">

@@ -62,7 +62,7 @@ export function ResultBar() {
               Oldest first
             </Checkbox>
           )}
-          <Switch state={foldsRepeats}>Fold repeated lines</Switch>
+          <Switch state={foldsRepeats}>Collapse repeated lines</Switch>
           <Switch state={ansiColours}>ANSI colours</Switch>
           <Switch state={largeText}>Larger text</Switch>
           <Button icon="columns3" onClick={() => openDialog("ColumnsDialog")}>
@@ -85,8 +85,8 @@ export function ResultBar() {
 function formatStatus(): string {
   const { length } = lines.value;
   const loaded = pluralize(length, "line");
-  if (isLive.value) return length === 0 ? "Waiting for lines …" : loaded;
-  if (phase.value === "loading") return "Searching …";
+  if (isLive.value) return length === 0 ? "Waiting for lines…" : loaded;
+  if (phase.value === "loading") return "Searching…";
   if (phase.value === "stopped" || phase.value === "failed") return `Stopped after ${loaded}`;
   const order = `${view.value.oldestFirst ? "oldest" : "newest"} first · ${formatDuration(tookMs.value)}`;
   if (cursor.value === undefined) return `${loaded} · ${order}`;

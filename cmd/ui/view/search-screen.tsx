@@ -40,7 +40,7 @@ export function SearchScreen() {
   const isRunning = phase.value === "loading" || phase.value === "more";
   return (
     <main class="search" data-phase={phase.value}>
-      <section class="ask" aria-label="Search">
+      <section class="query-bar" aria-label="Search">
         <QueryBox />
         <RangePicker />
         <Button
@@ -79,13 +79,13 @@ export function SearchScreen() {
         />
       )}
       {metricResult.value ? (
-        <Lazy component="Numbers" />
+        <Lazy component="MetricResult" />
       ) : isEmpty.value ? (
         <Lazy component="EmptyState" />
       ) : (
         <>
           {isLive.value ? <Lazy component="LiveBar" /> : <VolumeChart />}
-          <div class="card found">
+          <div class="card result-panel">
             <section class="results" aria-label="Results">
               <ResultBar />
               <LineList />
@@ -131,13 +131,13 @@ function QueryHint() {
     ? estimate.isFresh && estimate.value
     : !isLive.value && activeSearch.value?.cost;
   const hint = hasWords
-    ? 'word, "a phrase", -without, this OR that, field=value, status>=500; { begins LogQL'
+    ? 'word, "a phrase", -excluded, this OR that, field=value, status>=500; { begins LogQL'
     : cost &&
       (cost.streams > 0
         ? `May read ${formatCost(cost)}`
-        : isNew && "No stream has these labels in this time");
+        : isNew && "No stream has these labels in this time range");
   return (
-    <p id="query-hint" class={error ? "wrong" : "soft"}>
+    <p id="query-hint" class={error ? "invalid" : "muted"}>
       {error ? abbreviate(error) : hint}
     </p>
   );

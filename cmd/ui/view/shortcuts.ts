@@ -29,7 +29,7 @@ const GLOBAL_KEYS: KeyMap = {
   l: toggleLive,
   c: () => withCurrentLine(showContext),
   y: () => (currentLine.value ? copyLineLink(currentLine.value) : copyLink()),
-  "?": () => openDialog("KeysDialog"),
+  "?": () => openDialog("ShortcutsDialog"),
   Backspace: zoomOut,
 };
 

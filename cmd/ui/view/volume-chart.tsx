@@ -34,7 +34,7 @@ export function VolumeChart() {
   const { value: data } = volume;
   const { value: bounds } = selectedBounds;
   const layers = data ? chartLayers(data) : [];
-  const reload = () => void loadVolume({ atAnyCost: data?.state !== "bytes" });
+  const reload = () => void loadVolume({ ignoreCost: data?.state !== "bytes" });
   return (
     <section class="card volume" aria-label="Lines over time">
       {data && <Bars data={data} layers={layers} />}
@@ -42,13 +42,13 @@ export function VolumeChart() {
         <div class="row">
           {data.state === "bytes" ? (
             <>
-              <Button onClick={() => loadVolume({ atAnyCost: true })}>
+              <Button onClick={() => loadVolume({ ignoreCost: true })}>
                 Count lines ({formatBytes(activeSearch.value!.cost.bytes)})
               </Button>
-              <small>{data.problem ?? "Bars are all bytes of these streams"}</small>
+              <small>{data.problem ?? "Bars show the total bytes of these streams"}</small>
             </>
           ) : data.state === "counting" ? (
-            <small class="pending">Counting …</small>
+            <small class="pending">Counting…</small>
           ) : data.by ? (
             <GroupLegend by={data.by} layers={layers} />
           ) : (
@@ -64,7 +64,7 @@ export function VolumeChart() {
                 </Button>
                 <Button
                   icon="x"
-                  name="Select nothing"
+                  name="Clear selection"
                   onClick={() => (selection.value = undefined)}
                 />
               </>
@@ -206,7 +206,7 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
       class="bars"
       role="slider"
       tabIndex={0}
-      aria-label="Bars; arrows move, with Shift they select, Enter zooms"
+      aria-label="Histogram: arrow keys move, Shift+arrow selects, Enter zooms"
       aria-valuemin={0}
       aria-valuemax={last}
       aria-valuenow={at}
