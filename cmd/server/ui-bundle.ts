@@ -5,13 +5,13 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { buildPage, type PageFiles } from "../ui/build.ts";
+import { buildUi, type UiFiles } from "../ui/build.ts";
 
-export async function builtPage(): Promise<PageFiles> {
-  if ("Bun" in globalThis) return await buildPage();
+export async function loadUiBundle(): Promise<UiFiles> {
+  if ("Bun" in globalThis) return await buildUi();
   // The build needs Bun's bundler.
   const { bun } = await import("../program.mjs");
-  const script = join(import.meta.dirname, "../../scripts/build/page.ts");
+  const script = join(import.meta.dirname, "../../scripts/build/ui.ts");
   const { stdout } = await promisify(execFile)(bun(), [script], { maxBuffer: 64 << 20 });
-  return JSON.parse(stdout) as PageFiles;
+  return JSON.parse(stdout) as UiFiles;
 }

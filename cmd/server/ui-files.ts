@@ -4,11 +4,11 @@
  */
 import type { Config } from "../../core/config/config.ts";
 import type { Logger } from "../../core/ports/logger.ts";
-import type { PageSource } from "../../core/server/http/services.ts";
-import type { PageFiles } from "../ui/build.ts";
+import type { UiSource } from "../../core/server/http/services.ts";
+import type { UiFiles } from "../ui/build.ts";
 
-export function createUiSource(config: Config, logger: Logger): PageSource {
-  let files: Promise<PageFiles> | undefined;
+export function createUiSource(config: Config, logger: Logger): UiSource {
+  let files: Promise<UiFiles> | undefined;
   const load = () => {
     files ??= loadFiles().catch((error) => {
       // Pushes and queries work without the UI.
@@ -29,6 +29,6 @@ export function createUiSource(config: Config, logger: Logger): PageSource {
   };
 }
 
-async function loadFiles(): Promise<PageFiles> {
-  return await (await import("./ui-bundle.ts")).builtPage();
+async function loadFiles(): Promise<UiFiles> {
+  return await (await import("./ui-bundle.ts")).loadUiBundle();
 }

@@ -2,9 +2,9 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
-export type PageFiles = Readonly<Record<string, string>>;
+export type UiFiles = Readonly<Record<string, string>>;
 
-export async function buildPage(): Promise<PageFiles> {
+export async function buildUi(): Promise<UiFiles> {
   const folder = import.meta.dirname;
   const { outputs } = await Bun.build({
     entrypoints: [join(folder, "main.tsx")],

@@ -4,7 +4,7 @@
  */
 import { join, relative, resolve } from "node:path";
 import type { BuildConfig, BuildOutput, BunPlugin, CompileBuildOptions } from "bun";
-import { buildPage } from "../../cmd/ui/build.ts";
+import { buildUi } from "../../cmd/ui/build.ts";
 
 const cmd = resolve(import.meta.dirname, "../../cmd");
 const PROGRAM = join(cmd, "lokits.ts");
@@ -97,14 +97,14 @@ export async function compile(options: CompileBuildOptions): Promise<void> {
 }
 
 async function build(config: BuildConfig): Promise<BuildOutput> {
-  page ??= pagePlugin();
+  page ??= uiPlugin();
   // Identifiers are not minified, because they appear in errors.
   const minify = { syntax: true, whitespace: true };
   return await Bun.build({ ...config, minify, plugins: [await page, ...(config.plugins ?? [])] });
 }
 
-async function pagePlugin(): Promise<BunPlugin> {
-  const contents = `export const builtPage = async () => (${JSON.stringify(await buildPage())});`;
+async function uiPlugin(): Promise<BunPlugin> {
+  const contents = `export const loadUiBundle = async () => (${JSON.stringify(await buildUi())});`;
   return {
     name: "page",
     setup(builder) {

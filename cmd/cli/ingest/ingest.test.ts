@@ -111,7 +111,8 @@ test("invalid flags are rejected before any input is read", async () => {
     assert.match(stderr, message);
   };
   await assertRejected(["--label", "my-app=x"], /invalid name "my-app"; use letters/);
-await assertRejected(["--timestamp-format", "Unix"],
+  await assertRejected(
+    ["--timestamp-format", "Unix"],
     /--timestamp-format requires --timestamp-field/,
   );
   await assertRejected(

@@ -1,9 +1,9 @@
 /** One WebSocket connection of `tail`, and why it ended. */
 
 import type { Client } from "../../client/client.ts";
-import { runtime } from "../../platform/runtime.ts";
 import { describeConnectionError, excerpt } from "../../client/response.ts";
 import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
+import { runtime } from "../../platform/runtime.ts";
 
 export const NORMAL = 1000;
 /** Sent on a graceful shutdown, so a reconnect may soon succeed. */
@@ -109,5 +109,7 @@ export async function diagnoseConnection(client: Client, target: string): Promis
 
 /** Sleeps, and returns early on abort. */
 export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  await runtime.clock.sleep(ms, signal).catch((error) => { if (!signal.aborted) throw error; });
+  await runtime.clock.sleep(ms, signal).catch((error) => {
+    if (!signal.aborted) throw error;
+  });
 }

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { pageTest, SHOP } from "../testing/fixture.ts";
+import { SHOP, uiTest } from "../testing/fixture.ts";
 
 const SCREENSHOTS = new URL("../../../fixtures/page/", import.meta.url);
 
-pageTest(
+uiTest(
   "the search screen is accessible, and its screenshots are small",
   async ({ page, user, open }) => {
     await open('{namespace="shop"} != "GET"');
@@ -30,7 +30,7 @@ pageTest(
   },
 );
 
-pageTest("dialogs are accessible and restore focus when closed", async ({ page, user, open }) => {
+uiTest("dialogs are accessible and restore focus when closed", async ({ page, user, open }) => {
   await open('{app="payments"} |= "certificate"', { cols: "level" });
   for (const path of [
     ["Share"],
@@ -63,7 +63,7 @@ pageTest("dialogs are accessible and restore focus when closed", async ({ page, 
   await checkAccessibility(page, "time");
 });
 
-pageTest(
+uiTest(
   "the field list opens as a sheet on a phone",
   async ({ page, user, open }) => {
     await page.setViewportSize({ width: 320, height: 640 });
@@ -77,7 +77,7 @@ pageTest(
   { ownTab: true },
 );
 
-pageTest("an empty result explains its cause", async ({ page, user, open }) => {
+uiTest("an empty result explains its cause", async ({ page, user, open }) => {
   await open('{app="payments"} |= "error" | json | total > 1000');
   await user.waitForText(/\|= "error"102/, "tr");
   await checkAccessibility(page, "filtered");

@@ -10,8 +10,8 @@ import { eventually, withBackgroundProcess } from "../../testing/external-progra
 import { inFolder } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { PLAIN_HOST } from "../testing/browser.ts";
-import { pageTest } from "../testing/fixture.ts";
-import { createStream, push, startPageServer } from "../testing/server.ts";
+import { uiTest } from "../testing/fixture.ts";
+import { createStream, push, startUiServer } from "../testing/server.ts";
 
 const PASSWORD = "open sésame";
 const TOKEN = "0123456789abcdef0123456789abcdef";
@@ -21,7 +21,7 @@ async function withNginx(
 ): Promise<void> {
   await inFolder(async (folder) => {
     await writeFile(join(folder, "token"), TOKEN);
-    const server = await startPageServer(`
+    const server = await startUiServer(`
 querier: {multi_tenant_queries_enabled: true}
 auth:
   users: [{name: ann, password_hash: "${await Bun.password.hash(PASSWORD, { algorithm: "bcrypt", cost: 10 })}", read: [shop, bank], admin: [shop]}]
@@ -55,7 +55,7 @@ auth:
   });
 }
 
-pageTest(
+uiTest(
   "behind nginx, signed in, with two tenants: search, live, share, delete and undo",
   ({ page, user }) =>
     withNginx(async (proxyUrl, serverUrl) => {

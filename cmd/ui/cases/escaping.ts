@@ -1,7 +1,7 @@
 /** Browser test that markup and control characters in lines and labels render as inert text. */
 import assert from "node:assert/strict";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { pageTest } from "../testing/fixture.ts";
+import { uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
 
 const COLOURED = [1, 2, 3, 4, 5, 6, 7].map((hue) => `\x1b[3${hue}mhue`).join(" ");
@@ -17,7 +17,7 @@ const SAMPLES: readonly (readonly [sent: string, shown?: string])[] = [
   [COLOURED, COLOURED.replaceAll("\x1b", "␛")],
 ];
 
-pageTest(
+uiTest(
   "markup, ANSI codes, bidirectional controls, lone surrogates and NUL appear as written",
   async ({ page, user, open, url, endMs }) => {
     await push(

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { gunzipSync } from "node:zlib";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { formatHourMinute, MINUTE, pageTest, SHOP, taskTest } from "../testing/fixture.ts";
+import { formatHourMinute, MINUTE, SHOP, taskTest, uiTest } from "../testing/fixture.ts";
 import { shopStreams } from "../testing/server.ts";
 
 const CAUSE = "the certificate of pay.example has expired";
@@ -101,7 +101,7 @@ taskTest("a download includes lines that are not loaded", async ({ page, user, o
   await user.waitForText("Saved 1,440 lines");
 });
 
-pageTest("the chart zooms in and out, and switches levels off and on", async ({ user, open }) => {
+uiTest("the chart zooms in and out, and switches levels off and on", async ({ user, open }) => {
   await open('{app="checkout"}');
   await user.activate(/^info 1,/);
   await user.waitForText(/^102 lines/, ".result-bar");
@@ -118,7 +118,7 @@ pageTest("the chart zooms in and out, and switches levels off and on", async ({ 
   await user.waitForText("1,000 of 1,440 lines");
 });
 
-pageTest("a pattern is hidden, and Back shows it again", async ({ page, user, open }) => {
+uiTest("a pattern is hidden, and Back shows it again", async ({ page, user, open }) => {
   await open('{app="payments"}');
   await user.activate("Patterns");
   await user.waitForText("charged", ".pattern");

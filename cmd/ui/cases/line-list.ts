@@ -1,7 +1,7 @@
 /** Browser tests of the line list: paging, wrapping, find, and folding. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { pageTest, SHOP } from "../testing/fixture.ts";
+import { SHOP, uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
 
 async function waitForRowInView(page: Page, row: number): Promise<void> {
@@ -13,7 +13,7 @@ async function waitForRowInView(page: Page, row: number): Promise<void> {
   }, row);
 }
 
-pageTest("the list loads pages on scroll and keeps the DOM small", async ({ page, user, open }) => {
+uiTest("the list loads pages on scroll and keeps the DOM small", async ({ page, user, open }) => {
   await open(SHOP);
   await user.pressKeys("j", "End");
   await user.waitForText("2,000 of 12,602 lines");
@@ -29,7 +29,7 @@ pageTest("the list loads pages on scroll and keeps the DOM small", async ({ page
   await user.waitForText("was renewed", ".current");
 });
 
-pageTest(
+uiTest(
   "the list keeps the current row visible when rows are tall",
   async ({ page, user, open }) => {
     await open('{pod="archive-1"}', { from: "now-7d", wrap: "1" });
@@ -45,7 +45,7 @@ pageTest(
   },
 );
 
-pageTest(
+uiTest(
   "the list collapses repeats and stack traces, truncates lines and expands JSON",
   async ({ page, user, open, url, endMs }) => {
     const lines = [

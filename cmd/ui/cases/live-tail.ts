@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { WebSocketRoute } from "playwright-core";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { pageTest, taskTest } from "../testing/fixture.ts";
+import { taskTest, uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
 
 taskTest("live tail follows, pauses and resumes", async ({ page, user, open, url }) => {
@@ -32,7 +32,7 @@ taskTest("live tail follows, pauses and resumes", async ({ page, user, open, url
   await user.waitForText("rolled back", "#line-0");
 });
 
-pageTest(
+uiTest(
   "live tail fetches dropped and missed lines exactly once",
   async ({ page, user, open, url }) => {
     // This proxy drops lines as a server does for a slow client, and forwards nothing after a

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { run } from "../../testing/external-programs.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { MINUTE, pageTest, taskTest } from "../testing/fixture.ts";
-import { createStream, push, startPageServer } from "../testing/server.ts";
+import { MINUTE, taskTest, uiTest } from "../testing/fixture.ts";
+import { createStream, push, startUiServer } from "../testing/server.ts";
 
 const SMALL_QUERY = '{app="payments"} |= "certificate"';
 
@@ -65,7 +65,7 @@ taskTest("find out why lines were rejected", async ({ page, user, open, url, end
   await user.waitForText("it works", ".line");
 });
 
-pageTest(
+uiTest(
   "a new server without configuration shows how to send a line, and sends one",
   async ({ page, user }) => {
     await inFolder(async (cwd) => {
@@ -113,8 +113,8 @@ pageTest(
   { needs: ["curl"] },
 );
 
-pageTest("the sidebar shows the pattern ingester's patterns", async ({ user }) => {
-  const server = await startPageServer("auth_enabled: false\npattern_ingester: {enabled: true}");
+uiTest("the sidebar shows the pattern ingester's patterns", async ({ user }) => {
+  const server = await startUiServer("auth_enabled: false\npattern_ingester: {enabled: true}");
   try {
     await push(server.url, [
       createStream(

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { run } from "../../testing/external-programs.ts";
 import { lokits } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { pageTest, taskTest } from "../testing/fixture.ts";
+import { taskTest, uiTest } from "../testing/fixture.ts";
 
 taskTest("an expensive query shows its cost before it runs", async ({ page, user, open }) => {
   await open('{app="payments"}', { from: "now-30d", to: "now" });
@@ -26,7 +26,7 @@ taskTest("an expensive query shows its cost before it runs", async ({ page, user
   await user.waitForText("1,000 of 2,500 lines");
 });
 
-pageTest(
+uiTest(
   "words become LogQL; a query is completed and checked; a filter is undone",
   async ({ page, user, open }) => {
     await open("certificate -renewed");
@@ -59,7 +59,7 @@ pageTest(
   },
 );
 
-pageTest(
+uiTest(
   "a metric result has a chart and a table, and links to the lines it counted",
   async ({ page, user, open }) => {
     await open('{app="payments"}');
@@ -80,7 +80,7 @@ pageTest(
   },
 );
 
-pageTest("saved searches persist, and their filters combine", async ({ user, open }) => {
+uiTest("saved searches persist, and their filters combine", async ({ user, open }) => {
   await open('{app="web"} != "\\"status\\":200"');
   await user.activate("Saved");
   await user.fill("Search name", "Failures", "Enter");
@@ -94,7 +94,7 @@ pageTest("saved searches persist, and their filters combine", async ({ user, ope
   await user.waitForText(/^720 lines/, ".result-bar");
 });
 
-pageTest(
+uiTest(
   "shared commands return the same lines",
   async ({ page, user, open }) => {
     await open(`{app="database"} |= "'A-1420'"`);

@@ -3,10 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { MINUTE, pageTest, SHOP } from "../testing/fixture.ts";
+import { MINUTE, SHOP, uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
 
-pageTest(
+uiTest(
   "the overview leads to the failing service and its cause",
   async ({ page, user, open }) => {
     await open("");
@@ -21,7 +21,7 @@ pageTest(
   { byKeyboard: true },
 );
 
-pageTest("values and groups are counted over the whole range", async ({ page, user, open }) => {
+uiTest("values and groups are counted over the whole range", async ({ page, user, open }) => {
   await open(SHOP);
   await user.activate(/^order/);
   await user.waitForText("712 more", ".side");
@@ -41,7 +41,7 @@ pageTest("values and groups are counted over the whole range", async ({ page, us
   await user.waitForText("of 12,602 lines");
 });
 
-pageTest(
+uiTest(
   "an id is found in metadata and in text, whatever labels the streams have",
   async ({ page, user, url, open, endMs }) => {
     const id = "7c1e55aa90b3";

@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import type { Page } from "playwright-core";
 import { skipIfMissing } from "../../testing/external-programs.ts";
 import { openBrowser, openPage } from "./browser.ts";
-import { createStream, push, shopStreams, startPageServer } from "./server.ts";
+import { createStream, push, shopStreams, startUiServer } from "./server.ts";
 import { User } from "./user.ts";
 
 export const MINUTE = 60_000;
@@ -52,7 +52,7 @@ let shared: ReturnType<typeof setUp> | undefined;
 
 async function setUp() {
   const endMs = Math.floor(Date.now() / MINUTE) * MINUTE;
-  const [server, browser] = await Promise.all([startPageServer(CONFIG), openBrowser()]);
+  const [server, browser] = await Promise.all([startUiServer(CONFIG), openBrowser()]);
   const archive = (pod: string, length: number) =>
     createStream(
       { app: "archive", pod },
@@ -74,7 +74,7 @@ after(
 );
 
 /** Defines a UI test, which also fails on unexpected console errors and policy violations. */
-export function pageTest(
+export function uiTest(
   name: string,
   run: (fixture: Fixture) => Promise<void>,
   options: TestOptions = {},
@@ -127,8 +127,8 @@ export function taskTest(
   run: (fixture: Fixture) => Promise<void>,
   options: TestOptions = {},
 ): void {
-  pageTest(`${name}, by mouse`, run, options);
-  pageTest(`${name}, by keyboard`, run, { ...options, byKeyboard: true });
+  uiTest(`${name}, by mouse`, run, options);
+  uiTest(`${name}, by keyboard`, run, { ...options, byKeyboard: true });
 }
 
 /** `14:05` */

@@ -17,13 +17,13 @@ schema_config:
 compactor: {working_directory: ./data/compactor, retention_enabled: true, delete_request_store: filesystem, compaction_interval: 24h}
 `;
 
-export interface PageServer {
+export interface UiServer {
   readonly url: string;
   stop(): Promise<void>;
 }
 
 /** `extraConfig` is YAML appended to the base configuration. */
-export async function startPageServer(extraConfig: string): Promise<PageServer> {
+export async function startUiServer(extraConfig: string): Promise<UiServer> {
   const folder = await mkdtemp(join(tmpdir(), "lokits-page-"));
   const file = join(folder, "config.yaml");
   await writeFile(file, CONFIG.replaceAll("./data", folder) + extraConfig);

@@ -43,11 +43,11 @@ export interface Services {
   /** Undefined when pattern detection is disabled. */
   readonly patterns?: PatternSource;
   /** The web UI. Without it, `/` is 404, as in Loki. */
-  readonly page?: PageSource;
+  readonly page?: UiSource;
 }
 
 /** The files and settings of the web UI. */
-export interface PageSource {
+export interface UiSource {
   /** Returns undefined for an unknown file. */
   file(name: string): Promise<string | undefined>;
   /** `page.queries`: saved queries that all users see. */

@@ -6,7 +6,7 @@ import { withGzip } from "../http/gzip.ts";
 import { type Headers, sizedResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { PUBLIC_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
-import type { PageSource } from "../http/services.ts";
+import type { UiSource } from "../http/services.ts";
 
 /**
  * The UI displays untrusted log text. Trusted Types forbid parsing any string as HTML, and the page
@@ -40,7 +40,7 @@ const TYPES: Readonly<Record<string, string>> = {
 const INDEX = "index.html";
 const COMPRESSED = ["text/html", "text/javascript", "text/css"];
 
-export function uiRoutes(page: PageSource): Route[] {
+export function uiRoutes(page: UiSource): Route[] {
   async function index({ request }: RouteCall): Promise<Response> {
     const { method, headers } = request;
     const isPageRequest =

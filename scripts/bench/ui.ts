@@ -3,14 +3,15 @@
  * one is exceeded. It measures wall time, so use an idle machine. `--live 1800000` equals an hour
  * of tailing at 500 lines a second.
  *
- * bun scripts/bench/page.ts [--live 200000]
+ * bun scripts/bench/ui.ts [--live 200000]
  */
 import { cpus, loadavg } from "node:os";
 import { parseArgs } from "node:util";
 import { openBrowser, openPage } from "../../cmd/ui/testing/browser.ts";
 import { measureBundleSizes } from "../../cmd/ui/testing/bundle-size.ts";
-import { createStream, push, startPageServer } from "../../cmd/ui/testing/server.ts";
+import { createStream, push, startUiServer } from "../../cmd/ui/testing/server.ts";
 import { User } from "../../cmd/ui/testing/user.ts";
+import { median } from "./statistics.ts";
 import {
   firstPaintMs,
   inputMs,
@@ -18,8 +19,7 @@ import {
   measureBaselineMs,
   rowsAfterClickMs,
   scrollFrames,
-} from "./page-probes.ts";
-import { median } from "./statistics.ts";
+} from "./ui-probes.ts";
 
 const { values } = parseArgs({ options: { live: { type: "string", default: "200000" } } });
 const LINES = 100_000;
@@ -36,7 +36,7 @@ const PHONE = {
   uploadThroughput: 750e3 / 8,
 };
 
-const [server, browser] = await Promise.all([startPageServer(CONFIG), openBrowser()]);
+const [server, browser] = await Promise.all([startUiServer(CONFIG), openBrowser()]);
 const { page, violations } = await openPage(browser);
 const tools = await page.context().newCDPSession(page);
 const user = new User(page, false);

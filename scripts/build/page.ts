@@ -1,4 +1,0 @@
-/** Prints the page's files as JSON, for a server that runs from its sources on Node or Deno. */
-import { buildPage } from "../../cmd/ui/build.ts";
-
-process.stdout.write(JSON.stringify(await buildPage()));
