@@ -3,7 +3,8 @@
 import type { ComponentChildren } from "preact";
 import { quote } from "../../../core/lib/go/quote.ts";
 import { addStage, zoom } from "../state/actions.ts";
-import { compareWindow, findDifferences } from "../state/comparison.ts";
+import { compareWindow } from "../state/comparison.ts";
+import { findDifferences } from "../state/field-differences.ts";
 import { activeSearch } from "../state/search.ts";
 import { selectedBounds, volume } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { findDifferences } from "./comparison.ts";
+import { findDifferences } from "./field-differences.ts";
 import { type Line, LineReader } from "./line.ts";
 import { RowHeights } from "./row-heights.ts";
 import { LIVE_LINES_MAX, TailBuffer } from "./tail-buffer.ts";

@@ -1,0 +1,59 @@
+/** Finds field values whose frequency differs significantly between two sets of lines. */
+import type { Line } from "./line.ts";
+import type { Field } from "./line-fields.ts";
+import { summarizeFields } from "./loaded-fields.ts";
+import type { Bounds } from "./time-range.ts";
+
+export interface Difference extends Field {
+  /** Shares of lines, from 0 to 1. */
+  readonly here: number;
+  readonly elsewhere: number;
+}
+
+/**
+ * The standard errors by which two shares must differ. Among hundreds of values, some reach 2 or 3
+ * by chance.
+ */
+const Z_SCORE_MIN = 3.5;
+
+/** Values that are more frequent in `here` come first, ordered by the size of the difference. */
+export function findDifferences(here: readonly Line[], elsewhere: readonly Line[]): Difference[] {
+  const counts = new Map(summarizeFields(here).map(({ name, values }) => [name, new Map(values)]));
+  const found: Difference[] = [];
+  for (const { name, origin, values } of summarizeFields([...here, ...elsewhere])) {
+    for (const [value, total] of values) {
+      const countHere = counts.get(name)?.get(value) ?? 0;
+      const shares = {
+        here: countHere / here.length,
+        elsewhere: (total - countHere) / elsewhere.length,
+      };
+      const pooled = total / (here.length + elsewhere.length);
+      const standardError = Math.sqrt(
+        pooled * (1 - pooled) * (1 / here.length + 1 / elsewhere.length),
+      );
+      if (total > 2 && Math.abs(shares.here - shares.elsewhere) > Z_SCORE_MIN * standardError)
+        found.push({ name, origin, value, ...shares });
+    }
+  }
+  const rank = ({ here, elsewhere }: Difference) =>
+    (here > elsewhere ? 1 : 0) + Math.abs(here - elsewhere);
+  return found.sort((a, b) => rank(b) - rank(a));
+}
+
+/**
+ * Splits ranges into about `count` equal slices, so that a sample covers more than the newest
+ * lines.
+ */
+export function splitRanges(ranges: readonly Bounds[], count: number): Bounds[] {
+  const totalNs = ranges.reduce((sum, { start, end }) => sum + Number(end - start), 0);
+  return ranges
+    .filter(({ start, end }) => start < end)
+    .flatMap(({ start, end }) => {
+      const length = Math.ceil((count * Number(end - start)) / totalNs);
+      const boundary = (index: number) => start + ((end - start) * BigInt(index)) / BigInt(length);
+      return Array.from({ length }, (_, index) => ({
+        start: boundary(index),
+        end: boundary(index + 1),
+      }));
+    });
+}
