@@ -17,7 +17,7 @@ import { teePatterns } from "../../../core/server/grpc/patterns/tee.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
-import { meteredPusher } from "../telemetry/metrics.ts";
+import { countedPusher, timedPusher } from "../telemetry/metrics.ts";
 
 export interface DistributorDeps {
   /** The local ingester, if any. */
@@ -44,6 +44,7 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
   const { pusher, rates, distributors } = openForwarding(settings, deps);
   const streamRates = new RateStore({
     sources: rates,
+    replicationFactor: config.number("ingester.lifecycler.ring.replication_factor"),
     clock,
     meter,
     logger,
@@ -66,9 +67,10 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
 
 function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwarding {
   const { ingester, rings, peers, meter } = deps;
-  const local = ingester && meteredPusher(ingester, meter);
+  const local = ingester && timedPusher(ingester, meter);
+  const direct = local && countedPusher(local, meter);
   if (!rings.isShared && ingester !== undefined)
-    return { pusher: local!, rates: () => [ingester.rates], distributors: () => 1 };
+    return { pusher: direct!, rates: () => [ingester.rates], distributors: () => 1 };
 
   const { config } = settings.loaded;
   const ring = rings.ring("ingester");
@@ -97,8 +99,8 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
   const pusher: Pusher = {
     // A monolith without peers stores one replica instead of failing the quorum.
     push: (tenant, streams) =>
-      local !== undefined && rings.history?.isStandalone
-        ? local.push(tenant, streams)
+      direct !== undefined && rings.history?.isStandalone
+        ? direct.push(tenant, streams)
         : replicated.push(tenant, streams),
   };
   return {

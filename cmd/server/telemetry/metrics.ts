@@ -80,8 +80,8 @@ function gaugeMembers(meter: Meter, { phase }: IngesterLifecycle): void {
 /** Dashboards expect Loki's gRPC push method, so local pushes are reported under it. */
 const PUSH = "/logproto.Pusher/Push";
 
-/** Wraps the local ingester with the metrics of a remote push. */
-export function meteredPusher(pusher: Pusher, meter: Meter): Pusher {
+/** Counts pushes to the local ingester that bypass the ring. `RingPusher` counts its own. */
+export function countedPusher(pusher: Pusher, meter: Meter): Pusher {
   const labels = { ingester: "self" };
   meter.count("loki_distributor_ingester_appends_total", 0, labels);
   meter.count("loki_distributor_ingester_append_failures_total", 0, labels);
@@ -89,16 +89,30 @@ export function meteredPusher(pusher: Pusher, meter: Meter): Pusher {
     ...(pusher.returnsRows && { returnsRows: true }),
     async push(tenant, streams) {
       meter.count("loki_distributor_ingester_appends_total", 1, labels);
+      try {
+        await pusher.push(tenant, streams);
+      } catch (error) {
+        // A client error is not an ingester failure.
+        if (!(error instanceof BadRequest)) {
+          meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
+        }
+        throw error;
+      }
+    },
+  };
+}
+
+/** Gives pushes to the local ingester the duration metrics of a remote push. */
+export function timedPusher(pusher: Pusher, meter: Meter): Pusher {
+  return {
+    ...(pusher.returnsRows && { returnsRows: true }),
+    async push(tenant, streams) {
       const startMs = runtime.clock.ticksMs();
       let status = 200;
       try {
         await pusher.push(tenant, streams);
       } catch (error) {
         status = toHttpError(error).status;
-        // A client error is not an ingester failure.
-        if (!(error instanceof BadRequest)) {
-          meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
-        }
         throw error;
       } finally {
         observePush(meter, { status, seconds: (runtime.clock.ticksMs() - startMs) / 1000 });

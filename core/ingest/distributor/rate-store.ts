@@ -20,6 +20,8 @@ const UNKNOWN: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
 
 export interface RateStoreDeps {
   readonly sources: () => readonly StreamRateSource[];
+  /** The number of ingesters that report each shard; 1 when left out. */
+  readonly replicationFactor?: number;
   readonly clock: Clock;
   readonly meter: Meter;
   readonly logger: Logger;
@@ -49,20 +51,21 @@ export class RateStore implements StreamRateLookup {
     }
   }
 
-  /** Polls once. A failing ingester counts as having no traffic. */
+  /** Polls once. A failing ingester is left out. */
   async refresh(): Promise<void> {
-    const { sources, clock, meter, logger } = this.#deps;
+    const { sources, clock, meter, logger, replicationFactor = 1 } = this.#deps;
     const started = clock.ticksMs();
     const responses = await Promise.all(
       sources().map((source) =>
         source.streamRates().catch((error: unknown) => {
           meter.count("loki_rate_store_refresh_failures_total", 1, { source: "ingester" });
           logger.log("warn", "rates of streams not known", { err: error });
-          return [];
+          return undefined;
         }),
       ),
     );
-    this.#average(sumByStream(responses.flat()));
+    const reports = responses.filter((rates) => rates !== undefined);
+    this.#average(sumByStream(reports.flat(), Math.min(replicationFactor, reports.length)));
     const tookMs = clock.ticksMs() - started;
     meter.observe("loki_rate_store_refresh_duration_seconds", tookMs / 1000);
   }
@@ -97,8 +100,11 @@ interface Sum extends TotalStreamRate {
   readonly shards: number;
 }
 
-/** Sums over ingesters, since the shards of a stream are spread across them. */
-function sumByStream(rates: readonly StreamRate[]): Map<string, Sum> {
+/**
+ * Sums over ingesters, since the shards of a stream are spread across them. Each shard is reported
+ * by all of its replicas, so the sums are divided by their number.
+ */
+function sumByStream(rates: readonly StreamRate[], replicas: number): Map<string, Sum> {
   const sums = new Map<string, Sum>();
   for (const { tenant, stream, shards, bytesPerSecond, pushesPerSecond } of rates) {
     const key = streamKey(tenant, stream);
@@ -108,6 +114,10 @@ function sumByStream(rates: readonly StreamRate[]): Map<string, Sum> {
       bytesPerSecond: bytesPerSecond + (before?.bytesPerSecond ?? 0),
       pushesPerSecond: Math.max(pushesPerSecond, before?.pushesPerSecond ?? 0),
     });
+  }
+  for (const [key, sum] of sums) {
+    const shards = Math.ceil(sum.shards / replicas);
+    sums.set(key, { ...sum, shards, bytesPerSecond: sum.bytesPerSecond / replicas });
   }
   return sums;
 }

@@ -246,3 +246,29 @@ test("with sharding on, the stream rate limit accepts or rejects a push as a who
   await whole.push(lines(3));
   assert.deepEqual(whole.streams(), { '{app="x"}': 3 });
 });
+
+test("the rate store counts the replicas of a stream once", async () => {
+  const rate = { tenant: TENANT, stream: APP, shards: 1, bytesPerSecond: 600, pushesPerSecond: 1 };
+  const replica = { streamRates: async () => [rate] };
+  const idle = { streamRates: async () => [] };
+  const failing = { streamRates: () => Promise.reject(new Error("unreachable")) };
+  for (const { sources, shards } of [
+    { sources: [replica], shards: 1 },
+    { sources: [replica, replica, failing], shards: 1 },
+    { sources: [replica, replica, replica, idle], shards: 1 },
+    { sources: Array.from({ length: 6 }, () => replica), shards: 2 },
+  ]) {
+    const { meter, values } = recorder();
+    const store = new RateStore({
+      sources: () => sources,
+      replicationFactor: 3,
+      clock: new SimClock(),
+      meter,
+      logger: NOOP_LOGGER,
+      intervalMs: 1000,
+    });
+    await store.refresh();
+    assert.equal(store.rateOf(TENANT, APP).bytesPerSecond, 600 * shards);
+    assert.equal(values.get("loki_rate_store_max_stream_shards"), shards);
+  }
+});
