@@ -5,6 +5,7 @@ import type { Authenticate } from "../../../adapters/cluster/grpc/server.ts";
 import { handleUnary } from "../../../core/cluster/rpc/call.ts";
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
+import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -115,4 +116,17 @@ export async function clientTls(config: Config, client: string) {
     serverName: config.text(`${client}.tls_server_name`) || undefined,
     skipVerify: config.bool(`${client}.tls_insecure_skip_verify`),
   };
+}
+
+/** With `checkMs` 0, only gRPC keepalives check the connections. */
+export async function openPeerPool(
+  config: Config,
+  client: string,
+  signal: AbortSignal,
+  checkMs = 0,
+): Promise<PeerPool> {
+  const dialer = await grpcDialer(config, client);
+  const pool = new PeerPool({ dialer, clock: runtime.clock, ...POOL_CHECKS, checkMs });
+  void pool.run(signal);
+  return pool;
 }

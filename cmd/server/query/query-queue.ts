@@ -1,7 +1,6 @@
 /** Wires the query queue: the frontend's side, the scheduler and the querier's worker. */
 
 import { hostname } from "node:os";
-import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -24,7 +23,7 @@ import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { grpcDialer } from "../cluster/grpc.ts";
+import { openPeerPool } from "../cluster/grpc.ts";
 import { firstAddress, joinHost } from "../cluster/member-address.ts";
 import type { Deletes } from "../compactor/deletes.ts";
 
@@ -32,14 +31,6 @@ interface QueueDeps {
   readonly logger: Logger;
   /** Ends the connections. */
   readonly signal: AbortSignal;
-}
-
-/** With `checkMs` 0, only gRPC keepalives check the connections. */
-async function openPeerPool(config: Config, client: string, signal: AbortSignal, checkMs = 0) {
-  const dialer = await grpcDialer(config, client);
-  const pool = new PeerPool({ dialer, clock: runtime.clock, checkMs, checkTimeoutMs: 1000 });
-  void pool.run(signal);
-  return pool;
 }
 
 const RING_POLL_MS = 3000;

@@ -1,7 +1,8 @@
 /** Builds the ruler with its stores, senders and query runner. This file is loaded lazily. */
+
 import { join } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
-import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
+import { POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import { readCompatibilityRelease } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -22,8 +23,7 @@ import {
 import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
 import { FolderRuleStore } from "../../../core/ruler/store/folder.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
-import { runtime } from "../../platform/runtime.ts";
-import { grpcDialer } from "../cluster/grpc.ts";
+import { openPeerPool } from "../cluster/grpc.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import type { RuleStorage } from "./rule-storage.ts";
@@ -70,7 +70,7 @@ export async function makeRuler(
     self: member.id,
     isByRule: config.text("ruler.sharding_algo") === "by-rule",
     sizeOf: (tenant: Tenant) => getTenantSettings(tenant).shardSize,
-    peers: await openPeerPool(config, "ruler.ruler_client", deps),
+    peers: await openPeerPool(config, "ruler.ruler_client", deps.signal, POOL_CHECKS.checkMs),
   };
   const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
   const ruler = new Ruler({
@@ -117,7 +117,12 @@ async function createQueryRunner(
       : createRemoteQuerier({
           getTenantSettings,
           signal,
-          peers: await openPeerPool(config, "ruler.evaluation.query_frontend", deps),
+          peers: await openPeerPool(
+            config,
+            "ruler.evaluation.query_frontend",
+            deps.signal,
+            POOL_CHECKS.checkMs,
+          ),
           frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), logger),
         });
   const logsStats = config.bool("ruler.query_stats_enabled");
@@ -135,20 +140,6 @@ async function createQueryRunner(
       });
     return result;
   };
-}
-
-async function openPeerPool(
-  config: Config,
-  client: string,
-  { signal }: RulerWiringDeps,
-): Promise<PeerPool> {
-  const peers = new PeerPool({
-    dialer: await grpcDialer(config, client),
-    clock: runtime.clock,
-    ...POOL_CHECKS,
-  });
-  void peers.run(signal);
-  return peers;
 }
 
 /** Loki 2.9 dashboards expect the `cortex_` prefix on all metrics except those of remote write. */

@@ -12,6 +12,7 @@ import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import { JsonScanner } from "./json-scanner.ts";
 import { checkLabelSize, type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
+import { SECONDS_MAX } from "./timestamp-column.ts";
 
 /**
  * Throws BadRequest with the byte offset and the expected token. The body is modified and holds the
@@ -186,7 +187,6 @@ class PushReader {
 const MEMBERS_MAX = 1 << 18;
 const SECOND = 1_000_000_000n;
 const NANO_DIGITS = 9;
-const SECONDS_MAX = 9_223_372_036;
 const MINUS = 0x2d;
 const PLUS = 0x2b;
 

@@ -1,7 +1,7 @@
 /** Writes timestamps into a 64-bit nanosecond column as two 32-bit lanes, avoiding BigInt. */
 
 /** The largest 64-bit timestamp, in the year 2262. */
-const SECONDS_MAX = 9_223_372_036;
+export const SECONDS_MAX = 9_223_372_036;
 const NANOS_MAX = 854_775_807;
 
 /**

@@ -39,7 +39,10 @@ export class IdempotencyCache {
     this.#inFlight.set(key, storing);
     try {
       await storing;
-      if (this.#newer.size >= BATCHES_MAX) [this.#older, this.#newer] = [this.#newer, new Set()];
+      if (this.#newer.size >= BATCHES_MAX) {
+        this.#older = this.#newer;
+        this.#newer = new Set();
+      }
       this.#newer.add(key);
       return undefined;
     } finally {

@@ -153,7 +153,8 @@ class PushOutcome {
   constructor(streams: number) {
     this.#open = streams;
     this.decided = new Promise((resolve, reject) => {
-      [this.#resolve, this.#reject] = [resolve, reject];
+      this.#resolve = resolve;
+      this.#reject = reject;
     });
     if (streams === 0) this.#resolve();
   }

@@ -15,6 +15,7 @@ import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
+import { sameLine } from "../../storage/chunk/deduplicate.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { compactSymbols, pickRows } from "../../storage/chunk/sort.ts";
 import { SERVICE_NAME } from "../codec/service-name.ts";
@@ -314,20 +315,14 @@ function incrementDuplicateTimestamps(block: Block): void {
   let previousOriginal = times[0];
   for (let row = 1; row < block.rows; row++) {
     const time = times[row]!;
-    if ((time === previousOriginal || time === times[row - 1]) && !sameLine(block, row - 1, row)) {
+    if (
+      (time === previousOriginal || time === times[row - 1]) &&
+      !sameLine(block, row - 1, block, row)
+    ) {
       times[row] = times[row - 1]! + 1n;
     }
     previousOriginal = time;
   }
-}
-
-function sameLine({ text, starts, ends }: Block, a: number, b: number): boolean {
-  const size = ends[a]! - starts[a]!;
-  if (ends[b]! - starts[b]! !== size) return false;
-  for (let index = 0; index < size; index++) {
-    if (text[starts[a]! + index] !== text[starts[b]! + index]) return false;
-  }
-  return true;
 }
 
 // Combines the errors of a push into one message, counting identical ones.

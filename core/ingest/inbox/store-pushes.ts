@@ -32,7 +32,7 @@ export interface StorePushesOptions {
   readonly budget?: {
     readonly pushes: number;
     readonly bytes: number;
-    /** Never exceeded. A stream counts once in each portion, where it costs a chunk. */
+    /** Never exceeded. A stream counts once in each batch, where it costs a chunk. */
     readonly streams: number;
   };
 }
@@ -73,7 +73,8 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
     streamsLeft -= stored.streams;
     for (const name of Object.keys(sum) as (keyof StoredPushes)[]) sum[name] += stored[name];
     if (stored.pushes > 0) storedBytes += bytes;
-    [batch, bytes] = [[], 0];
+    batch = [];
+    bytes = 0;
   };
   for await (const { key, size } of objects.list(PUSHES)) {
     if (sum.pushes >= budget.pushes || storedBytes >= budget.bytes || streamsLeft <= 0) break;

@@ -1,4 +1,5 @@
 /** Delays queries until the WAL is replayed, since earlier results would silently lack lines. */
+import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 
@@ -39,12 +40,7 @@ export class ReplayedSource implements LogSource {
   /** Waits for the replay or the query's cancellation. */
   async #ready({ signal }: Select): Promise<void> {
     if (signal === undefined) return await this.#replayed;
+    await unlessAborted(signal, this.#replayed);
     signal.throwIfAborted();
-    await new Promise<void>((resolve, reject) => {
-      const stop = () => reject(signal.reason);
-      signal.addEventListener("abort", stop, { once: true });
-      const done = () => signal.removeEventListener("abort", stop);
-      void this.#replayed.then(resolve, reject).finally(done);
-    });
   }
 }
