@@ -42,7 +42,7 @@ schema_config:
         /"line"/,
       );
       await flush(server.url, `${cwd}/chunks`);
-      assert.match(server.log(), /serving alone until it does/);
+      assert.match(server.log(), /running standalone until it responds/);
       assert.match(server.log(), /alertmanager_url.*no rules are evaluated/);
     } finally {
       assert.equal(await server.stop(), 0);

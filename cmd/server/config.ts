@@ -151,12 +151,12 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
       ...(store === undefined ? [] : [store]),
       ...endedPeriods.map(
         (period) =>
-          `${describeUnsupportedPeriod(period)}; \`lokits compact rebuild\` makes one that can`,
+          `${describeUnsupportedPeriod(period)}; \`lokits compact rebuild\` creates a readable index`,
       ),
       ...(advice === undefined ? [] : [advice]),
       ...listS3CompatibleStores(config).map(
         (name) =>
-          `the object store ${name} is asked by its S3 API; storage_config.aws can say the same`,
+          `the object store ${name} is accessed through its S3 API; it can also be configured in storage_config.aws`,
       ),
     ],
     target,

@@ -153,7 +153,7 @@ async function openVerifier(
     clockSkewMs: config.ms("auth.jwt.clock_skew"),
     nowMs: () => clock.nowMs(),
     stale: (error) =>
-      logger.log("warn", "keys that sign tokens not renewed, those from before count", {
+      logger.log("warn", "failed to refresh the token signing keys, using the previous ones", {
         err: error,
       }),
   });

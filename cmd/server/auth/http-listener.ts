@@ -157,8 +157,8 @@ function logOncePerPath(logger: Logger): (path: string, peer: string) => void {
   return (path, peer) => {
     if (logged.has(path) || logged.size >= LOGGED_PATHS_MAX) return;
     logged.add(path);
-    const why = "server.admin_routes opens it to this machine only";
-    logger.log("warn", "a route for operators was refused to another machine", {
+    const why = "server.admin_routes allows it only from this machine";
+    logger.log("warn", "rejected a request for an admin route from another machine", {
       path,
       peer,
       why,

@@ -41,7 +41,7 @@ interface ClusterDeps {
 
 const STANDALONE_DIALER: RpcDialer = {
   connect: (address) => {
-    throw new Bug(`a process that is alone calls ${address}`);
+    throw new Bug(`a standalone process dialed ${address}`);
   },
 };
 

@@ -30,7 +30,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
     pass: proxyHttp,
     passSocket: proxyWebSocket,
-    failed: (role, err) => logger.log("warn", "a role does not answer", { role, err }),
+    failed: (role, err) => logger.log("warn", "the upstream role is unreachable", { role, err }),
   });
   let isLeaving = false;
   const ready = () =>

@@ -22,7 +22,7 @@ const NO_DISTRIBUTOR_RING =
   "Not running with Global Rating Limit - ring not being used by the Distributor.";
 
 const NO_PATTERN_RING =
-  "Patterns are found by the ingesters themselves - there is no ring of pattern ingesters.";
+  "Patterns are detected by the ingesters - there is no ring of pattern ingesters.";
 
 /** Returns, by URL path, views of the ingester ring and the rings that this process joins. */
 export function ringPages(config: Config, rings: Rings): NonNullable<Services["rings"]> {

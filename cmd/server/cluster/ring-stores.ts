@@ -60,10 +60,14 @@ export async function openRingStores(
     .update(ringKey(config, "ingester"), () => undefined)
     .catch((err) => {
       if (!mayStartAlone) throw err;
-      deps.logger.log("warn", "the ring's store does not answer: serving alone until it does", {
-        err,
-        hint: "a single process needs none: set kvstore.store to inmemory",
-      });
+      deps.logger.log(
+        "warn",
+        "the ring's store is unreachable: running standalone until it responds",
+        {
+          err,
+          hint: "a single process needs none: set kvstore.store to inmemory",
+        },
+      );
       for (const [key, ringStore] of stores) {
         if (ringStore instanceof KvRingStore)
           stores.set(key, new DeferredRingStore(ringStore, clock, deps.signal));

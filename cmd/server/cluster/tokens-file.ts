@@ -12,7 +12,8 @@ export function tokensFile(path: string, logger: Logger): TokensFile {
   return {
     read: async () => {
       const text = await readFile(path, "utf8").catch((error) => {
-        if (error.code !== "ENOENT") logger.log("warn", "tokens not read", { path, err: error });
+        if (error.code !== "ENOENT")
+          logger.log("warn", "failed to read the tokens file", { path, err: error });
         return "{}";
       });
       return parseTokens(text);

@@ -170,10 +170,14 @@ async function openFile(path: string, logger: Logger): Promise<SqliteDeleteReque
     return new SqliteDeleteRequests(path, { clock });
   } catch (error) {
     if (error instanceof UnknownVersion) {
-      logger.log("warn", "delete requests are kept in the bucket alone, their file is left alone", {
-        file: path,
-        err: error.message,
-      });
+      logger.log(
+        "warn",
+        "delete requests are stored only in the bucket, the local file is left unchanged",
+        {
+          file: path,
+          err: error.message,
+        },
+      );
       return undefined;
     }
     if (!(error instanceof Corrupt)) throw error;

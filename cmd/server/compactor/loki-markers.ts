@@ -47,7 +47,10 @@ export async function importLokiMarkers(
         });
       } catch (err) {
         if (!(err instanceof Corrupt)) throw err;
-        logger.log("error", "Loki's marker file is damaged, its chunks stay", { file: key, err });
+        logger.log("error", "Loki's marker file is damaged, its chunks are not deleted", {
+          file: key,
+          err,
+        });
       }
     }
   }

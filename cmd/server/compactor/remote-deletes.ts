@@ -91,7 +91,7 @@ export async function cacheGeneration(
   const active = activeDeletes(settings, await openBucketRequests(settings, logger), deps);
   return (tenants) =>
     active.generation(tenants).catch((err) => {
-      logger.log("warn", "delete requests not read, the results cache is bypassed", { err });
+      logger.log("warn", "failed to read delete requests, bypassing the results cache", { err });
       // No querier agrees with this generation, so nothing is ever cached under it.
       return "unknown";
     });

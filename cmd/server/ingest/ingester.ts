@@ -124,7 +124,8 @@ async function stopAndLeaveRing(
 ): Promise<void> {
   const lifecycler = local.lifecycler();
   // The flush must go ahead even if the ring's store is unavailable.
-  const logRingError = (err: unknown) => local.logger.log("warn", "the ring was not told", { err });
+  const logRingError = (err: unknown) =>
+    local.logger.log("warn", "failed to update the ring", { err });
   await lifecycler.changeState("LEAVING").catch(logRingError);
   await stopIngester(local.life, { ...local, flush });
   await lifecycler.leave({ keepsTokens }).catch(logRingError);
@@ -188,7 +189,7 @@ async function loadRecentUploads(settings: AppSettings, local: LocalIngester): P
   try {
     await uploaded.recall(buckets, instance);
   } catch (err) {
-    logger.log("warn", "the last index files were not read", { err });
+    logger.log("warn", "failed to read recently uploaded index files", { err });
   }
 }
 

@@ -68,7 +68,7 @@ export async function stopIngester(
   if (!isFirst || !flush) return;
   await marker
     ?.clear()
-    .catch((error) => logger.log("error", "shutdown marker not removed", { err: error }));
+    .catch((error) => logger.log("error", "failed to remove the shutdown marker", { err: error }));
 }
 
 /** An unreadable marker counts as unset, since the WAL keeps the unflushed lines. */
@@ -78,7 +78,7 @@ export async function isMarkerSet(
 ): Promise<boolean> {
   if (marker === undefined) return false;
   return await marker.isSet().catch((error) => {
-    logger.log("error", "shutdown marker not read", { err: error });
+    logger.log("error", "failed to read the shutdown marker", { err: error });
     return false;
   });
 }

@@ -14,17 +14,13 @@ export async function lockWalFolder(folder: string, logger: Logger): Promise<() 
   const lock = lockFolder(folder);
   if (lock === "taken") {
     throw new Error(
-      `${key} is in use by another lokits: two would take each other's log away; give this one a folder of its own (ingester.wal.dir, or common.path_prefix)`,
+      `${key} is in use by another lokits: two processes would delete each other's WAL; give this one its own directory (ingester.wal.dir, or common.path_prefix)`,
     );
   }
   if (lock === "none") {
-    logger.log(
-      "warn",
-      "the folder of the WAL cannot be locked: see to it that no other process uses it",
-      {
-        folder,
-      },
-    );
+    logger.log("warn", "cannot lock the WAL directory: make sure that no other process uses it", {
+      folder,
+    });
   }
   return lock === "none" ? () => {} : lock.release;
 }

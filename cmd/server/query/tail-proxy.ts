@@ -49,7 +49,7 @@ export function createTailProxy(
     };
     socket.onmessage = ({ data }) => frames.put(decodeFrame(JSON.parse(String(data)) as Frame));
     socket.onclose = ({ code, reason }) => {
-      const why = reason === "" ? `the querier has closed it with ${code}` : reason;
+      const why = reason === "" ? `the querier closed the connection with code ${code}` : reason;
       const Failure = wasOpen && code === ABNORMAL_CLOSURE ? TailInterrupted : Unavailable;
       if (!signal.aborted) failure = new Failure(`tail: ${why}`);
       frames.end();

@@ -14,7 +14,7 @@ function createConfig(keys: Record<string, Value>): Config {
 test("without rule storage other roles start without the ruler, and the ruler alone fails", () => {
   const config = createConfig({ "ruler.storage.type": "local" });
   assert.deepEqual(dropRulerWithoutStorage(["querier", "ruler"], config), ["querier"]);
-  assert.throws(() => dropRulerWithoutStorage(["ruler"], config), /needs a place for rules/);
+  assert.throws(() => dropRulerWithoutStorage(["ruler"], config), /needs rule storage/);
 });
 
 test("Loki 3's ruler_storage names a bucket and a prefix", async () => {

@@ -28,7 +28,7 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
   if (ruleStorageOpener(config) === undefined) {
     if (!setsAny(RECEIVERS)) return [];
     const text =
-      "the ruler is not started: ruler.storage names no folder, and no bucket of s3, gcs or azure";
+      "the ruler is not started: ruler.storage has neither a local directory nor an s3, gcs or azure bucket";
     if (isVerifying && includesRuler(config)) throw new ConfigError("values", text, [{ text }]);
     return [text];
   }

@@ -130,7 +130,11 @@ async function createQueryRunner(
     const { query } = request;
     const { result, warnings, stats } = await execute(user, request);
     if (warnings.length > 0)
-      logger.log("warn", "a rule's answer is not whole", { user, query, warning: warnings[0] });
+      logger.log("warn", "a rule's query result is incomplete", {
+        user,
+        query,
+        warning: warnings[0],
+      });
     if (logsStats)
       logger.log("info", "query stats", {
         component: "ruler",

@@ -38,7 +38,7 @@ export function dropRulerWithoutStorage(roles: readonly Role[], config: Config):
   if (!roles.includes("ruler") || ruleStorageOpener(config) !== undefined) return roles;
   if (roles.length > 1) return roles.filter((role) => role !== "ruler");
   throw new BadRequest(
-    "-target=ruler needs a place for rules: ruler.storage.type local with a directory, s3, gcs or azure",
+    "-target=ruler needs rule storage: ruler.storage.type local with a directory, s3, gcs or azure",
   );
 }
 

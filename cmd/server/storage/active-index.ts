@@ -50,7 +50,7 @@ export class ActiveIndex {
         await takeOverBoltIndex({ folder: this.#bolt, buckets, logger }, runtime.codecs);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
-      logger.log("error", "the index that an earlier Loki left waits", { err: error });
+      logger.log("error", "failed to upload the local index left by Loki", { err: error });
     }
   }
 

@@ -135,7 +135,8 @@ function decompressSnappy(bytes: Uint8Array, sizeMax: number, hold: PushBody["ho
     if (size > LOKI_SIZE_MAX) {
       throw new BadRequest(`received message larger than max (${size} vs ${LOKI_SIZE_MAX})`);
     }
-    if (size > bytes.length * SNAPPY_RATIO_MAX) throw new Corrupt("more than snappy can pack");
+    if (size > bytes.length * SNAPPY_RATIO_MAX)
+      throw new Corrupt("the declared size exceeds snappy's maximum compression ratio");
     if (size > sizeMax) throw tooLarge(size, sizeMax);
     hold?.(size);
     const decompressed = snappyDecodeBlock(bytes, sizeMax, takeBuffer);

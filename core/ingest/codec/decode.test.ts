@@ -141,8 +141,7 @@ test("jsonSteps() reports the offset and the expected token", () => {
   const check = (text: string, want: string) =>
     assert.throws(
       () => decodeJson(utf8(text)),
-      (error) =>
-        error instanceof BadRequest && error.message === `push body is not as wanted at ${want}`,
+      (error) => error instanceof BadRequest && error.message === `invalid push body at ${want}`,
       text,
     );
   const values = (tuple: string) => `{"streams":[{"stream":{},"values":[${tuple}]}]}`;
@@ -160,7 +159,7 @@ test("jsonSteps() reports the offset and the expected token", () => {
   check(values('["1","a",5]'), 'byte 44: expected { of structured metadata, found "5]]}]}"');
   check(values("[]"), 'byte 36: expected a string for the timestamp, found "]]}]}"');
   check(values('["1","a",]'), 'byte 44: expected { of structured metadata, found "]]}]}"');
-  check(values('["1","\\x"]'), 'byte 41: expected an escape of JSON, found "\\\\x\\"]]}]}"');
+  check(values('["1","\\x"]'), 'byte 41: expected a JSON escape sequence, found "\\\\x\\"]]}]}"');
   check(
     values('["1","a",{"k":1}]'),
     'byte 49: expected a string for the value of structured metadata, found "1}]]}]}"',

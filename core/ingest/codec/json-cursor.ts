@@ -80,7 +80,7 @@ export class JsonCursor {
   }
 
   protected error(what: string): BadRequest {
-    return new BadRequest(`push body is not as wanted at byte ${this.at}: ${what}`);
+    return new BadRequest(`invalid push body at byte ${this.at}: ${what}`);
   }
 
   #excerpt(): string {
@@ -124,7 +124,7 @@ export class JsonCursor {
       const simple = next === undefined ? undefined : SIMPLE_ESCAPES.get(next);
       if (simple === undefined) {
         this.at = at;
-        throw this.unexpected("an escape of JSON");
+        throw this.unexpected("a JSON escape sequence");
       }
       bytes[to++] = simple;
       at += 2;

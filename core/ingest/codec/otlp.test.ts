@@ -358,6 +358,6 @@ test("too many empty records are rejected, naming the limit", () => {
   assert.throws(() => decodeStreams(otlpProtoSteps, body), {
     name: "LimitExceeded",
     status: 413,
-    message: `push has more than ${RECORDS_MAX} records, send it in parts`,
+    message: `push has more than ${RECORDS_MAX} records, split it into smaller pushes`,
   });
 });

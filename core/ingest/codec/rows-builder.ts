@@ -147,7 +147,7 @@ export class RowsBuilder {
 
   #beginPairs(count: number): void {
     this.#push.pairs += count;
-    if (this.#push.pairs > PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
+    if (this.#push.pairs > PAIRS_MAX) throw tooMany("metadata pairs", PAIRS_MAX);
     while (this.#firsts.length <= this.rows)
       this.#firsts.push(this.#pairs.count - this.#streamPair);
   }
@@ -214,7 +214,7 @@ export class RowsBuilder {
 export function tooMany(what: string, max: number): LimitExceeded {
   return new LimitExceeded(
     `${what} of a push`,
-    `push has more than ${max} ${what}, send it in parts`,
+    `push has more than ${max} ${what}, split it into smaller pushes`,
     { status: 413 },
   );
 }

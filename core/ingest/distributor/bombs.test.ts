@@ -44,24 +44,24 @@ function testRejects(
 }
 
 const TOO_MANY = (max: number, what: string) =>
-  new RegExp(`^push has more than ${max} ${what}, send it in parts$`);
+  new RegExp(`^push has more than ${max} ${what}, split it into smaller pushes$`);
 
 testRejects(
-  "a stream of two bytes, many times",
+  "a flood of two-byte streams",
   "proto",
   () => repeatBytes(100_001, Uint8Array.of(0x0a, 0)),
   413,
   TOO_MANY(100_000, "streams"),
 );
 testRejects(
-  "a stream of nothing, many times",
+  "a flood of empty streams",
   "json",
   () => surround('{"streams":[', repeatBytes(100_001, "{},"), "{}]}"),
   413,
   TOO_MANY(100_000, "streams"),
 );
 testRejects(
-  "labels without end",
+  "an oversized label set",
   "json",
   () => {
     const pairs = Array.from({ length: 300_000 }, (_, index) => `"a${index}":""`);
@@ -71,49 +71,49 @@ testRejects(
   TOO_MANY(262_144, "members of a label"),
 );
 testRejects(
-  "labels without end",
+  "an oversized label set",
   "proto",
   () => message(1, message(1, surround('{a="', repeatBytes(1 << 24, "x"), '"}'))),
   413,
   TOO_MANY(1 << 24, "characters of labels"),
 );
 testRejects(
-  "lines of two bytes, many times",
+  "a flood of two-byte entries",
   "proto",
   () => message(1, repeatBytes((1 << 22) + 1, Uint8Array.of(0x12, 0))),
   413,
   TOO_MANY(1 << 22, "lines"),
 );
 testRejects(
-  "a resource of nothing, many times",
+  "a flood of empty resources",
   "otlp proto",
   () => repeatBytes(500_001, Uint8Array.of(0x0a, 0)),
   413,
   TOO_MANY(500_000, "resources and scopes"),
 );
 testRejects(
-  "a resource of nothing, many times",
+  "a flood of empty resources",
   "otlp json",
   () => surround('{"resourceLogs":[', repeatBytes(500_001, "{},"), "{}]}"),
   413,
   TOO_MANY(500_000, "resources and scopes"),
 );
 testRejects(
-  "a record of nothing, many times",
+  "a flood of empty records",
   "otlp proto",
   () => nested([1, 2], repeatBytes(500_001, Uint8Array.of(0x12, 0))),
   413,
   TOO_MANY(500_000, "records"),
 );
 testRejects(
-  "attributes of nothing, many times",
+  "a flood of empty attributes",
   "otlp proto",
   () => repeatBytes(17, otlpRecord(repeatBytes(1 << 18, Uint8Array.of(0x32, 0)))),
   413,
   TOO_MANY(1 << 22, "attributes and values"),
 );
 testRejects(
-  "an array of nothing, many times",
+  "a flood of empty array elements",
   "otlp json",
   () =>
     surround(
@@ -125,7 +125,7 @@ testRejects(
   TOO_MANY(1 << 18, "attributes and values in one record"),
 );
 testRejects(
-  "too many records, before the damage behind them is read",
+  "a flood of records followed by corrupt data",
   "otlp proto",
   () => nested([1, 2], surround("", repeatBytes(500_001, Uint8Array.of(0x12, 0)), "\0")),
   413,
@@ -156,7 +156,7 @@ testRejects(
 // The 100 kB name would prefix each of a thousand nested names.
 const LONG = "n".repeat(100_000);
 testRejects(
-  "a long name around many short ones",
+  "a long attribute name with many nested attributes",
   "otlp json",
   () => {
     const inner = Array.from(
@@ -171,7 +171,7 @@ testRejects(
   TOO_MANY(1 << 26, "characters of names of nested attributes"),
 );
 testRejects(
-  "a long name around many short ones",
+  "a long attribute name with many nested attributes",
   "otlp proto",
   () => {
     const pairs = Array.from({ length: 1000 }, (_, index) =>
@@ -191,28 +191,28 @@ testRejects(
 );
 
 testRejects(
-  "arrays in arrays",
+  "a deeply nested array",
   "json",
   () => surround('{"x":', repeatBytes(100_000, "["), ""),
   400,
   /nested deeper than 100$/,
 );
 testRejects(
-  "objects in objects",
+  "a deeply nested object",
   "json",
   () => surround('{"x":', repeatBytes(100_000, '{"x":'), ""),
   400,
   /nested deeper than 100$/,
 );
 testRejects(
-  "arrays in arrays",
+  "a deeply nested array",
   "otlp json",
   () => surround('{"x":', repeatBytes(100_000, "["), ""),
   400,
   /nested deeper than 100$/,
 );
 testRejects(
-  "values in values",
+  "a deeply nested value",
   "otlp json",
   () =>
     surround(
@@ -221,10 +221,10 @@ testRejects(
       "",
     ),
   400,
-  /^push body is not as wanted/,
+  /^invalid push body/,
 );
 testRejects(
-  "values in values that end",
+  "a well-formed, deeply nested value",
   "otlp json",
   () => {
     const open = '{"arrayValue":{"values":[';
@@ -234,7 +234,7 @@ testRejects(
   /a value nested at most 64 deep/,
 );
 testRejects(
-  "values in values",
+  "a deeply nested value",
   "otlp proto",
   () => {
     let value = new Uint8Array(0);
@@ -246,21 +246,21 @@ testRejects(
   /nested deeper than 64$/,
 );
 testRejects(
-  "groups in groups",
+  "a deeply nested group",
   "proto",
   () => repeatBytes(1_000_000, Uint8Array.of(0x7b)),
   400,
   /^unexpected EOF$/,
 );
 testRejects(
-  "groups in groups",
+  "a deeply nested group",
   "otlp proto",
   () => repeatBytes(1_000_000, Uint8Array.of(0x7b)),
   400,
   /^proto: /,
 );
 testRejects(
-  "the end of a group that did not begin",
+  "an unmatched end-group tag",
   "proto",
   () => Uint8Array.of(0x7c),
   400,
@@ -277,7 +277,7 @@ testRejects("field number 0", "proto", () => Uint8Array.of(2, 0), 400, /^proto: 
 const nanos = (count: number) =>
   message(1, message(2, message(1, new ProtoWriter().uint(2, count).take())));
 testRejects(
-  "a second of a second",
+  "a nanos field of a whole second",
   "proto",
   () => nanos(1e9),
   400,

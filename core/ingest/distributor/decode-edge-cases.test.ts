@@ -37,26 +37,23 @@ const jsonPush = (values: string, labels = '{"a":"b"}') =>
   `{"streams":[{"stream":${labels},"values":[${values}]}]}`;
 const AB = '{a="b"}';
 testAccepts(
-  "a member twice, of which the last counts",
+  "a duplicate member, keeping the last",
   "json",
   '{"streams":[{"stream":{"a":"x"},"values":[["1","no"]],"stream":{"a":"y","a":"b"},"values":[["2","yes"]]}]}',
   [[AB, [2n, "yes"]]],
 );
 testAccepts(
-  "streams twice, of which the last count",
+  "a duplicate streams member, keeping the last",
   "json",
   `{"streams":[{"stream":{"a":"x"},"values":[["1","no"]]}],${jsonPush('["2","yes"]').slice(1)}`,
   [[AB, [2n, "yes"]]],
 );
-testAccepts(
-  "half of a pair of surrogates",
-  "json",
-  jsonPush('["1","a\\ud800b\\udc00\\ud83d\\ude00"]'),
-  [[AB, [1n, "a\ufffdb\ufffd\u{1f600}"]]],
-);
+testAccepts("an unpaired surrogate", "json", jsonPush('["1","a\\ud800b\\udc00\\ud83d\\ude00"]'), [
+  [AB, [1n, "a\ufffdb\ufffd\u{1f600}"]],
+]);
 testAccepts("NUL in a line", "json", jsonPush('["1","a\\u0000b"]'), [[AB, [1n, "a\0b"]]]);
 testAccepts(
-  "a line that is no UTF-8",
+  "a line with invalid UTF-8",
   "json",
   surround('{"streams":[{"stream":{"a":"b"},"values":[["1","', Uint8Array.of(0xff, 0x41), '"]]}]}'),
   [[AB, [1n, "\ufffdA"]]],
@@ -74,7 +71,7 @@ for (const [value, want] of [
   ]);
 }
 testAccepts(
-  "a label's value that is no UTF-8",
+  "a label value with invalid UTF-8",
   "json",
   surround(
     '{"streams":[{"stream":{"a":"caf',
@@ -84,10 +81,10 @@ testAccepts(
   [['{a="caf\\ufffd.log"}', [1n, "x"]]],
 );
 testAccepts("before 1970", "json", jsonPush('["-1","x"]'), [[AB, [-1n, "x"]]]);
-testAccepts("the last nanosecond of 64 bits", "json", jsonPush('["9223372036854775807","x"]'), [
+testAccepts("the largest 64-bit timestamp", "json", jsonPush('["9223372036854775807","x"]'), [
   [AB, [2n ** 63n - 1n, "x"]],
 ]);
-testAccepts("an empty name of metadata", "json", jsonPush('["1","x",{"":"v"}]'), [
+testAccepts("an empty metadata name", "json", jsonPush('["1","x",{"":"v"}]'), [
   [AB, [1n, "x", "_", "v"]],
 ]);
 testAccepts(
@@ -109,13 +106,13 @@ const timestamp = (seconds: number, nano: number) =>
   message(1, new ProtoWriter().uint(1, seconds).uint(2, nano).take());
 const line = (text: string) => new ProtoWriter().string(2, text).take();
 testAccepts(
-  "a time and a line twice, of which the last count",
+  "duplicate timestamp and line fields, keeping the last",
   "proto",
   protoPush(timestamp(1, 1), line("no"), timestamp(2, 5), line("yes")),
   [[AB, [2_000_000_005n, "yes"]]],
 );
 testAccepts(
-  "fields and groups that nobody knows",
+  "unknown fields and groups",
   "proto",
   protoPush(
     Uint8Array.of(0x7b, 0x73, 0x08, 0x01, 0x74, 0x7c),
@@ -127,19 +124,19 @@ testAccepts(
   [[AB, [7n, "x"]]],
 );
 testAccepts(
-  "a tag and a length in more bytes than they need",
+  "overlong varints for a tag and a length",
   "proto",
   protoPush(Uint8Array.of(0x92, 0x80, 0x00, 0x81, 0x80, 0x00, 0x78), timestamp(0, 7)),
   [[AB, [7n, "x"]]],
 );
 testAccepts(
-  "after 2262, which is its last nanosecond",
+  "a timestamp after 2262, clamped to the maximum",
   "proto",
   protoPush(timestamp(99_999_999_999, 0), line("x")),
   [[AB, [2n ** 63n - 1n, "x"]]],
 );
 testAccepts(
-  "the year 1 of Go, which is the first nanosecond",
+  "Go's zero time, clamped to the minimum",
   "proto",
   protoPush(
     message(1, Uint8Array.of(0x08, 0x80, 0x92, 0xb8, 0xc3, 0x98, 0xfe, 0xff, 0xff, 0xff, 0x01)),
@@ -150,9 +147,9 @@ testAccepts(
 testAccepts("no time", "proto", protoPush(line("x")), [[AB, [0n, "x"]]]);
 
 const UNKNOWN = '{service_name="unknown_service"}';
-testAccepts("nothing of a record", "otlp json", records("{}"), [[UNKNOWN, [7n, ""]]]);
+testAccepts("an empty record", "otlp json", records("{}"), [[UNKNOWN, [7n, ""]]]);
 testAccepts(
-  "a name twice, of which the last counts",
+  "a duplicate attribute name, keeping the last",
   "otlp json",
   records(
     '{"attributes":[{"key":"a.b","value":{"stringValue":"no"}},{"key":"a.b","value":{"stringValue":"yes"}}],"timeUnixNano":"1"}',
@@ -160,7 +157,7 @@ testAccepts(
   [[UNKNOWN, [1n, "", "a_b", "yes"]]],
 );
 testAccepts(
-  "names that come to the same, of which the last counts",
+  "names that collide when normalized, keeping the last",
   "otlp json",
   records(
     '{"attributes":[{"key":"a.b","value":{"stringValue":"no"}},{"key":"a-b","value":{"stringValue":"yes"}}],"timeUnixNano":"1"}',
@@ -180,7 +177,7 @@ testAccepts(
   [[UNKNOWN, [2n ** 63n - 1n, "x"]]],
 );
 testAccepts(
-  "groups that nobody knows",
+  "unknown groups",
   "otlp proto",
   otlpRecord(
     Uint8Array.of(

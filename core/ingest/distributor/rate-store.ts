@@ -59,7 +59,7 @@ export class RateStore implements StreamRateLookup {
       sources().map((source) =>
         source.streamRates().catch((error: unknown) => {
           meter.count("loki_rate_store_refresh_failures_total", 1, { source: "ingester" });
-          logger.log("warn", "rates of streams not known", { err: error });
+          logger.log("warn", "failed to fetch stream rates", { err: error });
           return undefined;
         }),
       ),

@@ -55,7 +55,7 @@ export class StreamSharder {
     meter.count("loki_stream_sharding_count", 1);
     if (settings.loggingEnabled) {
       const { labelText } = stream;
-      logger.log("info", "stream divided", { org_id: tenant, stream: labelText, shards });
+      logger.log("info", "stream sharded", { org_id: tenant, stream: labelText, shards });
     }
     return this.#assignRows(tenant, stream, shards);
   }

@@ -36,11 +36,10 @@ export function encodePushObject(streams: readonly PushStream[]): Uint8Array<Arr
 export function decodePushObject(bytes: Uint8Array): PushStream[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < HEAD_SIZE || view.getUint32(0) !== MAGIC) {
-    throw new Corrupt("it does not begin as a push that waits");
+    throw new Corrupt("invalid header of a pending push");
   }
   const compressed = bytes.subarray(HEAD_SIZE);
-  if (view.getUint32(4) !== crc32c(compressed))
-    throw new Corrupt("its checksum is that of other bytes");
+  if (view.getUint32(4) !== crc32c(compressed)) throw new Corrupt("checksum mismatch");
   return decodeProto(snappyDecodeBlock(compressed, DECOMPRESSED_BYTES_MAX)).map(
     ({ labelText, rows }) => {
       return { labels: parseLabels(labelText), labelText, rows };

@@ -165,7 +165,7 @@ test("a corrupt push is logged and kept, and the others are stored", async () =>
   assert.deepEqual(await harness.store(), { pushes: 1, lines: 1, damaged: 1 });
   assert.deepEqual(await harness.lines(A), ["two"]);
   assert.deepEqual(await harness.pendingKeys(), [key]);
-  assert.match(harness.logs.join(), /a push that waits cannot be read/);
+  assert.match(harness.logs.join(), /cannot read a pending push/);
 });
 
 test("a run writes no more chunks than its budget, even of a single push", async () => {

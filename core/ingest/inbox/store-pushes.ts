@@ -125,7 +125,7 @@ async function storeBatch(
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof BadRequest)) throw error;
       damaged++;
-      logger.log("error", "a push that waits cannot be read, it is left alone", {
+      logger.log("error", "cannot read a pending push, leaving it in the bucket", {
         key,
         err: error.message,
       });

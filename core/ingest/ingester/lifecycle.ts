@@ -183,7 +183,7 @@ export class IngesterLifecycle {
   async #checkpointAfterIndex(): Promise<void> {
     const { logger } = this.#deps;
     await this.#checkpoint().catch((error) =>
-      logger.log("warn", "checkpoint failed, the next one makes up for it", { err: error }),
+      logger.log("warn", "checkpoint failed, will retry with the next one", { err: error }),
     );
   }
 

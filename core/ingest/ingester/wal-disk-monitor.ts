@@ -57,11 +57,11 @@ export class WalDiskMonitor {
   freeSpace(): Promise<void> {
     const { clock, logger } = this.#deps;
     if (this.#attempt === undefined && clock.ticksMs() >= this.#pausedUntilMs) {
-      logger.log("warn", "the disk of the WAL is nearly full: what is in memory goes to the store");
+      logger.log("warn", "the WAL disk is nearly full: flushing all chunks");
       this.#attempt = this.#flushAndTruncate()
         .catch((error) => {
           this.#pausedUntilMs = clock.ticksMs() + RETRY_DELAY_MS;
-          logger.log("error", "no room could be made for the WAL", { err: error });
+          logger.log("error", "failed to free disk space for the WAL", { err: error });
         })
         .finally(() => {
           this.#attempt = undefined;
@@ -75,6 +75,6 @@ export class WalDiskMonitor {
     await flusher.sweep({ force: true });
     const isCleared = wal.failing && (await wal.clear(prepareWalReset));
     if (!isCleared) await checkpoint();
-    logger.log("info", "the WAL has room again");
+    logger.log("info", "freed disk space for the WAL");
   }
 }

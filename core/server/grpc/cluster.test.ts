@@ -24,9 +24,13 @@ test("the same seed gives the same run", async () => {
 
 test("the simulation detects injected bugs", async () => {
   const found = [
-    ["one answer is enough", 1, /lines missing/],
-    ["each replica has times of its own", 1, /lines twice/],
-    ["there are no heartbeats", 1, /sees the ring as|fails after all is healed|lines missing/],
+    ["one query response is enough", 1, /lines missing/],
+    ["each replica gets different timestamps", 1, /lines twice/],
+    [
+      "there are no heartbeats",
+      1,
+      /sees the ring as|fails after all faults have ended|lines missing/,
+    ],
   ] as const;
   for (const [mistake, seed, problem] of found)
     await assert.rejects(runCluster(seed, { mistake }), problem, mistake);

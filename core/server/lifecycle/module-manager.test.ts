@@ -127,8 +127,8 @@ test("states() lists the target's modules, and ready() checks all modules", asyn
 
 test("an unknown module and a dependency cycle are rejected", () => {
   const { target } = setUp({ a: "b", b: "a", c: "d" });
-  assert.throws(() => target("a"), /parts need each other: a, b, a/);
-  assert.throws(() => target("c"), /there is no part d/);
+  assert.throws(() => target("a"), /circular module dependency: a, b, a/);
+  assert.throws(() => target("c"), /unknown module d/);
 });
 
 test("a module's instance is available from its start, and is passed to close()", async () => {

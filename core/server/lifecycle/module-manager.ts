@@ -41,7 +41,9 @@ export class ModuleManager {
       } catch (error) {
         this.#states.set(module, "Failed");
         const { logger } = this.#options;
-        await this.stop().catch((err) => logger.log("error", "start not undone", { err }));
+        await this.stop().catch((err) =>
+          logger.log("error", "failed to clean up after a failed start", { err }),
+        );
         throw error;
       }
       this.#states.set(module, "Running");
@@ -118,9 +120,9 @@ function sortByDependencies(names: readonly string[], modules: readonly Module[]
   const order = new Set<Module>();
   const add = (name: string, dependents: readonly string[]) => {
     const module = modules.find((other) => other.name === name);
-    if (module === undefined) throw new Bug(`there is no part ${name}`);
+    if (module === undefined) throw new Bug(`unknown module ${name}`);
     const path = [...dependents, name];
-    if (dependents.includes(name)) throw new Bug(`parts need each other: ${path.join(", ")}`);
+    if (dependents.includes(name)) throw new Bug(`circular module dependency: ${path.join(", ")}`);
     for (const dependency of module.needs) add(dependency, path);
     order.add(module);
   };

@@ -37,7 +37,7 @@ interface State {
 
 const UNKNOWN: State = {
   generation: "",
-  problems: ["the compactor does not answer: lines that are to be deleted may be shown"],
+  problems: ["the compactor is unreachable: queries may return lines that are pending deletion"],
 };
 
 /** A delete request hides its lines after this time at the latest. */
@@ -82,7 +82,7 @@ export function compactorClient(options: CompactorClientOptions) {
       const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
       return { generation, filter, problems: filter?.problems ?? [] };
     } catch (err) {
-      logger.log("warn", "compactor did not answer", { tenant, err });
+      logger.log("warn", "compactor request failed", { tenant, err });
       return { ...((await last) ?? UNKNOWN), isStale: true };
     }
   }
@@ -118,7 +118,9 @@ export function compactorByHttp(address: string, fetch: Fetch): CompactorTranspo
     const text = await response.text();
     if (response.ok) return JSON.parse(text);
     if (text.startsWith("deletion is not available")) return undefined;
-    throw new Unavailable(`the compactor answers ${response.status}: ${text.slice(0, 200).trim()}`);
+    throw new Unavailable(
+      `the compactor returned ${response.status}: ${text.slice(0, 200).trim()}`,
+    );
   };
   return {
     deletes: async (tenant) => {

@@ -109,7 +109,7 @@ test("the client keeps its last state while the compactor is down", async () => 
   assert.equal(await client.generation([tenant]), "7");
   assert.equal(await client.generation([literalTenant("other")]), "");
   assert.deepEqual(await client.problemsOf(tenant), []);
-  assert.match((await client.problemsOf(literalTenant("other"))).join(), /does not answer/);
+  assert.match((await client.problemsOf(literalTenant("other"))).join(), /is unreachable/);
 });
 
 test("the client waits for a slow compactor instead of using a stale generation", async () => {

@@ -58,7 +58,7 @@ export function flushBarrier({
       const newestMs = requests.reduce((max, { createdMs }) => Math.max(max, createdMs), 0);
       logger.log("warn", "delete requests wait until ingesters have flushed by themselves", {
         until: new Date(newestMs + flushDelayMs).toISOString(),
-        reason: unconfirmed.join("; ") || "no ingester can be asked",
+        reason: unconfirmed.join("; ") || "no ingester can be reached",
       });
     }
     return ready;

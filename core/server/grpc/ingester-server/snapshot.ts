@@ -84,7 +84,7 @@ export async function* serveSnapshot(
 ): AsyncGenerator<Response> {
   const opening: Request["opening"] = (await requests.next()).value?.opening;
   if (opening?.release !== deps.release)
-    throw new BadRequest(`this ingester is of release ${deps.release}, not ${opening?.release}`);
+    throw new BadRequest(`this ingester runs release ${deps.release}, not ${opening?.release}`);
   const { signal } = call;
   const tenant = getCallTenant(call);
   const { matchers } = parseLogQuery(opening.selector);

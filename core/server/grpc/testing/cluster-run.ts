@@ -97,7 +97,10 @@ class ClusterRun {
         isDone = true;
       });
       for (let waited = 0; waited < 300 && !isDone; waited++) await clock.advance(100);
-      assert(isDone && this.#counts.queriesFailed === failed, "a query fails after all is healed");
+      assert(
+        isDone && this.#counts.queriesFailed === failed,
+        "a query fails after all faults have ended",
+      );
     }
     assert(this.#problems.length === 0, this.#problems.join("; "));
     const { faults } = this;
@@ -112,7 +115,7 @@ class ClusterRun {
     const streams = fresh.map(({ stream }) => stream);
     for (let tries = 0, member = first; tries < TRIES; tries++) {
       const pusher = member.running?.pusher;
-      const isNew = this.#mistake === "a second try has new times";
+      const isNew = this.#mistake === "a retry gets new timestamps";
       try {
         await pusher?.push(
           SINGLE_TENANT,

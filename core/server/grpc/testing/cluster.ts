@@ -168,7 +168,7 @@ export class SimCluster {
       find: async () => SEEDS.filter((to) => to !== address),
       join: (addresses: readonly string[]) => gossip.join(addresses),
       isMember: (to: string) =>
-        mistake === "nobody looks for lost members" || gossip.hasAliveMember(to),
+        mistake === "lost members are never rejoined" || gossip.hasAliveMember(to),
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
       clock,
       logger: NOOP_LOGGER,
@@ -221,7 +221,7 @@ export class SimCluster {
     });
     const lifecycle = new IngesterLifecycle(
       ...([ingester, NO_STORE] as const),
-      mistake === "nothing is logged" ? undefined : member.disk,
+      mistake === "the WAL is disabled" ? undefined : member.disk,
     );
     const source = new IngesterSource(ingester);
     this.#rpc.listen(rpcAddress, {

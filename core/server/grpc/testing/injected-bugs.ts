@@ -7,15 +7,15 @@ import type { ReplicationSet, Ring } from "../../../ports/ring.ts";
 
 export const INJECTED_BUGS = [
   "one replica is enough",
-  "one answer is enough",
-  "one member is never asked",
-  "a push is answered when it is sent",
-  "nothing is logged",
-  "each replica has times of its own",
-  "a second try has new times",
-  "news of known members is not believed",
+  "one query response is enough",
+  "one member is never queried",
+  "a push is acknowledged before it is stored",
+  "the WAL is disabled",
+  "each replica gets different timestamps",
+  "a retry gets new timestamps",
+  "updates of known members are ignored",
   "there are no heartbeats",
-  "nobody looks for lost members",
+  "lost members are never rejoined",
 ] as const;
 
 export type InjectedBug = (typeof INJECTED_BUGS)[number];
@@ -29,8 +29,8 @@ export function withRingBug(ring: Ring, bug: InjectedBug | undefined): Ring {
   };
   const everybody: Ring["everybody"] = (operation) => {
     const set = ring.everybody(operation);
-    if (bug === "one answer is enough") return loose(set);
-    if (bug !== "one member is never asked") return set;
+    if (bug === "one query response is enough") return loose(set);
+    if (bug !== "one member is never queried") return set;
     return { instances: set.instances.slice(1), errorsMax: set.errorsMax };
   };
   return { ...requireAllMembers(ring), replicas, everybody };
@@ -52,11 +52,11 @@ export function requireAllMembers(ring: Ring): Ring {
 export function withPusherBug(pusher: Pusher, bug: InjectedBug | undefined, index: number): Pusher {
   return {
     push: async (tenant, streams) => {
-      if (bug === "a push is answered when it is sent") {
+      if (bug === "a push is acknowledged before it is stored") {
         void pusher.push(tenant, streams).catch(() => {});
         return;
       }
-      const isOwn = bug === "each replica has times of its own";
+      const isOwn = bug === "each replica gets different timestamps";
       await pusher.push(tenant, isOwn ? shiftTimestamps(streams, BigInt(index)) : streams);
     },
   };
@@ -73,7 +73,7 @@ export function withCodecBug(
   codec: GossipCodec<RingDesc>,
   bug: InjectedBug | undefined,
 ): GossipCodec<RingDesc> {
-  if (bug !== "news of known members is not believed") return codec;
+  if (bug !== "updates of known members are ignored") return codec;
   return {
     ...codec,
     merge: (current, incoming) => {
