@@ -108,7 +108,7 @@ async function uiPlugin(): Promise<BunPlugin> {
   return {
     name: "page",
     setup(builder) {
-      builder.onLoad({ filter: /server[\\/]built-page\.ts$/ }, () => ({ contents, loader: "js" }));
+      builder.onLoad({ filter: /server[\\/]ui-bundle\.ts$/ }, () => ({ contents, loader: "js" }));
     },
   };
 }
