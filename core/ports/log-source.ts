@@ -39,7 +39,7 @@ export interface Select {
   /** The same filter as text, for another process: store/index/shard.ts parses it. */
   readonly shards?: readonly string[];
   /**
-   * Spans may be `remote`. The caller must retry without it after ReaderLost, and abort the signal
+   * Spans may have `pushdown`. The caller must retry without it after ReaderLost, and abort the signal
    * when done.
    */
   readonly allowsPushdown?: boolean;
@@ -67,8 +67,10 @@ export interface StreamSpans {
   readonly spans: readonly Span[];
 }
 
-/** A section of a stream with known bounds, such as a stored or in-memory chunk. */
-export interface Span {
+/** A section of a stream with known bounds. Its kind says where the lines are. */
+export type Span = StoredSpan | MemorySpan | RemoteSpan;
+
+interface BaseSpan {
   /** No entry is before this, Unix nanoseconds. May be earlier than the first entry. */
   readonly minTime: bigint;
   /** No entry is after this, Unix nanoseconds, inclusive. */
@@ -77,53 +79,79 @@ export interface Span {
   readonly bytes: number;
   /** Roughly how many bytes of lines there are to read. `bytes` when left out. */
   readonly lineBytes?: number | undefined;
-  /** The actual memory once it is open, if known. */
-  readonly held?: (() => number) | undefined;
-  /** The stored chunk that it is, and the index that may cover it. */
-  readonly stored?: (ChunkKey & { readonly index?: ChunkIndex | undefined }) | undefined;
+  /** Fetches the span and lists its blocks. Damage adds a query warning and gives no blocks. */
+  open(): Promise<readonly BlockHandle[]>;
+}
+
+/** A chunk in the object store. */
+export interface StoredSpan extends BaseSpan {
+  readonly kind: "stored";
+  /** The chunk's key, and the index that may cover it. */
+  readonly chunk: ChunkKey & { readonly index?: ChunkIndex | undefined };
   /** Pending deletes hide some of its rows, which the index still has. */
-  readonly hasDeletes?: boolean | undefined;
-  /** For an in-memory chunk, the stored chunk with the same lines. */
+  readonly hasDeletes: boolean;
+  /** The actual memory that it takes once it is open. */
+  heldBytes(): number;
+  open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
+  /**
+   * Fetches the chunk as plain data for another thread, where core/storage/store/open-span.ts opens
+   * it. Resolves to undefined, after adding a query warning, if the chunk is unreadable.
+   */
+  data(selection?: RowSelection): Promise<SpanData | undefined>;
+}
+
+/** Lines in this process: an ingester's chunk, or the data that was handed to a task. */
+export interface MemorySpan extends BaseSpan {
+  readonly kind: "memory";
+  /** The stored chunk with the same lines, once it has been flushed. */
+  readonly storedAs?: ChunkRef | undefined;
+  /** Still being appended to: blocks that share a timestamp may hold duplicates. */
+  readonly isFilling?: boolean | undefined;
+  /** The blocks as plain data. Without it, they are decoded before they go to another thread. */
+  readonly data?: (() => Promise<SpanData | undefined>) | undefined;
+}
+
+/** Lines from the memory of an ingester in another process. */
+export interface RemoteSpan extends BaseSpan {
+  readonly kind: "remote";
+  /** The stored chunk with the same lines, once it has been flushed. */
   readonly storedAs?: ChunkRef | undefined;
   /**
    * Spans of one slice are fetched together and retained until the last is opened. Best read in
    * ascending order.
    */
   readonly slice?: number | undefined;
-  /** Still being appended to: blocks that share a timestamp may hold duplicates. */
-  readonly isFilling?: boolean | undefined;
-  /** Fetches the span and lists its blocks. Damage adds a query warning and gives no blocks. */
-  open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
-  /**
-   * Fetches the span as plain data for another thread, where core/storage/store/open-span.ts opens it.
-   * Resolves to undefined if only a warning remains. Absent for sources whose lines are free to read.
-   */
-  readonly data?: ((selection?: RowSelection) => Promise<SpanData | undefined>) | undefined;
   /** Digests for detecting duplicate spans; undefined if unavailable. */
   readonly digests?: (() => Promise<Digests | undefined>) | undefined;
   /** The process that can aggregate these lines in place, and its number for their stream. */
-  readonly remote?: { readonly reader: RemoteReader; readonly stream: number } | undefined;
+  readonly pushdown?: { readonly reader: RemoteReader; readonly stream: number } | undefined;
 }
 
-/** A copy with some members replaced. A span may be a class instance, which a spread would strip. */
-export function deriveSpan(span: Span, changes: Partial<Span>): Span {
-  const copy: Required<Span> = {
+/** A copy with some members replaced. Stored spans are class instances, which a spread would strip. */
+export function deriveStoredSpan(span: StoredSpan, changes: Partial<StoredSpan>): StoredSpan {
+  return {
+    kind: "stored",
     minTime: span.minTime,
     maxTime: span.maxTime,
     bytes: span.bytes,
     lineBytes: span.lineBytes,
-    stored: span.stored,
-    storedAs: span.storedAs,
+    chunk: span.chunk,
     hasDeletes: span.hasDeletes,
-    slice: span.slice,
-    isFilling: span.isFilling,
-    remote: span.remote,
-    held: span.held?.bind(span),
+    heldBytes: span.heldBytes.bind(span),
     open: span.open.bind(span),
-    data: span.data?.bind(span),
-    digests: span.digests?.bind(span),
+    data: span.data.bind(span),
+    ...changes,
   };
-  return Object.assign(copy, changes);
+}
+
+/** The chunks of the stored spans among these. */
+export function storedChunks(spans: readonly Span[]): StoredSpan["chunk"][] {
+  return spans.filter((span) => span.kind === "stored").map(({ chunk }) => chunk);
+}
+
+/** Whether the span may still be appended to, so that its blocks may share duplicates. */
+export function isFilling(span: Span): boolean {
+  return span.kind === "remote" || (span.kind === "memory" && span.isFilling === true);
 }
 
 /** A snapshot of another process's lines, taken when it listed their spans. Failures are ReaderLost. */
@@ -131,7 +159,7 @@ export interface RemoteReader {
   /** Partially aggregates these windows. core/query/engine/exchange/pushdown.ts encodes the plan and decodes the result. */
   collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array>;
   /** A span of all lines in the window; `bytes` is their estimated size. */
-  windowSpan(window: StreamWindow, bytes: number): Span;
+  windowSpan(window: StreamWindow, bytes: number): RemoteSpan;
 }
 
 /** Unix nanoseconds, both inclusive. */

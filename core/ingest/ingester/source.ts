@@ -153,6 +153,7 @@ function memorySpan({ builder, storedAs }: MemChunk, { loan, stats }: Select): S
   });
   if (stats !== undefined) stats.ingesterChunks++;
   return {
+    kind: "memory",
     ...builder.bounds(),
     bytes: 0,
     lineBytes: handles.reduce((sum, { bytes }) => sum + bytes, 0),

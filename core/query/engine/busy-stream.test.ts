@@ -143,7 +143,13 @@ test("scanRanges() splits a thousand touching chunks into small contiguous range
       age,
       low,
       high,
-      span: { minTime: low, maxTime: high, bytes: 100, open: async () => [] },
+      span: {
+        kind: "remote" as const,
+        minTime: low,
+        maxTime: high,
+        bytes: 100,
+        open: async () => [],
+      },
     };
   });
   const ranges = [...scanRanges([{ stream: { labels, fingerprint: 1n }, spans }], 400)];
@@ -159,7 +165,14 @@ test("partitionSpans() reads a slice of ingesters for all streams before the nex
       age,
       low,
       high: low + 9n,
-      span: { minTime: low, maxTime: low + 9n, bytes: 1, slice: age, open: async () => [] },
+      span: {
+        kind: "remote" as const,
+        minTime: low,
+        maxTime: low + 9n,
+        bytes: 1,
+        slice: age,
+        open: async () => [],
+      },
     };
   });
   const streams = [1n, 2n].map((fingerprint) => ({ stream: { labels, fingerprint }, spans }));
@@ -172,7 +185,14 @@ test("partitionSpans() reads a slice of ingesters for all streams before the nex
 });
 
 test("partitionSpans() shrinks the last partitions when there are several threads", () => {
-  const span = { minTime: 0n, maxTime: 9n, bytes: 1, lineBytes: 100, open: async () => [] };
+  const span = {
+    kind: "remote" as const,
+    minTime: 0n,
+    maxTime: 9n,
+    bytes: 1,
+    lineBytes: 100,
+    open: async () => [],
+  };
   const streams = Array.from({ length: 70 }, (_, index) => ({
     stream: { labels, fingerprint: BigInt(index) },
     spans: [{ age: 0, low: 0n, high: 9n, span }],

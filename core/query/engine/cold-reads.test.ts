@@ -25,6 +25,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { Querier } from "./querier.ts";
 import { type FetchBounds, Prefetcher } from "./scan/prefetch.ts";
+import { createStoredSpan } from "./testing/stored-span.ts";
 
 const PERIOD = { fromMs: 0, schema: "v13", store: "tsdb", objectStore: "s3" } as const;
 const SCHEMA: Schema = [{ ...PERIOD, indexPrefix: "index_", tableMs: DAY_MS }];
@@ -196,18 +197,18 @@ class TrackedSpans {
   }
 
   #span(index: number, estimated: number, real: number): Span {
-    return {
+    return createStoredSpan({
       minTime: BigInt(index),
       maxTime: BigInt(index),
       bytes: estimated,
-      held: () => real,
+      heldBytes: () => real,
       open: async () => {
         this.held += real;
         this.heldMax = Math.max(this.heldMax, this.held);
         for (let turn = 0; turn < 5; turn++) await undefined;
         return [] as BlockHandle[];
       },
-    };
+    });
   }
 }
 

@@ -36,7 +36,7 @@ function createReplica(entries: TestEntry[], random: Random): Span {
   const bounds = { minTime: entries[0]!.time, maxTime: entries.at(-1)!.time };
   const blocks: Block[] = [];
   while (entries.length > 0) blocks.push(blockOf(entries.splice(0, random.int(1, BLOCK_ROWS_MAX))));
-  return { ...bounds, bytes: 0, open: async () => blocks.map(toBlockHandle) };
+  return { kind: "memory", ...bounds, bytes: 0, open: async () => blocks.map(toBlockHandle) };
 }
 
 function formatRows({ times, text, starts, ends, metadata }: Block): string[] {

@@ -14,6 +14,7 @@ import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { LogSource } from "../../ports/log-source.ts";
+import { storedChunks } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { serveIndex } from "../../server/grpc/index-gateway/index-gateway.ts";
@@ -91,9 +92,8 @@ async function queryAll(source: LogSource, matchers: readonly Matcher[]) {
   return {
     chunks: streams
       .flatMap(({ stream, spans }) =>
-        spans.map(
-          ({ stored }) =>
-            `${printLabels(stream.labels)} ${stored!.ref.fromMs} ${stored!.ref.checksum}`,
+        storedChunks(spans).map(
+          ({ ref }) => `${printLabels(stream.labels)} ${ref.fromMs} ${ref.checksum}`,
         ),
       )
       .sort(),
@@ -122,7 +122,7 @@ test("the GetChunkRef extension adds chunk sizes without changing results", asyn
   assert.deepEqual(await queryAll(plain, SOME), await queryAll(remote, SOME));
   const select = { tenant: SINGLE_TENANT, matchers: SOME, from: (START + END) / 2n, through: END };
   const refs = async (source: LogSource) =>
-    (await source.streams(select)).map(({ spans }) => spans.map(({ stored }) => stored!.ref));
+    (await source.streams(select)).map(({ spans }) => storedChunks(spans).map(({ ref }) => ref));
   assert.deepEqual(await refs(remote), await refs(local));
   const bytes = async (source: LogSource) =>
     (await source.volume(select))

@@ -83,7 +83,7 @@ function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
   const handle = toBlockHandle(block);
   const { minTime, maxTime, bytes } = handle;
   const open = async () => [handle];
-  return { stream, spans: [{ minTime, maxTime, bytes, slice: 0, isFilling: true, open }] };
+  return { stream, spans: [{ kind: "remote", minTime, maxTime, bytes, slice: 0, open }] };
 }
 
 /** Ingesters send all streams of a slice together, so it is fetched when the first is opened. */
@@ -119,7 +119,7 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
         fetched.delete(key);
         return block === undefined ? [] : [toBlockHandle(block)];
       };
-      spans.get(stream)!.push({ ...common, isFilling: true, open });
+      spans.get(stream)!.push({ kind: "remote", ...common, open });
     }
   }
   return Array.from(spans, ([stream, spans]) => ({ stream, spans }));

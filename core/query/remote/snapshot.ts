@@ -24,6 +24,7 @@ import { BadRequest, Corrupt, ReaderLost, Unavailable } from "../../model/errors
 import type { Clock } from "../../ports/clock.ts";
 import type {
   RemoteReader,
+  RemoteSpan,
   Select,
   Span,
   StreamSpans,
@@ -145,23 +146,23 @@ class Snapshot implements RemoteReader {
     return out.view();
   }
 
-  windowSpan(window: StreamWindow, bytes: number): Span {
+  windowSpan(window: StreamWindow, bytes: number): RemoteSpan {
     const open = async () => {
       this.#batch ??= { windows: [], blocks: this.#fetchBatch() };
       const index = this.#batch.windows.push(window) - 1;
       return ((await this.#batch.blocks)[index] ?? []).map(toBlockHandle);
     };
-    return { minTime: window.minTime, maxTime: window.maxTime, bytes, isFilling: true, open };
+    return { kind: "remote", minTime: window.minTime, maxTime: window.maxTime, bytes, open };
   }
 
-  #remoteSpan(stream: number, message: SpanMessage): Span {
+  #remoteSpan(stream: number, message: SpanMessage): RemoteSpan {
     const { minTime, maxTime, lineBytes, storedAs: ref } = message;
     return {
       ...this.windowSpan({ stream, minTime, maxTime }, lineBytes),
       storedAs:
         ref && toUnsizedRef({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
       digests: async () => decodeDigests(message.digests),
-      remote: { reader: this, stream },
+      pushdown: { reader: this, stream },
     };
   }
 

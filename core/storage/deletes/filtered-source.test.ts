@@ -178,6 +178,7 @@ test("every kind of query behaves as if the deleted lines had never been pushed"
 test("fully deleted spans are not opened, and unaffected spans pass through unchanged", async () => {
   const opened: number[] = [];
   const span = (ms: number): Span => ({
+    kind: "memory",
     minTime: BigInt(EPOCH_MS + ms) * 1_000_000n,
     maxTime: BigInt(EPOCH_MS + ms + 9) * 1_000_000n,
     bytes: 0,

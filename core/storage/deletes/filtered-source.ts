@@ -15,7 +15,7 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import { deriveSpan } from "../../ports/log-source.ts";
+import { deriveStoredSpan } from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
 /** Provides each tenant's filter, or undefined if it has no active requests. */
@@ -107,12 +107,14 @@ export class StreamView {
     if (effect === "none") return span;
     const open = async (selection?: RowSelection) =>
       (await span.open(selection)).flatMap((handle) => this.#handle(handle) ?? []);
+    // Filtering needs the lines, so an ingester must not aggregate this span remotely.
+    if (span.kind === "remote") return { ...span, open, pushdown: undefined };
     const data = async (selection?: RowSelection) => {
       const found = await span.data!(selection);
       return found === undefined ? undefined : { ...found, deletes: this.#requests };
     };
-    // Filtering needs the lines, so an ingester must not aggregate this span remotely.
-    return deriveSpan(span, { open, data: span.data && data, hasDeletes: true, remote: undefined });
+    if (span.kind === "memory") return { ...span, open, data: span.data && data };
+    return deriveStoredSpan(span, { open, data, hasDeletes: true });
   }
 
   #handle(handle: BlockHandle): BlockHandle | undefined {

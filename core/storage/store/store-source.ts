@@ -16,6 +16,7 @@ import type {
   Select,
   Span,
   SpanData,
+  StoredSpan,
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
@@ -139,7 +140,7 @@ interface ChunkReader extends StoreOptions {
  * A query creates one for each of thousands of chunks and prunes most, so nothing is computed ahead.
  * The fields are only declared, because field initializers are slow until they are compiled.
  */
-class ChunkSpan implements Span, ChunkLocation {
+class ChunkSpan implements StoredSpan, ChunkLocation {
   declare readonly tenant: string;
   declare readonly fingerprint: bigint;
   declare readonly ref: ChunkRef;
@@ -164,7 +165,15 @@ class ChunkSpan implements Span, ChunkLocation {
     return (this.lineBytes / 1024) * COMPRESSED_BYTES_PER_KB;
   }
 
-  get stored(): this {
+  get kind(): "stored" {
+    return "stored";
+  }
+
+  get hasDeletes(): boolean {
+    return false;
+  }
+
+  get chunk(): this {
     return this;
   }
 
@@ -177,7 +186,7 @@ class ChunkSpan implements Span, ChunkLocation {
     return msToNs(this.ref.throughMs);
   }
 
-  held(): number {
+  heldBytes(): number {
     return this.fetchedBytes;
   }
 

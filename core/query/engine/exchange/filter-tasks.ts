@@ -1,7 +1,12 @@
 /** Has workers filter the spans of a log query ahead of the merge, which then sees only their matches. */
 import type { Block } from "../../../model/block.ts";
 import { addStats } from "../../../model/stats.ts";
-import { deriveSpan, type Span } from "../../../ports/log-source.ts";
+import {
+  deriveStoredSpan,
+  type MemorySpan,
+  type Span,
+  type StoredSpan,
+} from "../../../ports/log-source.ts";
 import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { StreamSpan } from "../scan/ordered-scan.ts";
@@ -19,7 +24,7 @@ const PASSING_SHARE = 0.3;
 const SAMPLE_ROWS = 10_000;
 
 interface Batch {
-  readonly inputs: StreamSpan[];
+  readonly inputs: TaskInput[];
   lineBytes: number;
   blocks?: Promise<Block[][]>;
 }
@@ -43,7 +48,7 @@ export function filterInTasks(
     for (const { rows } of result.blocks.flat()) passedRows += rows;
     return result.blocks;
   };
-  const addTo = (batch: Batch, { stream, span }: StreamSpan) => {
+  const addTo = (batch: Batch, { stream, span }: TaskInput) => {
     const position = batch.inputs.push({ stream, span }) - 1;
     const open = async () => {
       const isSelective = scannedRows <= SAMPLE_ROWS || passedRows <= PASSING_SHARE * scannedRows;
@@ -52,25 +57,34 @@ export function filterInTasks(
       // Spans live as long as the scan, so they must not keep their rows.
       return (await batch.blocks)[position]!.splice(0).map(toBlockHandle);
     };
-    return deriveSpan(span, { open });
+    return span.kind === "stored" ? deriveStoredSpan(span, { open }) : { ...span, open };
   };
   return (inputs) => {
     let batch: Batch = { inputs: [], lineBytes: 0 };
-    return inputs.map((input) => {
-      const lineBytes = input.span.lineBytes ?? input.span.bytes;
-      if (input.span.data === undefined || localBytes < LOCAL_SHARE * taskBytes) {
+    return inputs.map(({ stream, span }) => {
+      const lineBytes = span.lineBytes ?? span.bytes;
+      if (
+        span.kind === "remote" ||
+        span.data === undefined ||
+        localBytes < LOCAL_SHARE * taskBytes
+      ) {
         localBytes += lineBytes;
-        return input.span;
+        return span;
       }
       if (batch.lineBytes >= TASK_SHARE * taskBytes || batch.inputs.length >= TASK_SPANS)
         batch = { inputs: [], lineBytes: 0 };
       batch.lineBytes += lineBytes;
-      return addTo(batch, input);
+      return addTo(batch, { stream, span });
     });
   };
 }
 
-async function fetchSpan({ stream, span }: StreamSpan): Promise<TaskStream> {
+/** A span whose data can be sent to another thread. */
+interface TaskInput extends StreamSpan {
+  readonly span: StoredSpan | MemorySpan;
+}
+
+async function fetchSpan({ stream, span }: TaskInput): Promise<TaskStream> {
   const { labels, fingerprint } = stream;
   const { minTime, maxTime } = span;
   const data = await span.data!();

@@ -3,6 +3,7 @@
 import type { StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { InMemoryBlock, Span, SpanData } from "../../../ports/log-source.ts";
+import { isFilling } from "../../../ports/log-source.ts";
 import { readOrWarn } from "../../../storage/store/open-span.ts";
 
 import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
@@ -64,7 +65,9 @@ export function* scanRanges(
 }
 
 function sliceNumber({ spans }: SpansInOrder): number {
-  return spans.find(({ span }) => span.slice !== undefined)?.span.slice ?? -1;
+  for (const { span } of spans)
+    if (span.kind === "remote" && span.slice !== undefined) return span.slice;
+  return -1;
 }
 
 export interface Partition {
@@ -93,7 +96,8 @@ export function* partitionSpans(
     for (const { span } of range.spans) {
       const bytes = span.lineBytes ?? span.bytes;
       lineBytes += bytes;
-      if (span.bytes > 0 && span.slice === undefined) fetches++;
+      const sharesFetch = span.kind === "remote" && span.slice !== undefined;
+      if (span.bytes > 0 && !sharesFetch) fetches++;
       else inMemory += bytes + IN_MEMORY_SPAN_BYTES;
     }
     const fair = width === 1 ? Infinity : remainingBytes / (4 * width);
@@ -117,14 +121,16 @@ export function createTaskFetcher(
   const fetchSpan = async (ordered: OrderedSpan, range: ScanRange): Promise<TaskSpan[]> => {
     const { span } = ordered;
     const bounds = { low: range.minTime ?? ordered.low, high: range.maxTime ?? ordered.high };
-    const fetched = crossing.get(span) ?? span.data?.() ?? decodeLocally(span, stats);
+    const fetched =
+      crossing.get(span) ??
+      (span.kind !== "remote" && span.data ? span.data() : decodeLocally(span, stats));
     if (bounds.high < ordered.high) crossing.set(span, fetched);
     else crossing.delete(span);
     const data = await fetched;
     if (data === undefined) return [];
     return clipSpan(ordered, bounds).map(({ low: minTime, high: maxTime }) => {
       const isCut = minTime !== span.minTime || maxTime !== span.maxTime;
-      return { minTime, maxTime, isFilling: span.isFilling ?? false, isCut, data };
+      return { minTime, maxTime, isFilling: isFilling(span), isCut, data };
     });
   };
   const fetchRange = async (range: ScanRange) => {

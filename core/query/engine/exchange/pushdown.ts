@@ -1,5 +1,5 @@
 import { ReaderLost } from "../../../model/errors.ts";
-import type { RemoteReader, StreamWindow } from "../../../ports/log-source.ts";
+import type { RemoteReader, Span, StreamWindow } from "../../../ports/log-source.ts";
 import type { MetricResult } from "../operators/partial-aggregate.ts";
 import { isConsistent } from "../operators/range/packed-series.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
@@ -19,11 +19,11 @@ export class Pushdown {
   /** Claims the windows that can be pushed down, and returns the spans to read locally. */
   take(input: SpansInOrder): SpansInOrder {
     const { stream, spans } = input;
-    if (spans.every(({ span }) => span.remote === undefined)) return input;
-    const local = spans.filter(({ span }) => span.remote === undefined);
-    const remotes = spans.flatMap(({ span }) => span.remote ?? []);
+    if (spans.every(({ span }) => pushdownTarget(span) === undefined)) return input;
+    const local = spans.filter(({ span }) => pushdownTarget(span) === undefined);
+    const remotes = spans.flatMap(({ span }) => pushdownTarget(span) ?? []);
     for (const remote of new Map(remotes.map((each) => [each.reader, each])).values()) {
-      const isOwn = ({ span }: OrderedSpan) => span.remote?.reader === remote.reader;
+      const isOwn = ({ span }: OrderedSpan) => pushdownTarget(span)?.reader === remote.reader;
       const own = spans.filter(isOwn);
       const others = mergeIntervals(spans.filter((span) => !isOwn(span)).map(inWholeMs));
       for (const { low, high } of subtractIntervals(mergeIntervals(own), others)) {
@@ -60,9 +60,13 @@ export function decodeResult(bytes: Uint8Array, leafCount: number): MetricResult
   throw new ReaderLost("an ingester returned an invalid partial result", { cause });
 }
 
+function pushdownTarget(span: Span) {
+  return span.kind === "remote" ? span.pushdown : undefined;
+}
+
 /** A span that fetches only the rows within these bounds. */
 function fetchableSpan({ span, age, low, high }: OrderedSpan): OrderedSpan {
-  const { reader, stream } = span.remote!;
+  const { reader, stream } = pushdownTarget(span)!;
   const share = Number(high - low + 1n) / Number(span.maxTime - span.minTime + 1n);
   const window = { stream, minTime: low, maxTime: high };
   return { span: reader.windowSpan(window, Math.ceil(share * span.bytes)), age, low, high };

@@ -115,7 +115,7 @@ function taskSpans(
       const handles = await openSpan(data, { codecs, blockCodecs, stats });
       return isCut ? handles.flatMap((handle) => clipBlock(handle, bounds)) : handles;
     };
-    const span: Span = { ...bounds, bytes: 0, open };
+    const span: Span = { kind: "memory", ...bounds, bytes: 0, open };
     const { deletes = [] } = data;
     if (deletes.length === 0) return [span];
     if (!filters.has(deletes)) filters.set(deletes, new DeleteFilter(deletes, { search }));

@@ -5,7 +5,7 @@ import type { MemoryClaim } from "../../../lib/concurrency/memory-pool.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
-import type { Span, SpanData } from "../../../ports/log-source.ts";
+import type { MemorySpan, SpanData } from "../../../ports/log-source.ts";
 import type { Workers } from "../../../ports/workers.ts";
 import type { MetricResult } from "../operators/partial-aggregate.ts";
 import type { MetricScan } from "../plan/physical.ts";
@@ -24,7 +24,7 @@ export interface TaskStream {
   readonly spans: readonly TaskSpan[];
 }
 
-export type TaskSpan = Pick<Span, "minTime" | "maxTime" | "isFilling"> & {
+export type TaskSpan = Pick<MemorySpan, "minTime" | "maxTime" | "isFilling"> & {
   readonly data: SpanData;
   /** The data may have rows outside the bounds, which belong to another task. */
   readonly isCut?: boolean;

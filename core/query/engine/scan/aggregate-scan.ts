@@ -114,9 +114,11 @@ async function dropReplicas(
   context: ScanContext,
   pacer: Pacer,
 ): Promise<SpansInOrder[]> {
+  const remoteDigests = ({ span }: OrderedSpan) =>
+    span.kind === "remote" ? span.digests : undefined;
   const readDigests = async (it: OrderedSpan) => {
     try {
-      return [it, await (it.chunk?.digests(context) ?? it.span.digests!())] as const;
+      return [it, await (it.chunk?.digests(context) ?? remoteDigests(it)!())] as const;
     } catch (error) {
       if (!isIndexFailure(error)) throw error;
       return [it, undefined] as const;
@@ -129,7 +131,7 @@ async function dropReplicas(
     for (; next < streams.length && candidates.length < DIGEST_BATCH; next++) {
       const { spans } = streams[next]!;
       if (areDisjoint(spans)) continue;
-      const own = likelyReplicas(spans.filter((it) => it.chunk ?? it.span.digests));
+      const own = likelyReplicas(spans.filter((it) => it.chunk ?? remoteDigests(it)));
       if (own.length > 0) batch.push(next);
       for (const span of own) candidates.push(span);
     }

@@ -6,6 +6,7 @@ import { newScanStats } from "../../../model/stats.ts";
 import type { IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { planLogScan } from "../plan/physical.ts";
+import { createStoredSpan } from "../testing/stored-span.ts";
 import { IndexScan } from "./index-scan.ts";
 
 test("a query with very many literals runs a bounded number of searches", async () => {
@@ -25,7 +26,7 @@ test("a query with very many literals runs a bounded number of searches", async 
       rows: 1,
       blockRows: [1],
     } as unknown as IndexedChunk,
-    span: { minTime: 0n, maxTime: 0n, bytes: 1, open: async () => [] },
+    span: createStoredSpan(),
     extent: undefined,
   }));
   const filter = `|~ "${[..."abcdefghijklmnopqrstuvwxyz"].map((it) => it.repeat(3)).join("|")}"`;

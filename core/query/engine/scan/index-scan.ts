@@ -8,7 +8,7 @@ import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
-import { Corrupt, StoreUnreachable, Unavailable } from "../../../model/errors.ts";
+import { Bug, Corrupt, StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import type { Label } from "../../../model/labels.ts";
 import { addTextReason } from "../../../model/stats.ts";
 import { NS_PER_MS, nsToMsCeil } from "../../../model/time.ts";
@@ -20,7 +20,7 @@ import type {
   Timestamps,
 } from "../../../ports/chunk-index.ts";
 import type { RowSelection, Span } from "../../../ports/log-source.ts";
-import { deriveSpan } from "../../../ports/log-source.ts";
+import { deriveStoredSpan, storedChunks } from "../../../ports/log-source.ts";
 import {
   countRows,
   hasRow,
@@ -91,18 +91,23 @@ export function isIndexFailure(error: unknown): boolean {
 /** Sets the index entry of each target that has one. */
 export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
   for (let rest = targets; rest.length > 0; ) {
-    const index = rest[0]!.span!.stored?.index;
-    const isOwn = (target: ScanTarget) => target.span!.stored?.index === index;
+    const index = chunkIndex(rest[0]!);
+    const isOwn = (target: ScanTarget) => chunkIndex(target) === index;
     const own = rest.filter(isOwn);
     rest = own.length === rest.length ? [] : rest.filter((target) => !isOwn(target));
-    const found = await index?.locate(
-      own.map(({ span }) => span!.stored!),
-      context,
-    );
+    const found = await index?.locate(storedChunks(own.map(({ span }) => span!)), context);
     found?.forEach((chunk, at) => {
       own[at]!.chunk = chunk;
     });
   }
+}
+
+function chunkIndex({ span }: ScanTarget) {
+  return span?.kind === "stored" ? span.chunk.index : undefined;
+}
+
+function hasDeletes(span: Span): boolean {
+  return span.kind === "stored" && span.hasDeletes;
 }
 
 export class IndexScan {
@@ -184,9 +189,8 @@ export class IndexScan {
     for (const target of targets) {
       const group = target.chunk?.group;
       if (group === undefined || this.bypassReason !== undefined) {
-        const missing = target.span!.stored
-          ? "no index segment covers them"
-          : "they are not stored";
+        const missing =
+          target.span!.kind === "stored" ? "no index segment covers them" : "they are not stored";
         addTextReason(this.#context.stats, this.bypassReason ?? missing);
         continue;
       }
@@ -303,8 +307,8 @@ export class IndexScan {
           if (test(baseMs + offsets[rows[at]!]!))
             (marks ??= new Uint8Array(rows.length))[at] = value;
       };
-      if (span!.hasDeletes || overlaps === "many") {
-        mark(span!.hasDeletes ? PENDING_DELETE : OVERLAP, -Infinity, Infinity);
+      if (hasDeletes(span!) || overlaps === "many") {
+        mark(hasDeletes(span!) ? PENDING_DELETE : OVERLAP, -Infinity, Infinity);
         continue;
       }
       if (minTime > chunk.minTime && (minTime - 1n) % NS_PER_MS !== 0n)
@@ -404,7 +408,7 @@ function isPartial({ low, high }: ScanBounds, chunk: IndexedChunk): boolean {
 }
 
 function isUncontested({ span, extent, overlaps, chunk }: IndexedTarget): boolean {
-  return overlaps === undefined && !span!.hasDeletes && !isPartial(extent!, chunk);
+  return overlaps === undefined && !hasDeletes(span!) && !isPartial(extent!, chunk);
 }
 
 /** Without timestamps, rows outside a target's time range stay selected. */
@@ -448,9 +452,10 @@ function withSelection(
   blockRows: ArrayLike<number>,
   share: number,
 ): Span {
-  return deriveSpan(span, {
+  if (span.kind !== "stored") throw new Bug(`the index selected rows of a ${span.kind} span`);
+  return deriveStoredSpan(span, {
     lineBytes: share * (span.lineBytes ?? span.bytes),
     open: () => span.open(rowsByBlock(selected, blockRows)),
-    data: () => span.data!(rowsByBlock(selected, blockRows)),
+    data: () => span.data(rowsByBlock(selected, blockRows)),
   });
 }

@@ -50,6 +50,7 @@ export class MemoryScanner implements Scanner {
       }
       const data = { kind: "held", blocks } as const;
       const span = {
+        kind: "memory" as const,
         minTime: rows[0]!.time,
         maxTime: rows.at(-1)!.time,
         bytes: 0,

@@ -38,7 +38,13 @@ async function countFetches(
       if (at < CHUNKS - inMemory) count++;
       return [toBlockHandle({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
     };
-    return { minTime, maxTime, bytes: at < CHUNKS - inMemory ? 1_500_000 : 0, open };
+    return {
+      kind: "memory",
+      minTime,
+      maxTime,
+      bytes: at < CHUNKS - inMemory ? 1_500_000 : 0,
+      open,
+    };
   };
   const found = Array.from({ length: streams }, (_, at) => ({
     stream: { labels: createLabels({ pod: `${at}` }), fingerprint: BigInt(at) },
@@ -87,6 +93,7 @@ function largeSpan(name: string, times: readonly number[]): Span {
   const blocks = entries.flatMap((_, at) => (at % 3 ? [] : [blockOf(entries.slice(at, at + 3))]));
   const open = async () => blocks.map(toBlockHandle);
   return {
+    kind: "memory",
     minTime: entries[0]!.time,
     maxTime: entries.at(-1)!.time,
     bytes: 1,

@@ -14,7 +14,7 @@ function createSpans(count: number, bytes: number) {
     return [];
   };
   const spans: Span[] = Array.from({ length: count }, () => {
-    return { minTime: 0n, maxTime: 1n, bytes, open };
+    return { kind: "remote", minTime: 0n, maxTime: 1n, bytes, open };
   });
   return { spans, opened: () => opened };
 }

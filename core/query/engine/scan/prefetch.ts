@@ -102,8 +102,8 @@ export class Prefetcher {
 
   /** A chunk that compresses poorly is larger than the estimate from the index. */
   #correct(span: Span, opening: Opening): void {
-    if (this.#opening.get(span) !== opening || span.held === undefined) return;
-    const held = span.held();
+    if (this.#opening.get(span) !== opening || span.kind !== "stored") return;
+    const held = span.heldBytes();
     this.#bytes += held - opening.bytes;
     opening.bytes = held;
   }

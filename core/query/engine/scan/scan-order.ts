@@ -10,6 +10,7 @@ import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
+import { isFilling } from "../../../ports/log-source.ts";
 import { sliceRows, trimBlockText } from "../../../storage/chunk/replicas.ts";
 import { toBlockHandle } from "../../../storage/store/open-span.ts";
 
@@ -80,13 +81,15 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
     for (const { stream, spans } of found) {
       for (const span of spans) {
         all.push({ stream, span, age: all.length, chunk: undefined });
-        if (span.storedAs !== undefined) inMemory.add(chunkName(stream, span.storedAs));
+        if (span.kind !== "stored" && span.storedAs !== undefined)
+          inMemory.add(chunkName(stream, span.storedAs));
       }
     }
   }
   if (inMemory.size === 0) return all;
   return all.filter(
-    ({ stream, span }) => !span!.stored || !inMemory.has(chunkName(stream, span!.stored.ref)),
+    ({ stream, span }) =>
+      span?.kind !== "stored" || !inMemory.has(chunkName(stream, span.chunk.ref)),
   );
 }
 
@@ -212,10 +215,10 @@ export function mustMerge(
 }
 
 /** Whether any block overlaps its predecessor. In a span that is still filling, touching counts. */
-function areMixed(handles: readonly BlockHandle[], { isFilling = false }: Span): boolean {
+function areMixed(handles: readonly BlockHandle[], span: Span): boolean {
   return handles.some(({ minTime }, index) => {
     const before = handles[index - 1];
-    return before !== undefined && minTime < before.maxTime + (isFilling ? 1n : 0n);
+    return before !== undefined && minTime < before.maxTime + (isFilling(span) ? 1n : 0n);
   });
 }
 

@@ -129,7 +129,10 @@ const SCANNER = new SourceScanner(SINGLE_TENANT, [
       return BLOCKS.filter(({ stream }) => matchesAll(compiled, stream.labels)).map(
         ({ stream, block }) => {
           const handle = toBlockHandle(block);
-          return { stream, spans: [{ ...handle, open: async () => [handle] }] };
+          return {
+            stream,
+            spans: [{ kind: "memory" as const, ...handle, open: async () => [handle] }],
+          };
         },
       );
     },

@@ -8,6 +8,7 @@ import { collectSelectors } from "../../../logql/syntax/visit.ts";
 import { METRIC_NAME } from "../../../model/labels.ts";
 import type { Schema } from "../../../model/schema.ts";
 import type { LogSource, Select, StreamVolume } from "../../../ports/log-source.ts";
+import { storedChunks } from "../../../ports/log-source.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { IndexRequest } from "../../../query/remote/index-calls.ts";
 import {
@@ -43,7 +44,7 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
         const streams = volumes.map((it) => ({ ...it, labels: printLabels(it.stream.labels) }));
         return { volumes: { streams } };
       }
-      const series = await storedChunks(source, select);
+      const series = await listStoredChunks(source, select);
       if (request.byStream) return { streams: encodeStreamChunks(series) };
       const refs = series.flatMap(({ stream: { fingerprint }, chunks }) =>
         chunks.map(({ fromMs: from, throughMs: through, checksum }) => {
@@ -81,16 +82,16 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
   };
 }
 
-async function storedChunks(source: LogSource, select: Select): Promise<IndexedSeries[]> {
+async function listStoredChunks(source: LogSource, select: Select): Promise<IndexedSeries[]> {
   return (await source.streams(select)).map(({ stream, spans }) => ({
     stream,
-    chunks: spans.flatMap(({ stored }) => stored?.ref ?? []),
+    chunks: storedChunks(spans).map(({ ref }) => ref),
   }));
 }
 
 /** As in Loki, the part of each chunk that is in range counts in whole KiB. */
 async function streamSizes(source: LogSource, select: Select, { from, through }: typeof ALL_TIME) {
-  const series = await storedChunks(source, { ...select, uploadedOnly: true });
+  const series = await listStoredChunks(source, { ...select, uploadedOnly: true });
   return series.map(({ stream, chunks }) => {
     const volume = { stream, chunks: chunks.length, entries: 0, bytes: 0 };
     for (const ref of chunks) {

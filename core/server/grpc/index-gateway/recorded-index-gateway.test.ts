@@ -48,11 +48,15 @@ function buildIndex(calls: Calls): LogSource {
       entries: times.length,
     };
     const span: Span = {
-      stored: { tenant: "fake", fingerprint: stream.fingerprint, ref },
+      kind: "stored",
+      chunk: { tenant: "fake", fingerprint: stream.fingerprint, ref },
       minTime: msToNs(fromMs),
       maxTime: msToNs(throughMs),
       bytes,
+      hasDeletes: false,
+      heldBytes: () => 0,
       open: async () => [],
+      data: async () => undefined,
     };
     return { stream, spans: [span] };
   });

@@ -8,6 +8,7 @@ import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
 import type { LogSource, Select, StreamSpans } from "../../../ports/log-source.ts";
+import { storedChunks } from "../../../ports/log-source.ts";
 import { parseChunkKey } from "../../chunk/keys.ts";
 import type { Buckets } from "../objects/buckets.ts";
 import { type ChunkIdentity, chunkId } from "../segments/keys.ts";
@@ -31,7 +32,7 @@ export function withIngesterChunks({ buckets, index, names }: IngesterChunksOpti
     const byStream = groupBy(tenantChunks, ({ fingerprint }) => fingerprint);
     const additional = Array.from(byStream, async ([fingerprint, chunks]) => {
       const existing = indexed.get(fingerprint) ?? [];
-      const stored = existing.flatMap(({ spans }) => spans.flatMap((span) => span.stored ?? []));
+      const stored = existing.flatMap(({ spans }) => storedChunks(spans));
       const ids = new Set(stored.map(chunkId));
       const refs = chunks
         .map(toUnsizedRef)
