@@ -83,7 +83,7 @@ function createFileQuerier(
     sources: [fileSource(inputs)],
     limits: COMMAND_LIMITS,
     ...runtime,
-    scanner: fileScanner(inputs, { workers, memoryBytesMax, onUntimed }),
+    scanner: fileScanner(inputs, { workers, memoryBytesMax, onUntimed, isMeasured: true }),
   });
 }
 

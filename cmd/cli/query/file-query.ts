@@ -6,9 +6,9 @@ import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { newScanStats } from "../../../core/model/stats.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
-import type { FileLine } from "../../../core/query/engine/files/file-query.ts";
 import { queryFiles } from "../../../core/query/engine/files/file-query.ts";
 import type { FileStream } from "../../../core/query/engine/files/file-reader.ts";
+import type { OrderedLine } from "../../../core/query/engine/operators/ordered-rows.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import type { InputFile } from "./input-file.ts";
@@ -84,7 +84,7 @@ export function queryFileLines(
 const NO_QUEUE = { queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
 
 async function* toOutputEntries(
-  batches: AsyncIterable<readonly FileLine[]>,
+  batches: AsyncIterable<readonly OrderedLine[]>,
   onEnd: () => void,
 ): AsyncGenerator<readonly OutputEntry[]> {
   for await (const batch of batches) {

@@ -79,3 +79,8 @@ test("nullable or expensive patterns have no byte pattern", () => {
     assert.equal(bytePattern(pattern), undefined, pattern);
   assert.ok(bytePattern("user=[0-9]+ .* 50[03]")!.lineBytesMax > 100);
 });
+
+test("a pattern with an ambiguous loop is reduced to a required part without one", () => {
+  assert.equal(bytePattern("error.*timeout")?.source, "timeout");
+  assert.equal(bytePattern(".*refused|panic.*go")?.source, "refused|panic");
+});

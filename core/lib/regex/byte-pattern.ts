@@ -5,7 +5,7 @@
  */
 
 import { isNullable, type Node } from "./ast.ts";
-import { estimateBacktrackingCost } from "./backtracking.ts";
+import { type BacktrackingCost, estimateBacktrackingCost } from "./backtracking.ts";
 import { getCharRanges } from "./factor.ts";
 import { parseRegex } from "./parse.ts";
 import { getCaseVariants } from "./unicode.ts";
@@ -16,16 +16,53 @@ export interface BytePattern {
   readonly lineBytesMax: number;
 }
 
-/** Steps that one line may take: some milliseconds. */
+/** Steps that one line may take with a pattern without loops: some milliseconds. */
 const STEPS_MAX = 1 << 22;
+/** The same for each start within a line, from which a loop may run to the end of the line. */
+const LOOP_STEPS_MAX = 1 << 11;
+/** Ambiguous choices that may be tried at each byte. */
+const CHOICES_MAX = 64;
 
-/** Returns undefined if the pattern can match the empty string or has no backtracking bound. */
+/** Returns undefined if the pattern has no required part that is cheap to search for. */
 export function bytePattern(pattern: string): BytePattern | undefined {
-  const node = parseRegex(pattern);
+  const part = findCheapPart(parseRegex(pattern));
+  if (part === undefined) return undefined;
+  const steps = part.loops ? LOOP_STEPS_MAX : STEPS_MAX;
+  return { source: part.source, lineBytesMax: Math.floor(steps / part.factor) };
+}
+
+interface Part extends Pick<BacktrackingCost, "factor" | "loops"> {
+  readonly source: string;
+}
+
+/** A non-empty part of every match that has no ambiguous loop: `timeout` for `error.*timeout`. */
+function findCheapPart(node: Node): Part | undefined {
   const cost = estimateBacktrackingCost(node);
   if (cost === undefined || isNullable(node)) return undefined;
-  const lineBytesMax = Math.floor((STEPS_MAX / cost.factor) ** (1 / cost.degree));
-  return { source: translate(node), lineBytesMax };
+  if (cost.degree === 1 && cost.factor <= CHOICES_MAX) return { ...cost, source: translate(node) };
+  if (node.kind === "capture") return findCheapPart(node.sub);
+  if (node.kind === "alternate") return joinAlternatives(node.subs.map(findCheapPart));
+  if (node.kind !== "concat") return undefined;
+  const parts = splitAtLoops(node).flatMap((section) => findCheapPart(section) ?? []);
+  return parts.sort((a, b) => b.source.length - a.source.length)[0];
+}
+
+function joinAlternatives(parts: readonly (Part | undefined)[]): Part | undefined {
+  if (!parts.every((part) => part !== undefined)) return undefined;
+  const factor = parts.reduce((sum, part) => sum + part.factor, 0);
+  if (factor > CHOICES_MAX) return undefined;
+  const source = parts.map((part) => part.source).join("|");
+  return { source, factor, loops: parts.some((part) => part.loops) };
+}
+
+/** The sections between the loops of a concatenation, or its single elements if it has no loop. */
+function splitAtLoops(node: Node & { kind: "concat" }): readonly Node[] {
+  const sections: Node[][] = [[]];
+  for (const sub of node.subs) {
+    if (sub.kind === "star" || sub.kind === "plus") sections.push([]);
+    else sections.at(-1)!.push(sub);
+  }
+  return sections.length === 1 ? node.subs : sections.map((subs) => ({ ...node, subs }));
 }
 
 function translate(node: Node): string {

@@ -54,6 +54,7 @@ export async function explainQuery(
   const scanner = new MeasuringScanner(context.scanner);
   const startMs = clock.ticksMs();
   const found = printSize(await runPlan(plan, params.limits, { ...context, scanner }));
+  scanner.finishSequences?.();
   const ms = clock.ticksMs() - startMs;
   const scans: (ScanMeasure & StageCounts)[] = [];
   for (const [index, measure] of scanner.measures.entries()) {
@@ -90,10 +91,20 @@ class MeasuringScanner implements Scanner {
   readonly measures: ScanMeasure[] = [];
   /** The range that an ordered scan had covered when its consumer had enough. */
   covered: Pick<ScanRequest, "from" | "through"> | undefined;
+  readonly sequences: Scanner["sequences"];
+  /** Records the measure of a scan of sequences, which ends only when the query does. */
+  finishSequences: (() => void) | undefined;
   readonly #scanner: Scanner;
 
   constructor(scanner: Scanner) {
     this.#scanner = scanner;
+    const { sequences } = scanner;
+    if (sequences === undefined) return;
+    this.sequences = (request, context) => {
+      const { stats, finish } = this.#begin(context);
+      this.finishSequences = finish;
+      return sequences(request, { ...context, stats });
+    };
   }
 
   async *scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock> {

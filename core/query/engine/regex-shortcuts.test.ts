@@ -19,12 +19,12 @@ import {
   runRangeQuery,
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
-import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { CompiledQuery } from "../../storage/deletes/compiled-query.ts";
 import { hasRow } from "../../storage/segment/row-set.ts";
 import { access, indexChunks, toEntries } from "../../storage/segment/testing/segments.ts";
 import { compilePrefilter } from "./files/prefilter.ts";
+import { planLogScan } from "./plan/physical.ts";
 import { and, labelPredicates, linePredicate, requiredLiterals } from "./plan/predicate.ts";
 import { matchRows } from "./scan/match-rows.ts";
 
@@ -181,11 +181,14 @@ test("the prefilter of files keeps every line that re2js matches", () => {
   const lines = file.split("\n");
   const bytes = utf8(`${file}\n`);
   const latin1 = (text: Uint8Array) => String.fromCharCode(...text);
-  const context = { search: { ...portableSearch, latin1 }, clock: new SimClock(0n) };
+  const search = { ...portableSearch, latin1 };
   let filtered = 0;
   for (const pattern of ["x-err\ne|-e+", ...patterns(400)]) {
     const bounds = new LineBounds();
-    if (!compilePrefilter(stagesOf(`|~ ${quote(pattern)}`), context)?.(bytes, bounds)) continue;
+    const { searches } = planLogScan(parseLogQuery(`{app="x"} |~ ${quote(pattern)}`));
+    const prefilter = compilePrefilter(searches, search);
+    if (prefilter === undefined) continue;
+    prefilter(bytes, bounds);
     filtered++;
     const candidates = Array.from({ length: bounds.count }, (_, at) =>
       fromUtf8(bytes, bounds.starts[at], bounds.ends[at]),
@@ -194,6 +197,24 @@ test("the prefilter of files keeps every line that re2js matches", () => {
       assert.ok(candidates.includes(lines[row]!), `${quote(pattern)} on ${quote(lines[row])}`);
   }
   assert.ok(filtered > 100, `${filtered} patterns had a prefilter`);
+});
+
+test("the prefilter of files passes long lines on unsearched, and filters those between", () => {
+  const long = "a".repeat(5000);
+  const bytes = utf8([long, "ab!", "ab", "", long, long, "b", "ac!", long].join("\n"));
+  const latin1 = (text: Uint8Array) => {
+    assert.ok(text.length < long.length);
+    return String.fromCharCode(...text);
+  };
+  const bounds = new LineBounds();
+  compilePrefilter([{ kind: "regex", pattern: "a\\w+!" }], { ...portableSearch, latin1 })!(
+    bytes,
+    bounds,
+  );
+  const candidates = Array.from({ length: bounds.count }, (_, at) =>
+    fromUtf8(bytes, bounds.starts[at], bounds.ends[at]),
+  );
+  assert.deepEqual(candidates, [long, "ab!", long, long, "ac!", long]);
 });
 
 for (const [name, layout] of [

@@ -1,8 +1,9 @@
-/** The scan of log files for metric queries and `analyze`. Blocks come in file order, not by time. */
+/** The scan of log files. Blocks come in file order, not by time. */
 
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { sortedByTime } from "../../../storage/chunk/sort.ts";
 import type { TaskWorkers, TextResult, TextTask } from "../exchange/tasks.ts";
@@ -11,10 +12,20 @@ import type { PipelineContext } from "../operators/pipeline.ts";
 import { hasName } from "../plan/label-usage.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
-import type { ScanContext, Scanner } from "../runtime/context.ts";
+import type { ScanContext, Scanner, ScanRequest, SequenceBlock } from "../runtime/context.ts";
 import { type FileStream, parseBlock, readTexts, selectFiles } from "./file-reader.ts";
+import { compilePrefilter, type Prefilter } from "./prefilter.ts";
 
-interface FileScannerOptions {
+/** What a log query needs to know about lines, besides their text and time. */
+export interface LineOptions {
+  readonly numbered?: boolean;
+  /** Whether the statistics must count every line that was searched. */
+  readonly isMeasured?: boolean;
+  /** Neither query nor output uses the labels of single lines, such as the level. */
+  readonly skipsLineLabels?: boolean;
+}
+
+interface FileScannerOptions extends LineOptions {
   readonly workers?: TaskWorkers;
   readonly memoryBytesMax?: number;
   /** Called for each task with its number of lines, and of those without a timestamp. */
@@ -27,17 +38,18 @@ const THREAD_START_BYTES = 32 << 20;
 const WAITING_MAX = 16;
 
 export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
+  const sequences = ({ matchers, consumer }: ScanRequest, context: ScanContext) => {
+    const prefilter = consumer && compilePrefilter(consumer.searches, context.search);
+    return selectFiles(files, matchers).map((file) => ({
+      first: file.first,
+      blocks: readBlocks(file, prefilter, options, context),
+    }));
+  };
   return {
-    async *scan({ matchers }, { stats }) {
-      const bounds = new LineBounds();
-      for (const file of selectFiles(files, matchers)) {
-        for await (const input of readTexts(file)) {
-          bounds.split(input.text);
-          stats.headLines += bounds.count;
-          stats.headBytes += input.text.length;
-          if (bounds.count === 0) continue;
-          yield { stream: file.stream, block: sortedByTime(parseBlock(input, bounds).block) };
-        }
+    sequences,
+    async *scan(request, context) {
+      for (const { blocks } of sequences(request, context)) {
+        for await (const { stream, block } of blocks) yield { stream, block: sortedByTime(block) };
       }
     },
     async aggregate(plan, leaves, context) {
@@ -48,6 +60,32 @@ export function fileScanner(files: readonly FileStream[], options: FileScannerOp
       }
     },
   };
+}
+
+async function* readBlocks(
+  file: FileStream,
+  prefilter: Prefilter | undefined,
+  { numbered, isMeasured, skipsLineLabels }: LineOptions,
+  { stats, clock, signal }: ScanContext,
+): AsyncGenerator<SequenceBlock> {
+  const needsAllLines = numbered || isMeasured || file.isMultiline;
+  const pacer = new Pacer(clock, signal);
+  const bounds = new LineBounds();
+  let lineCount = 0;
+  stats.streams++;
+  for await (const input of readTexts(file)) {
+    await pacer.step();
+    if (needsAllLines || prefilter === undefined) bounds.split(input.text);
+    else prefilter(input.text, bounds);
+    stats.headBytes += input.text.length;
+    stats.headLines += bounds.count;
+    if (bounds.count === 0) continue;
+    const firstNumber = lineCount + 1;
+    lineCount += bounds.count;
+    const { block, firstLines } = parseBlock(input, bounds, !skipsLineLabels);
+    const lineNumber = (row: number) => firstNumber + (firstLines?.[row] ?? row);
+    yield { stream: file.stream, block, lineNumber: numbered ? lineNumber : undefined };
+  }
 }
 
 /** Results come in file order, on which floating-point sums depend. */

@@ -4,7 +4,7 @@ import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
-import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
+import type { ContextSize } from "../../../ports/query-service.ts";
 import type { Position } from "../cursor.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LogPlan } from "../plan/plan.ts";
@@ -21,6 +21,7 @@ import {
   orderedLines,
 } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
+import { sequenceLines, sequenceLinesWithContext } from "./sequence-lines.ts";
 
 type LineBatches = AsyncIterable<readonly OrderedLine[]>;
 type LineFilter = (line: OrderedLine) => boolean;
@@ -28,8 +29,6 @@ type LineFilter = (line: OrderedLine) => boolean;
 interface LogQueryOptions {
   /** The query resumes after this position. */
   readonly after?: Position | undefined;
-  /** Replaces the merge by time, for a source with an order of its own. */
-  readonly read?: (input: LinesInput) => LineBatches;
   /** Saves the search for one line past the limit; `hasMore` is then meaningless. */
   readonly ignoresRest?: boolean;
 }
@@ -56,7 +55,7 @@ export class LogQuery {
   /** Streams the lines, unless a stage such as `sort` needs all of them first. */
   async *lines(): AsyncGenerator<readonly OrderedLine[]> {
     const { log, matchers, direction, limit, interval } = this.#plan;
-    const { after, read = orderedLines, ignoresRest } = this.#options;
+    const { after, ignoresRest } = this.#options;
     const { budget } = this;
     const context = this.#context;
     const consumer = planLogScan(log);
@@ -70,7 +69,7 @@ export class LogQuery {
     const blocking = [...pipeline.globalStages];
     for (; blocking[0]?.kind === "distinct"; blocking.shift())
       filters.push(distinctFilter(blocking[0].names, budget));
-    const merged = read({
+    const merged = readLines({
       pipeline,
       request: { matchers, from, through, direction: order.direction, consumer },
       limit: filters.length > 0 ? Infinity : enough + (after?.count ?? 0) + (ignoresRest ? 0 : 1),
@@ -88,14 +87,26 @@ export class LogQuery {
       yield result.slice(at, at + BATCH_LINES);
   }
 
-  /** Under a limit, a first scan finds the last match, since groups do not come in time order. */
-  async *withContext(around: ContextSize): AsyncGenerator<readonly LineEntry[]> {
-    if (Number.isFinite(this.#plan.limit)) {
+  /** The matches within the limit, in groups with their neighbouring lines. */
+  async *withContext(around: ContextSize): AsyncGenerator<readonly OrderedLine[]> {
+    const { log, from, through, direction, limit } = this.#plan;
+    const context = this.#context;
+    // The request has no consumer, because lines that do not match are needed too.
+    const request = { matchers: log.matchers, from, through, direction };
+    const sequences = context.scanner.sequences?.(request, context);
+    if (sequences !== undefined) {
+      const pipeline = new LinePipeline(log, context);
+      const input = { pipeline, request, limit, budget: this.budget, context };
+      this.hasMore = yield* sequenceLinesWithContext(sequences, input, around);
+      return;
+    }
+    // Under a limit, a first scan finds the last match, since groups do not come in time order.
+    if (Number.isFinite(limit)) {
       for await (const _ of this.lines());
       if (this.position === undefined) return;
     }
     const options = { around, last: this.position, budget: this.budget };
-    yield* readMatchesWithContext(this.#plan, options, this.#context);
+    yield* readMatchesWithContext(this.#plan, options, context);
   }
 
   #range(): { from: bigint; through: bigint } {
@@ -126,6 +137,11 @@ export class LogQuery {
       if (findsRest ? this.hasMore : limit <= 0) return;
     }
   }
+}
+
+function readLines(input: LinesInput): LineBatches {
+  const sequences = input.context.scanner.sequences?.(input.request, input.context);
+  return sequences === undefined ? orderedLines(input) : sequenceLines(sequences, input);
 }
 
 function advance(position: Position | undefined, lines: readonly OrderedLine[]): Position {

@@ -13,7 +13,7 @@ import type { Position } from "../cursor.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
-import { lineAt, linesMemory } from "./ordered-rows.ts";
+import { lineAt, linesMemory, type OrderedLine } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 /** The maximum number of context lines on each side of a match. */
@@ -90,7 +90,7 @@ export async function* readMatchesWithContext(
   { log, from, through, direction }: LogPlan,
   { around, last, budget }: { around: ContextSize; last: Position | undefined; budget: Budget },
   context: QueryContext,
-): AsyncGenerator<readonly LineEntry[]> {
+): AsyncGenerator<readonly OrderedLine[]> {
   const backward = direction === "backward";
   const matching = new LinePipeline(log, context);
   const plain = new LinePipeline({ ...log, stages: [] }, context);
@@ -100,7 +100,7 @@ export async function* readMatchesWithContext(
   const pastLast = (time: bigint) => (!last ? -1n : backward ? last.time - time : time - last.time);
   let tiesLeft = last?.count ?? 0;
   let groups = 0;
-  const streams = new Map<StreamId, { window: ContextWindow<LineEntry>; open: LineEntry[] }>();
+  const streams = new Map<StreamId, { window: ContextWindow<OrderedLine>; open: OrderedLine[] }>();
   const awaitingContext = new Set<StreamId>();
   const request = { matchers: log.matchers, from, through, direction };
   for await (const input of context.scanner.scan(request, context)) {
@@ -119,7 +119,7 @@ export async function* readMatchesWithContext(
     context.stats.postFilterLines += found.count;
     const all = plain.runSync(input, rows);
     const flip = (index: number, { count }: MatchedRows) => (backward ? count - 1 - index : index);
-    const matches = new Map<number, LineEntry>();
+    const matches = new Map<number, OrderedLine>();
     for (let index = 0; index < found.count; index++) {
       const at = flip(index, found);
       const distance = pastLast(found.time(at));

@@ -23,6 +23,8 @@ import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
 export interface OrderedLine extends LineEntry {
   readonly labels: LabelSet;
   readonly stream: StreamId;
+  /** The line number in its file, from 1, if requested. */
+  readonly number?: number;
 }
 
 export interface OrderedSample {

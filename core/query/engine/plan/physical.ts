@@ -16,9 +16,11 @@ import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import { hasOpenTemplate, type LabelUsage, labelUsage, usedFields } from "./label-usage.ts";
 import {
   type LabelPredicate,
+  type LineSearch,
   type LiteralSet,
   labelPredicates,
   linePredicate,
+  lineSearches,
   or,
   type Predicate,
   requiredLiterals,
@@ -38,6 +40,8 @@ export interface LogConsumer extends Pruning {
   readonly kind: "log";
   readonly log: LogExpr;
   readonly literals: readonly LiteralSet[];
+  /** For text that is not yet split into lines, best first. */
+  readonly searches: readonly LineSearch[];
   readonly hasFilter: boolean;
 }
 
@@ -86,6 +90,7 @@ export function planLogScan(log: LogExpr): LogConsumer {
     labelPredicates: labelPredicates(stages),
     usage: labelUsage(stages, { without: false, names: [] }),
     literals: requiredLiterals(predicate),
+    searches: lineSearches(stages, predicate),
     hasFilter: stages.some(({ kind }) => TRAITS[kind].isFilter),
   };
 }

@@ -31,6 +31,11 @@ export interface LabelPredicate {
 /** Case-sensitive literals of which a line must contain at least one. */
 export type LiteralSet = readonly string[];
 
+/** A search that finds every line that passes the line filters, and possibly others. */
+export type LineSearch =
+  | { readonly kind: "literals"; readonly literals: LiteralSet }
+  | { readonly kind: "regex"; readonly pattern: string };
+
 export const TRUE: Predicate = { kind: "and", operands: [] };
 const UNDECIDED: Predicate = { kind: "undecided" };
 
@@ -113,6 +118,28 @@ export function requiredLiterals(predicate: Predicate): LiteralSet[] {
     default:
       return [];
   }
+}
+
+/**
+ * The searches for rewritten stages with this line predicate, best first. Literals are fastest, but
+ * those within a regex come last: `took=` is in far more lines than `took=\d{5}`.
+ */
+export function lineSearches(stages: readonly Stage[], predicate: Predicate): LineSearch[] {
+  const { filters } = splitLineFilters(stages);
+  const isRegex = ({ op, ip, or }: LineFilterStage) => op === "|~" && !ip && or.length === 0;
+  if (!filters.some(isRegex)) return literalSearches(predicate);
+  return [
+    ...literalSearches(linePredicate(filters.filter((filter) => !isRegex(filter)))),
+    ...filters.filter(isRegex).map(({ match }): LineSearch => ({ kind: "regex", pattern: match })),
+    ...literalSearches(predicate),
+  ];
+}
+
+/** Small sets come first, because each literal takes a pass over the text. */
+function literalSearches(predicate: Predicate): LineSearch[] {
+  return requiredLiterals(predicate)
+    .sort((a, b) => a.length - b.length)
+    .map((literals) => ({ kind: "literals", literals }));
 }
 
 function shortest(literals: LiteralSet): number {

@@ -40,6 +40,20 @@ export interface ScanRequest {
   readonly loan?: ReadLease;
 }
 
+/** A stream with an order of its own, such as a file, whose timestamps may go back and forth. */
+export interface Sequence {
+  /** The first timestamp, in Unix nanoseconds. */
+  readonly first: bigint;
+  /** Read lazily and from the start. Each block is valid until the next is requested. */
+  readonly blocks: AsyncIterable<SequenceBlock>;
+}
+
+/** Rows in the order of their sequence. Any of them may lie outside the requested range. */
+export interface SequenceBlock extends StreamBlock {
+  /** The line number of a row, from 1. Set if the scanner numbers lines. */
+  readonly lineNumber?: ((row: number) => number) | undefined;
+}
+
 export interface Scanner {
   /**
    * Blocks in order: forward by their first row, backward by their last. The blocks of one stream
@@ -47,6 +61,11 @@ export interface Scanner {
    * may lie outside the range. Leaving the loop stops the scan.
    */
   scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock>;
+  /**
+   * Set if the streams have an order of their own. Log queries then keep that order, and `scan`
+   * orders only the rows within each block.
+   */
+  readonly sequences?: ((request: ScanRequest, context: ScanContext) => Sequence[]) | undefined;
   /** Adds the samples of every row, once, to `leaves`, which are those of the plan. */
   aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext): Promise<void>;
 }

@@ -1,0 +1,166 @@
+/**
+ * Pipeline and merge for sequences, such as files. Each keeps its own order, and several are merged
+ * by time. A sequence may be a pipe, so it is read once and forward, whatever the query's direction.
+ */
+import { rawText } from "../../../lib/bytes/raw-text.ts";
+import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
+import type { RowRange } from "../../../logql/stages/stage-runner.ts";
+import type { ContextSize } from "../../../ports/query-service.ts";
+import type { Budget } from "../runtime/budget.ts";
+import type { Sequence, SequenceBlock } from "../runtime/context.ts";
+import { ContextWindow } from "./match-context.ts";
+import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
+import {
+  type LinesInput,
+  lineAt,
+  lineMemory,
+  linesMemory,
+  type OrderedLine,
+} from "./ordered-rows.ts";
+import { LinePipeline } from "./pipeline.ts";
+
+type Batches = AsyncGenerator<readonly OrderedLine[]>;
+
+/** The matches in the requested direction. Only a backward query is cut at the limit here. */
+export async function* sequenceLines(sequences: readonly Sequence[], input: LinesInput): Batches {
+  const batches = mergeSequences(sequences, (sequence) => readMatches(sequence, input));
+  if (input.request.direction === "forward") yield* batches;
+  else yield (await lastMatches(batches, input.limit, 0, input.budget)).lines.reverse();
+}
+
+/** The matches within the limit, with their context. Returns whether earlier ones were left out. */
+export async function* sequenceLinesWithContext(
+  sequences: readonly Sequence[],
+  input: LinesInput,
+  around: ContextSize,
+): AsyncGenerator<readonly OrderedLine[], boolean> {
+  const batches = mergeSequences(sequences, (sequence, index) => {
+    // Sequences use disjoint group numbers.
+    let group = index + 1;
+    const window = new ContextWindow<OrderedLine>(around, () => (group += sequences.length));
+    window.group = group;
+    return readMatches(sequence, input, window);
+  });
+  if (input.request.direction === "forward") {
+    yield* firstMatches(batches, input.limit, around.after);
+    return false;
+  }
+  const { lines, isTruncated } = await lastMatches(batches, input.limit, around.before);
+  yield lines.reverse();
+  return isTruncated;
+}
+
+/** The matches of one sequence, and the lines that `window` selects around them. */
+async function* readMatches(
+  { blocks }: Sequence,
+  { pipeline, request, context }: LinesInput,
+  window?: ContextWindow<OrderedLine>,
+): Batches {
+  const { matchers, from, through } = request;
+  const isInRange = ({ time }: OrderedLine) => time >= from && time < through;
+  const plain = window && new LinePipeline({ kind: "log", matchers, stages: [] }, context);
+  for await (const input of blocks) {
+    const found = await pipeline.run(input);
+    const all = materialize(found, input);
+    let lines = all.filter(isInRange);
+    context.stats.postFilterLines += lines.length;
+    if (window !== undefined) {
+      const rows = found.rows.filter((_, at) => isInRange(all[at]!));
+      const matches = new Map(lines.map((line, at) => [rows[at]!, line]));
+      const read = (range: RowRange) => materialize(plain!.runSync(input, range), input);
+      lines = window.push(input.block.rows, matches, read);
+    }
+    if (lines.length > 0) yield lines;
+  }
+}
+
+function materialize(passed: MatchedRows, { stream, lineNumber }: SequenceBlock): OrderedLine[] {
+  return Array.from(passed.rows, (row, at) => {
+    let line = lineAt(passed, at, stream);
+    // Invalid UTF-8 is passed through unchanged.
+    if (line.line.includes("\ufffd")) line = { ...line, line: rawText(passed.bytes(at)) };
+    return lineNumber ? { ...line, number: lineNumber(row) } : line;
+  });
+}
+
+/** A sequence is opened only when the merge reaches its first timestamp. */
+function mergeSequences(
+  sequences: readonly Sequence[],
+  read: (sequence: Sequence, index: number) => Batches,
+): Batches {
+  if (sequences.length === 1) return read(sequences[0]!, 0);
+  const runs = sequences.map((sequence, index) =>
+    sequenceRun(read(sequence, index), sequence.first, BigInt(index)),
+  );
+  runs.sort((a, b) => Number(a.start - b.start));
+  return mergeRuns(runs, { direction: "forward", size: lineMemory });
+}
+
+/** A line sorts by the latest timestamp so far in its sequence, and a group by that of its first line. */
+function sequenceRun(batches: Batches, start: bigint, rank: bigint): Run<OrderedLine> {
+  let latest = start;
+  let key = start;
+  let lastGroup: number | undefined;
+  const next = async (): Promise<SortedBatch<OrderedLine> | undefined> => {
+    const { value: lines, done } = await batches.next();
+    if (done === true) return undefined;
+    const keys = lines.map(({ time, group }) => {
+      if (time > latest) latest = time;
+      if (group === undefined || group !== lastGroup) key = latest;
+      lastGroup = group;
+      return key;
+    });
+    return {
+      count: lines.length,
+      time: (at) => keys[at]!,
+      rank: () => rank,
+      item: (at) => lines[at]!,
+    };
+  };
+  return { watermark: start, start, bytes: 0, next };
+}
+
+/** Ends after the last match within the limit and its context. */
+async function* firstMatches(batches: Batches, limit: number, after: number): Batches {
+  let lastGroup: number | undefined;
+  for await (const batch of batches) {
+    const taken: OrderedLine[] = [];
+    for (const line of batch) {
+      if (limit === 0 && (line.group !== lastGroup || after-- === 0)) return yield taken;
+      taken.push(limit > 0 ? line : { ...line, match: false });
+      if (limit > 0 && line.match) limit--;
+      lastGroup = line.group;
+    }
+    yield taken;
+    if (limit === 0 && after === 0) return;
+  }
+}
+
+/** The last matches and their context. Memory is proportional to the limit. */
+async function lastMatches(batches: Batches, limit: number, before: number, budget?: Budget) {
+  const lines: OrderedLine[] = [];
+  let matches = 0;
+  let isTruncated = false;
+  const truncate = () => {
+    let first = lines.length;
+    for (matches = 0; matches < limit; ) if (lines[--first]!.match !== false) matches++;
+    let start = first;
+    for (; start > Math.max(0, first - before); start--) {
+      if (lines[start - 1]!.group !== lines[first]?.group) break;
+      lines[start - 1] = { ...lines[start - 1]!, match: false };
+    }
+    const dropped = lines.splice(0, start);
+    budget?.release(linesMemory(dropped));
+    isTruncated = true;
+  };
+  for await (const batch of batches) {
+    budget?.hold(linesMemory(batch));
+    for (const line of batch) {
+      lines.push(line);
+      if (line.match !== false) matches++;
+    }
+    if (matches > 2 * limit) truncate();
+  }
+  if (matches > limit) truncate();
+  return { lines, isTruncated };
+}
