@@ -127,7 +127,7 @@ test("compression is detected by content, and a truncated file yields its readab
   assert.deepEqual((await querySamples("compressed/multi.log.gz")).lines, [line, line]);
   const truncated = await querySamples("compressed/trunc.log.gz");
   assert.deepEqual(truncated.lines, ["202"]);
-  assert.match(truncated.troubles.join(), /compressed\/trunc\.log\.gz is cut short or damaged/);
+  assert.match(truncated.troubles.join(), /compressed\/trunc\.log\.gz is truncated or damaged/);
 });
 
 test("UTF-16 and byte order marks are decoded, and other bytes are preserved", async () => {

@@ -47,7 +47,7 @@ export class ConfiguredTimestampFinder {
         : createTimeParser(layout, { zone, nearMs: 1000 * near });
     if (read === undefined) {
       throw new BadRequest(
-        `"${layout}" is no form of times: want one such as 2006-01-02 15:04:05, %Y-%m-%d %H:%M:%S or ${FORMAT_NAMES.join(", ")}`,
+        `"${layout}" is not a time format: use one such as 2006-01-02 15:04:05, %Y-%m-%d %H:%M:%S or ${FORMAT_NAMES.join(", ")}`,
       );
     }
     this.#read = read;

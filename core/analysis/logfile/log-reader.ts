@@ -118,7 +118,7 @@ export class LogReader {
     return [
       ...(fault === undefined
         ? []
-        : [`${this.file.name} is cut short or damaged (${fault}): what came before was read`]),
+        : [`${this.file.name} is truncated or damaged (${fault}): it was read up to that point`]),
       ...(cutLines === 0
         ? []
         : [`${this.file.name} has lines of more than 64 MiB: they were read in parts`]),

@@ -125,7 +125,7 @@ export class Summarizer {
         .sort((a, b) => b.durationMs - a.durationMs),
       notes: [
         ungrouped.current > 0 &&
-          `${ungrouped.current} lines are in no pattern: the limit of patterns was reached`,
+          `${ungrouped.current} lines are in no pattern: the pattern limit was reached`,
         ungrouped.baseline > 0 &&
           `${ungrouped.baseline} lines of the baseline are in no pattern, so some "new" ones may not be new`,
         this.#sections.has(OVERFLOW) &&

@@ -235,7 +235,7 @@ class Walk {
           return pc;
       }
     }
-    throw new Bug(`no way on at ${at}`);
+    throw new Bug(`no transition at ${at}`);
   }
 }
 

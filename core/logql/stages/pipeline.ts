@@ -140,7 +140,7 @@ export function splitTail(stages: readonly Stage[]): {
   const misplaced = tail.find((stage) => !isExtensionStage(stage));
   if (misplaced !== undefined) {
     throw new BadRequest(
-      `a ${misplaced.kind} stage cannot come after ${tail[0]!.kind}, which looks at the result as a whole`,
+      `a ${misplaced.kind} stage cannot come after ${tail[0]!.kind}, which applies to the whole result`,
     );
   }
   return { stages: stages.slice(0, cut) as LokiStage[], tail: tail.filter(isExtensionStage) };

@@ -30,8 +30,8 @@ test("advice corrects missing or wrong quotes", () => {
   check("{app=⟦shop-1⟧}", 'use double quotes: "shop-1"');
   check('{app="x"} |= ⟦error⟧', 'use double quotes: "error"');
   check('{app="x"} | line_format ⟦{⟧{.a}}', "put the template in backticks");
-  check('{app="x"} |~ ⟦"a\\d"⟧', "a backslash means itself only in backticks: `a\\d`");
-  check('{app=⟦"⟧x', "the text that begins here has no closing quote");
+  check('{app="x"} |~ ⟦"a\\d"⟧', "a backslash is literal only in backticks: `a\\d`");
+  check('{app=⟦"⟧x', "the string that begins here has no closing quote");
 });
 
 test("advice names confusable and invisible characters", () => {
@@ -40,15 +40,15 @@ test("advice names confusable and invisible characters", () => {
   check('{app="x"} | label_format a=⟦“⟧b”', left);
   check(
     '{app="x"}⟦\u00a0⟧|= "a"',
-    "this is a no-break space (U+00A0): delete it or put a plain space",
+    "this is a no-break space (U+00A0): delete it or use a plain space",
   );
   check(
     '{app="x"} |⟦\u200b⟧ json',
-    "this is a zero width space, which does not show (U+200B): delete it or put a plain space",
+    "this is a zero width space, which is invisible (U+200B): delete it or use a plain space",
   );
   check('{app="x"} | json | a ⟦≥⟧ 5', "write >=");
   check('{app="x"} | json | ⟦…⟧', "write ...");
-  check('{app⟦＝⟧"x"}', "this is a wide = (U+FF1D): use the one of the keyboard");
+  check('{app⟦＝⟧"x"}', "this is a wide = (U+FF1D): use the ASCII character");
 });
 
 test("advice corrects missing or invalid ranges", () => {
@@ -67,19 +67,19 @@ test("advice corrects misspelled keywords", () => {
   check('{app="x"} | ⟦lgofmt⟧ | a="1"', "did you mean logfmt?");
   check("| ⟦jsn⟧", "did you mean json?");
   check('⟦cout_over_time⟧({app="x"}[5m])', "did you mean count_over_time?");
-  check('{app="x"} | ⟦foo⟧', 'no stage has this name; a filter on a label compares it: foo="…"');
-  check('sum by ⟦app⟧ (rate({app="x"}[5m]))', "labels stand in parentheses: by (app)");
-  check('sum(rate({app="x"}[5m])) by ⟦app⟧', "labels stand in parentheses: by (app)");
+  check('{app="x"} | ⟦foo⟧', 'unknown stage; a label filter needs a comparison: foo="…"');
+  check('sum by ⟦app⟧ (rate({app="x"}[5m]))', "put labels in parentheses: by (app)");
+  check('sum(rate({app="x"}[5m])) by ⟦app⟧', "put labels in parentheses: by (app)");
 });
 
 test("advice translates operators of other languages", () => {
   check('{app⟦==⟧"x"}', "write =");
   check('{app="x"} | json | a="1" ⟦&&⟧ b="2"', "write and");
   check('{app="x"} | json | a="1" ⟦||⟧ b="2"', "write or");
-  check('{app="x"} ⟦&&⟧ {app="y"}', 'one selector takes all: {app="x", env="y"}');
+  check('{app="x"} ⟦&&⟧ {app="y"}', 'use a single selector: {app="x", env="y"}');
   check(
     '{app="x"} | json | a > ⟦5x⟧',
-    'no number, duration or size; text stands in double quotes: "5x"',
+    'not a number, duration or size; put text in double quotes: "5x"',
   );
 });
 
@@ -97,7 +97,7 @@ test("advice translates comparisons of other languages", () => {
   check('{app="x"} | json | level=~⟦err⟧ | x="y"', 'use double quotes: "err"');
   check('{app="x"} | json | status ⟦=>⟧ 500', "write >=");
   check('{app="x"} | json | status >= ⟦"500"⟧', "without quotes: 500");
-  check('{app="x"} | json | level > ⟦"info"⟧', "text is compared by =, !=, =~ or !~");
+  check('{app="x"} | json | level > ⟦"info"⟧', "compare text with =, !=, =~ or !~");
   check('{app="x"} | json | took > ⟦5 s⟧', "without a space: 5s");
   check('{app="x"} | json | took > ⟦5 s⟧ | a="b"', "without a space: 5s");
   check('{app="x"} | json | level ⟦in⟧ ("a", "b")', 'write =~"a|b"');
@@ -105,28 +105,28 @@ test("advice translates comparisons of other languages", () => {
 });
 
 test("advice corrects dotted names and trailing commas", () => {
-  check('{app="x"} | json | ⟦http.status⟧="c"', "names of labels have _ there: http_status");
-  check('{⟦k8s.pod-name⟧="c"}', "names of labels have _ there: k8s_pod_name");
+  check('{app="x"} | json | ⟦http.status⟧="c"', "label names use underscores: http_status");
+  check('{⟦k8s.pod-name⟧="c"}', "label names use underscores: k8s_pod_name");
   check('{app="x"⟦, }⟧', "delete the comma");
 });
 
 test("advice explains a log query used as a metric query", () => {
   check('⟦count⟧({app="x"})', "takes numbers, not lines: count(count_over_time({…} [5m]))");
-  check('{app="x"} ⟦or⟧ {app="y"}', 'one selector takes all: {app=~"x|y"}');
-  check('{app="x"} ⟦/⟧ {app="y"}', "lines are no numbers: count_over_time({…} [5m])");
+  check('{app="x"} ⟦or⟧ {app="y"}', 'use a single selector: {app=~"x|y"}');
+  check('{app="x"} ⟦/⟧ {app="y"}', "this needs a metric query: count_over_time({…} [5m])");
   check(
     '{app="x"} | logfmt | ⟦unwrap⟧ took',
-    "belongs into a range: sum_over_time({…} | unwrap LABEL [5m])",
+    "belongs in a range aggregation: sum_over_time({…} | unwrap LABEL [5m])",
   );
   check('⟦increase⟧({app="x"}[5m])', "did you mean count_over_time?");
 });
 
 test("advice names the missing part of a query", () => {
-  check('⟦app⟧="x"', 'streams are chosen in braces: {app="x"}');
-  check("⟦error⟧", 'a query begins with the streams, as {app="x"}');
-  check("⟦⟧", 'a query begins with the streams, as {app="x"}');
+  check('⟦app⟧="x"', 'put the stream selector in braces: {app="x"}');
+  check("⟦error⟧", 'a query begins with a stream selector, such as {app="x"}');
+  check("⟦⟧", 'a query begins with a stream selector, such as {app="x"}');
   check('{app="x"⟦⟧', "a } is missing");
-  check('{app="x"} |=⟦⟧', 'a text in double quotes is missing: "…"');
+  check('{app="x"} |=⟦⟧', 'a string in double quotes is missing: "…"');
   check('sum(rate({app="x"}[5m])⟦⟧', "a ) is missing");
   check('{app="x"} ⟦"error"⟧', 'to search lines for it: |= "error"');
   check('{app="x"} |⟦⟧', 'a stage, such as json or level="error", is missing here');

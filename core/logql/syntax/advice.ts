@@ -111,8 +111,8 @@ class Diagnosis {
     const fix = isConfusableQuote(char)
       ? 'use double quotes, "…"'
       : isConfusableSpace(char)
-        ? "delete it or put a plain space"
-        : "use the one of the keyboard";
+        ? "delete it or use a plain space"
+        : "use the ASCII character";
     return this.#mark(start, `this is ${name}: ${fix}`);
   }
 
@@ -131,11 +131,11 @@ class Diagnosis {
       return { start: offset, end, fix: `use double quotes: ${JSON.stringify(inner)}` };
     }
     if (this.#message.includes("literal not terminated")) {
-      return this.#mark(offset, "the text that begins here has no closing quote");
+      return this.#mark(offset, "the string that begins here has no closing quote");
     }
     if (/invalid (char escape|syntax)/.test(this.#message) && rest.startsWith('"')) {
       const whole = /^"((?:[^"\\]|\\.)*)"/su.exec(rest);
-      const fix = "a backslash means itself only in backticks";
+      const fix = "a backslash is literal only in backticks";
       if (whole === null) return this.#mark(offset, fix);
       const end = offset + whole[0].length;
       return { start: offset, end, fix: `${fix}: \`${whole[1]}\`` };
@@ -148,7 +148,7 @@ class Diagnosis {
       return { start: offset, end: offset + string.length, fix };
     }
     const word = /^[^\s{}()|,"`]+/u.exec(rest)?.[0];
-    if (rest.trim() === "") return this.#mark(offset, 'a text in double quotes is missing: "…"');
+    if (rest.trim() === "") return this.#mark(offset, 'a string in double quotes is missing: "…"');
     if (word === undefined) {
       return this.#mark(
         offset,
@@ -197,14 +197,14 @@ class Diagnosis {
       before?.kind === NUMBER && before.offset + before.text.length === last?.offset;
     if (isAdjacent && last?.kind === IDENTIFIER) {
       const value = before.text + last.text;
-      const fix = `no number, duration or size; text stands in double quotes: "${value}"`;
+      const fix = `not a number, duration or size; put text in double quotes: "${value}"`;
       return { start: before.offset, end: before.offset + value.length, fix };
     }
     if (last?.kind === IDENTIFIER && before?.kind === PIPE) {
       const suggestion = nearest(last.text, STAGES);
       const fix = suggestion
         ? `did you mean ${suggestion}?`
-        : `no stage has this name; a filter on a label compares it: ${last.text}="…"`;
+        : `unknown stage; a label filter needs a comparison: ${last.text}="…"`;
       return this.#mark(last.offset, fix);
     }
     if (here?.kind !== IDENTIFIER) return undefined;
@@ -217,13 +217,13 @@ class Diagnosis {
       [next, this.#token(2)],
     ] as const) {
       if (!/^(by|without)$/i.test(word?.text ?? "") || label?.kind !== IDENTIFIER) continue;
-      const fix = `labels stand in parentheses: ${word!.text} (${label.text})`;
+      const fix = `put labels in parentheses: ${word!.text} (${label.text})`;
       return this.#mark(label.offset, fix);
     }
     if (this.#at > 0) return undefined;
     const fix = /^[\w.]+\s*(=~|!=|!~|=)\s*["`]/.test(this.#text)
-      ? `streams are chosen in braces: {${this.#text.trim()}}`
-      : 'a query begins with the streams, as {app="x"}';
+      ? `put the stream selector in braces: {${this.#text.trim()}}`
+      : 'a query begins with a stream selector, such as {app="x"}';
     return this.#mark(here.offset, fix);
   }
 
@@ -262,7 +262,7 @@ function getSemanticAdvice(
   tokens: readonly Token[],
 ): Advice | undefined {
   if (text.trim() === "") {
-    return { start: 0, end: 1, fix: 'a query begins with the streams, as {app="x"}' };
+    return { start: 0, end: 1, fix: 'a query begins with a stream selector, such as {app="x"}' };
   }
   const parameter = /parameter required for operation (\w+)/.exec(message)?.[1];
   if (parameter !== undefined) {
@@ -279,8 +279,8 @@ function getSemanticAdvice(
   if (operator !== undefined) {
     const sign = tokens.find(({ kind }) => TOKEN_NAMES[kind] === operator);
     const fix = /^\w/.test(operator)
-      ? 'one selector takes all: {app=~"x|y"}'
-      : "lines are no numbers: count_over_time({…} [5m])";
+      ? 'use a single selector: {app=~"x|y"}'
+      : "this needs a metric query: count_over_time({…} [5m])";
     return sign && markAt(text, sign.offset, fix);
   }
   return getRegexAdvice(text, message);
@@ -316,7 +316,7 @@ const MISTAKES: readonly (readonly [written: RegExp, cure: Fix])[] = [
   [/=>/y, "write >="],
   [/=</y, "write <="],
   [/===?|:=?/y, "write ="],
-  [/(?<=\}\s*)(&&|\|\|)/y, 'one selector takes all: {app="x", env="y"}'],
+  [/(?<=\}\s*)(&&|\|\|)/y, 'use a single selector: {app="x", env="y"}'],
   [/&&/y, "write and"],
   [/\|\|/y, "write or"],
   [/not\s+in\b/iy, 'write !~"a|b"'],
@@ -324,7 +324,7 @@ const MISTAKES: readonly (readonly [written: RegExp, cure: Fix])[] = [
   [/(like|contains|matches)\b/iy, 'write =~".*a.*"'],
   // Values.
   [/(?<=[<>]=?\s*)"([\d.]+\w*)"/y, ([, number]) => `without quotes: ${number}`],
-  [/(?<=([<>]=?|==)\s*)"[^"]*"/y, "text is compared by =, !=, =~ or !~"],
+  [/(?<=([<>]=?|==)\s*)"[^"]*"/y, "compare text with =, !=, =~ or !~"],
   [
     /(\d[\d.]*)\s+([nuµm]?s|[mhdwy]|[kKMGTP]i?B?|B)\b\s*/y,
     ([, number, unit]) => `without a space: ${number}${unit}`,
@@ -333,11 +333,11 @@ const MISTAKES: readonly (readonly [written: RegExp, cure: Fix])[] = [
   // Names.
   [
     /[a-z_]\w*([.-]\w+)+(?=\s*([=!<>]|$))/iy,
-    ([name]) => `names of labels have _ there: ${name.replace(/[.-]/g, "_")}`,
+    ([name]) => `label names use underscores: ${name.replace(/[.-]/g, "_")}`,
   ],
   [/,\s*\}/y, "delete the comma"],
   [/(where|filter|grep)\s+(?=[\p{L}_])/iuy, 'leave it out: … | level="error"'],
-  [/unwrap\b/iy, "belongs into a range: sum_over_time({…} | unwrap LABEL [5m])"],
+  [/unwrap\b/iy, "belongs in a range aggregation: sum_over_time({…} | unwrap LABEL [5m])"],
 ];
 
 /** Finds a mistake that covers `offset` and begins at one of `starts`. */

@@ -45,7 +45,7 @@ function buildExpr(expr: ParseNode): Expr {
 
 function buildMetric(metric: ParseNode): MetricExpr {
   const built = buildExpr(getChild(metric, 0));
-  assert(built.kind !== "log", "the grammar let a log query stand for a metric query");
+  assert(built.kind !== "log", "the grammar accepted a log query as a metric query");
   return built;
 }
 

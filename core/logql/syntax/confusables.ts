@@ -2,17 +2,17 @@
 
 const NAMES: Readonly<Record<string, string>> = {
   "\u00a0": "a no-break space",
-  "\u00ad": "a soft hyphen, which does not show",
+  "\u00ad": "a soft hyphen, which is invisible",
   "\u00b4": "an acute accent",
   "\u00ab": "a left angle quotation mark",
   "\u00bb": "a right angle quotation mark",
   "\u037e": "a Greek question mark",
-  "\u200b": "a zero width space, which does not show",
-  "\u200c": "a zero width non-joiner, which does not show",
-  "\u200d": "a zero width joiner, which does not show",
-  "\u200e": "a left-to-right mark, which does not show",
-  "\u200f": "a right-to-left mark, which does not show",
-  "\u2010": "a hyphen that is no minus",
+  "\u200b": "a zero width space, which is invisible",
+  "\u200c": "a zero width non-joiner, which is invisible",
+  "\u200d": "a zero width joiner, which is invisible",
+  "\u200e": "a left-to-right mark, which is invisible",
+  "\u200f": "a right-to-left mark, which is invisible",
+  "\u2010": "a non-ASCII hyphen",
   "\u2011": "a no-break hyphen",
   "\u2013": "an en dash",
   "\u2014": "an em dash",
@@ -23,17 +23,17 @@ const NAMES: Readonly<Record<string, string>> = {
   "\u201d": "a right double quotation mark",
   "\u201e": "a low double quotation mark",
   "\u2026": "one character for ...",
-  "\u2028": "a line separator, which does not show",
+  "\u2028": "a line separator, which is invisible",
   "\u2032": "a prime",
   "\u2033": "a double prime",
   "\u202f": "a narrow no-break space",
-  "\u2060": "a word joiner, which does not show",
-  "\u2212": "a minus sign that is not that of the keyboard",
+  "\u2060": "a word joiner, which is invisible",
+  "\u2212": "a non-ASCII minus sign",
   "\u2264": "one character for <=",
   "\u2265": "one character for >=",
   "\u2260": "one character for !=",
   "\u3000": "an ideographic space",
-  "\ufeff": "a byte order mark, which does not show",
+  "\ufeff": "a byte order mark, which is invisible",
 };
 
 const QUOTES = /[\u00b4\u00ab\u00bb\u2018-\u201f\u2032\u2033\uff02\uff07]/;
@@ -54,7 +54,7 @@ export function describeConfusable(char: string): string | undefined {
   }
   const isInvisible = code >= 0x80 && BLANK.test(char);
   return isInvisible || code < 0x20 || code === 0x7f
-    ? `a character that does not show (${text})`
+    ? `an invisible character (${text})`
     : undefined;
 }
 

@@ -35,9 +35,10 @@ export function parseCursor(token: string, { query, direction }: CursorScope): P
   }
   const [, directionCode, time, count, hash] = CURSOR_PATTERN.exec(decode(token)) ?? [];
   if (directionCode === undefined)
-    throw new BadRequest(`cursor ${JSON.stringify(token)} is not one of ours`);
-  if (directionCode !== direction[0]) throw new BadRequest(`cursor is not of a ${direction} query`);
-  if (hash !== hashQuery(query)) throw new BadRequest("cursor is of another query");
+    throw new BadRequest(`cursor ${JSON.stringify(token)} is not valid`);
+  if (directionCode !== direction[0])
+    throw new BadRequest(`cursor does not belong to a ${direction} query`);
+  if (hash !== hashQuery(query)) throw new BadRequest("cursor belongs to another query");
   return { time: BigInt(time!), count: Number(count) };
 }
 

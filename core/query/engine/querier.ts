@@ -83,7 +83,8 @@ export class Querier implements QueryService {
     const isLog = request.kind === "range" && expr.kind === "log";
     const isPage = isLog && request.cursor !== undefined;
     const hasNeighbors = isLog && request.around !== undefined;
-    if (isPage && hasNeighbors) throw new BadRequest("a cursor cannot go with before or after");
+    if (isPage && hasNeighbors)
+      throw new BadRequest("a cursor cannot be combined with before or after");
     const open = isPage || hasNeighbors ? this.#lineReader({ ...query, expr }, request) : undefined;
     const run = async (signal: AbortSignal) => {
       checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);

@@ -49,7 +49,7 @@ export function httpQueriers(
         return await toResponseMessage(await send(url, { headers, signal }));
       } catch (cause) {
         signal.throwIfAborted();
-        throw new Unavailable("no querier answers at frontend.downstream_url", { cause });
+        throw new Unavailable("no querier responds at frontend.downstream_url", { cause });
       }
     },
   };

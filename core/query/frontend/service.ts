@@ -52,7 +52,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
 
     lines(tenants, request, signal) {
       if (request.around !== undefined)
-        throw new BadRequest("lines around matches are not given through a query frontend");
+        throw new BadRequest("context lines are not supported through a query frontend");
       const { maxEntriesLimitPerQuery } = createQueryScope(tenants, { sources: [], limits }).limits;
       const pageLines = Math.min(PAGE_LINES, maxEntriesLimitPerQuery || PAGE_LINES);
       return pagedLines(request, pageLines, (page) => service.prepare(tenants, page).run(signal));

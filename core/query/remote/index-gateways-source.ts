@@ -131,7 +131,7 @@ export class IndexGatewaysSource implements LogSource {
     } catch (err) {
       if (!(err instanceof Unavailable) || signal?.aborted) throw err;
       if (this.#retryAtMs === undefined)
-        logger.log("warn", "no index gateway answers, the index is read here", { err });
+        logger.log("warn", "no index gateway responds; reading the index directly", { err });
       this.#retryAtMs = clock.ticksMs() + BACKOFF_MS;
       return undefined;
     }

@@ -44,7 +44,7 @@ const RETAINED_MS = 2 * LISTING_MS;
 const LATE =
   "the query has run for over two minutes: lines that ingesters stored meanwhile may be missing";
 const GUESSED_STREAM_BYTES = 16 << 10;
-const TOO_MANY_LINES = new TooLarge("more lines pass than a slice holds");
+const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
 interface Read extends SnapshotRequest {
   /** The target size of a slice, all replicas together. */

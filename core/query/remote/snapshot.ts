@@ -189,12 +189,13 @@ class Snapshot implements RemoteReader {
       try {
         const done = exchange().then(() => true);
         while (!(await withinKeepalive(done, this.#clock))) {
-          if (++this.#missed >= MISSED_MAX) throw new Unavailable("the ingester is silent");
+          if (++this.#missed >= MISSED_MAX)
+            throw new Unavailable("the ingester did not respond in time");
         }
       } catch (cause) {
         this.#closing.abort(cause);
         this.#lease.throwIfAborted();
-        throw new ReaderLost("an ingester has not done its part of the query", { cause });
+        throw new ReaderLost("an ingester failed to complete its part of the query", { cause });
       }
     });
   }

@@ -49,6 +49,6 @@ export class LocalQueue implements Queriers {
     const reply = await this.#queue.send(path, () => ({ httpRequest }), signal);
     if (reply?.httpResponse !== undefined) return reply.httpResponse;
     signal.throwIfAborted();
-    throw new Unavailable("the querier has gone while it worked on the query");
+    throw new Unavailable("the querier disconnected while running the query");
   }
 }

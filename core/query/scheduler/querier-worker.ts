@@ -83,7 +83,9 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
     // The response may exceed the frontend's message size. It then gets an error instead of waiting.
     await deliver(queryResponse ? { queryResponse } : { httpResponse })
       .catch((error: Error) => deliver({ httpResponse: failure(500, error.message) }))
-      .catch((err) => logger.log("warn", "answer not delivered", { frontendAddress, err }));
+      .catch((err) =>
+        logger.log("warn", "failed to deliver the query response", { frontendAddress, err }),
+      );
     replies.put({});
   }).finally(() => replies.end());
 }
@@ -126,7 +128,7 @@ async function execute(
 ) {
   const respond = async () => {
     if (!message.httpRequest)
-      return failure(400, "the request has no form that this querier reads");
+      return failure(400, "this querier does not support the request encoding");
     const response = await toResponseMessage(
       await fetch(toFetchRequest(message.httpRequest, signal)),
     );

@@ -82,7 +82,7 @@ export class Scheduler {
     const first = await messages.next();
     if (first.done) return;
     if (first.value.type !== FRONTEND_TO_SCHEDULER_TYPE.init) {
-      yield { status: SCHEDULER_STATUS.error, error: "the first message of a stream is INIT" };
+      yield { status: SCHEDULER_STATUS.error, error: "the first message of a stream must be INIT" };
       return;
     }
     const address = first.value.frontendAddress;
@@ -118,7 +118,7 @@ export class Scheduler {
     if (this.#queue.isFull(message.userID)) return SCHEDULER_STATUS.tooManyRequests;
     this.#run(frontend, message).catch((err) => {
       const fields = { frontend: frontend.address, err };
-      this.#options.logger.log("warn", "frontend not told of a lost querier", fields);
+      this.#options.logger.log("warn", "failed to notify the frontend of a lost querier", fields);
     });
     return SCHEDULER_STATUS.ok;
   }

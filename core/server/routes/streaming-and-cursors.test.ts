@@ -258,7 +258,7 @@ test("invalid stream and cursor parameters are rejected", async () => {
     400,
     "only log queries have lines",
   ]);
-  assert.deepEqual(await rejection({ cursor: "zzz" }), [400, 'cursor "zzz" is not one of ours']);
+  assert.deepEqual(await rejection({ cursor: "zzz" }), [400, 'cursor "zzz" is not valid']);
   assert.deepEqual(await rejection({ cursor: "x".repeat(200) }), [
     400,
     "cursor has 200 characters, want at most 128",
@@ -267,27 +267,27 @@ test("invalid stream and cursor parameters are rejected", async () => {
   const { cursor } = ((await page.json()) as PageBody).data;
   assert.deepEqual(await rejection({ cursor: cursor!, direction: "forward" }), [
     400,
-    "cursor is not of a forward query",
+    "cursor does not belong to a forward query",
   ]);
   assert.deepEqual(await rejection({ cursor: cursor!, query: '{app="b"}' }), [
     400,
-    "cursor is of another query",
+    "cursor belongs to another query",
   ]);
   assert.deepEqual(await rejection({ cursor: cursor!, end: String(START + 10n) }), [
     400,
-    `cursor is at ${START + 395n * 10n ** 9n}, outside of the time asked for`,
+    `cursor is at ${START + 395n * 10n ** 9n}, outside the requested time range`,
   ]);
   assert.deepEqual(await rejection({ cursor: "true", interval: "5s" }), [
     400,
-    "a cursor cannot go with an interval",
+    "a cursor cannot be combined with an interval",
   ]);
   assert.deepEqual(await rejection({ cursor: "true", query: '{app="a"} | first 3' }), [
     400,
-    "a cursor cannot go with | first",
+    "a cursor cannot be combined with | first",
   ]);
   assert.deepEqual(await rejection({ before: "1", stream: "true", query: '{app="a"} | first 3' }), [
     400,
-    "lines of context cannot go with | first",
+    "context lines cannot be combined with | first",
   ]);
 });
 

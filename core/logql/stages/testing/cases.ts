@@ -90,7 +90,7 @@ function readOutcome(keyword: string, rest: string, place: string): Outcome {
       return { kind: keyword, labels: readLabels(labels), line: expectedLine };
     }
     default:
-      throw new Error(`${place}: ${keyword} is no outcome`);
+      throw new Error(`${place}: ${keyword} is not an outcome`);
   }
 }
 

@@ -114,7 +114,7 @@ export class LogQuery {
     const time = this.#options.after?.time;
     if (time === undefined) return { from, through };
     if (time < from || time >= through)
-      throw new BadRequest(`cursor is at ${time}, outside of the time asked for`);
+      throw new BadRequest(`cursor is at ${time}, outside the requested time range`);
     return direction === "forward" ? { from: time, through } : { from, through: time + 1n };
   }
 
@@ -164,6 +164,7 @@ function intervalFilter({ interval, splitMs }: LogPlan): LineFilter {
 /** A cursor is a position in the stored order, so it cannot follow an order that the query makes. */
 export function checkCursor(expr: LogExpr, interval: bigint): void {
   const global = expr.stages.find(isExtensionStage);
-  if (global !== undefined) throw new BadRequest(`a cursor cannot go with | ${global.kind}`);
-  if (interval > 0n) throw new BadRequest("a cursor cannot go with an interval");
+  if (global !== undefined)
+    throw new BadRequest(`a cursor cannot be combined with | ${global.kind}`);
+  if (interval > 0n) throw new BadRequest("a cursor cannot be combined with an interval");
 }

@@ -38,7 +38,7 @@ export function checkContextSize({ before, after }: ContextSize, expr?: LogExpr)
   }
   const globalStage = expr?.stages.find(isExtensionStage);
   if (globalStage !== undefined)
-    throw new BadRequest(`lines of context cannot go with | ${globalStage.kind}`);
+    throw new BadRequest(`context lines cannot be combined with | ${globalStage.kind}`);
 }
 
 /** Selects the lines to show of one stream or file, block by block. */

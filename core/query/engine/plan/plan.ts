@@ -103,7 +103,9 @@ function checkMetric(expr: MetricExpr, { limits }: QueryParams): void {
   for (const { log, range } of collectRanges(expr)) {
     const globalStage = log.stages.find(isExtensionStage);
     if (globalStage !== undefined) {
-      throw new BadRequest(`${globalStage.kind} is for log queries, it has no meaning in a range`);
+      throw new BadRequest(
+        `${globalStage.kind} is for log queries and cannot be used in a range aggregation`,
+      );
     }
     if (allowed > 0n && range > allowed) {
       throw new LimitExceeded(

@@ -128,7 +128,7 @@ function flattenResult(result: QueryResult): Samples {
         toSampleRow(BigInt(timeMs) * 1_000_000n, labels, value),
       );
     case "scalar":
-      throw new Error("no question gives a number");
+      throw new Error("no query returns a scalar");
   }
 }
 

@@ -24,7 +24,7 @@ import { fuzzText } from "./fuzz-text.ts";
 
 export interface FuzzOutcome {
   readonly text: string;
-  readonly kind: "answered" | "refused while parsed" | "refused while run" | "crashed";
+  readonly kind: "answered" | "rejected by the parser" | "rejected at run time" | "crashed";
   readonly error?: unknown;
 }
 
@@ -45,7 +45,7 @@ export async function fuzzOne(seed: number, index: number): Promise<FuzzOutcome>
     return { text, kind: "answered" };
   } catch (error) {
     if (!(error instanceof BadRequest)) return { text, kind: "crashed", error };
-    return { text, kind: parsed ? "refused while run" : "refused while parsed" };
+    return { text, kind: parsed ? "rejected at run time" : "rejected by the parser" };
   }
 }
 
@@ -57,7 +57,7 @@ function checkPrinting(expr: Expr): void {
     try {
       again = printExpr(parseQuery(text, { approxTopk: true }));
     } catch (cause) {
-      throw new Error(`printed as ${text}, which is refused`, { cause });
+      throw new Error(`printed as ${text}, which is rejected`, { cause });
     }
     if (again !== printed) throw new Error(`printed as ${printed}, then as ${again}`);
   }
