@@ -105,6 +105,9 @@ function stricter(a: Limits, b: Limits): Limits {
   }
   return {
     ...(limits as unknown as Limits),
+    // For these two, 0 disables querying instead of the limit.
+    maxQueryParallelism: Math.min(a.maxQueryParallelism, b.maxQueryParallelism),
+    tsdbMaxQueryParallelism: Math.min(a.tsdbMaxQueryParallelism, b.tsdbMaxQueryParallelism),
     minimumLabelsNumber: Math.max(a.minimumLabelsNumber, b.minimumLabelsNumber),
     requiredLabels: [...new Set([...a.requiredLabels, ...b.requiredLabels])],
     blockedQueries: [...a.blockedQueries, ...b.blockedQueries],
