@@ -49,7 +49,7 @@ interface NamedVolumes {
 /** A longer range is one request: more would fill the tenant's queue. */
 const SPLITS_MAX = 32n;
 /** Loki's frontends use another format, possibly in the same memcached. */
-const PREFIX = "lokits-answer:1:";
+const PREFIX = "lokits-answer:2:";
 
 export function metadataService(
   options: MetadataOptions,
