@@ -5,8 +5,9 @@ import type { Block, Entry } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LogExpr } from "../syntax/ast.ts";
-import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
 import { printStage } from "../syntax/print.ts";
+import { getLabelName } from "./parser-hints.ts";
 import { compilePipeline } from "./pipeline.ts";
 import { isExtensionStage } from "./reorder.ts";
 
@@ -74,9 +75,4 @@ function createBlock({ time, line }: Pick<Entry, "time" | "line">): Block {
 
 function getFilteredLabel(stage: Stage): string | undefined {
   return stage.kind === "label-filter" ? getLabelName(stage.filter) : undefined;
-}
-
-function getLabelName(filter: LabelFilter): string | undefined {
-  if (filter.kind === "string") return filter.matcher.name;
-  return "left" in filter ? undefined : filter.name;
 }

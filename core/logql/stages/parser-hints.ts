@@ -115,7 +115,7 @@ function earlyFilters(stages: readonly Stage[], parser: Stage): Map<string, Labe
   let kept: Set<string> | undefined;
   for (const stage of stages.slice(stages.indexOf(parser) + 1)) {
     if (stage.kind === "label-filter") {
-      const name = singleName(stage.filter);
+      const name = getLabelName(stage.filter);
       if (name === undefined || early.has(name) || changed.has(name)) continue;
       if (kept === undefined || kept.has(name)) early.set(name, stage.filter);
     } else if (stage.kind === "keep") {
@@ -148,7 +148,7 @@ function changedNames(stage: Stage): string[] {
   }
 }
 
-function singleName(filter: LabelFilter): string | undefined {
+export function getLabelName(filter: LabelFilter): string | undefined {
   switch (filter.kind) {
     case "and":
     case "or":
@@ -164,7 +164,7 @@ function addFilterNames(filter: LabelFilter, names: Set<string>): void {
   if (filter.kind === "and" || filter.kind === "or") {
     addFilterNames(filter.left, names);
     addFilterNames(filter.right, names);
-  } else names.add(singleName(filter)!);
+  } else names.add(getLabelName(filter)!);
 }
 
 /** Whether the object with the flattened name `prefix` may contain a needed label. */
