@@ -44,9 +44,8 @@ export function createTimeParser(
   name: string,
   { zone, nearMs }: TimeFormatOptions,
 ): TimePrefixParser | undefined {
-  const places = UNITS[name];
-  if (places !== undefined) return (text) => parseUnixPrefix(text, places);
-  const layout = LAYOUTS[name] ?? strftimeToLayout(name);
+  if (Object.hasOwn(UNITS, name)) return (text) => parseUnixPrefix(text, UNITS[name]!);
+  const layout = Object.hasOwn(LAYOUTS, name) ? LAYOUTS[name]! : strftimeToLayout(name);
   const elements = tokenizeLayout(layout).flatMap((token) =>
     "element" in token ? [token.element] : [],
   );

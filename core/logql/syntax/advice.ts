@@ -209,7 +209,10 @@ class Diagnosis {
     }
     if (here?.kind !== IDENTIFIER) return undefined;
     if (next?.kind === OPEN) {
-      const suggestion = PROMQL_EQUIVALENTS[here.text.toLowerCase()] ?? nearest(here.text, CALLS);
+      const name = here.text.toLowerCase();
+      const suggestion = Object.hasOwn(PROMQL_EQUIVALENTS, name)
+        ? PROMQL_EQUIVALENTS[name]
+        : nearest(here.text, CALLS);
       return this.#mark(here.offset, suggestion && `did you mean ${suggestion}?`);
     }
     for (const [word, label] of [
@@ -305,7 +308,7 @@ interface Mistake {
 type Fix = string | ((found: RegExpExecArray) => string);
 
 /** Patterns are tried at token starts, and the first match wins. */
-const MISTAKES: readonly (readonly [written: RegExp, cure: Fix])[] = [
+const MISTAKES: readonly (readonly [written: RegExp, fix: Fix])[] = [
   // Line filter operators.
   [/\|\s*(!=|!~)/y, ([, sign]) => `write ${sign}`],
   [/\|\s*=~|(?<=\}\s*)=~/y, "write |~"],
