@@ -1,5 +1,6 @@
 /** Bearer tokens, and requests to the services that issue them. */
 
+import { waitAtMost } from "../../core/lib/concurrency/timeout.ts";
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { credentialFailure, RemoteFailure } from "../../core/storage/objstore/failure.ts";
@@ -49,13 +50,11 @@ export async function isReachable(
   const done = new AbortController();
   const { signal } = done;
   try {
-    return await Promise.race([
-      request(new URL(url), { signal, progress: () => {} }, {}, metadataFetch).then(
-        () => true,
-        () => false,
-      ),
-      clock.sleep(timeoutMs, signal).then(() => false),
-    ]);
+    const responded = request(new URL(url), { signal, progress: () => {} }, {}, metadataFetch).then(
+      () => true,
+      () => false,
+    );
+    return (await waitAtMost({ clock, ms: timeoutMs }, responded)) ?? false;
   } finally {
     done.abort();
   }

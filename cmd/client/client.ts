@@ -3,6 +3,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
+import { type Backoff, backoffMs } from "../../core/lib/concurrency/backoff.ts";
 import type { Transport } from "../../core/lib/net/transport.ts";
 import { fetchWithTransport } from "../platform/network.ts";
 import { resolveProxy } from "../platform/proxy.ts";
@@ -36,7 +37,7 @@ export class Client {
   readonly #failurePrefix: FailurePrefix;
   /** Cancels every request of this client. */
   readonly #signal: AbortSignal | undefined;
-  readonly #backoffMs: { readonly min: number; readonly max: number };
+  readonly #backoff: Backoff;
 
   /** Throws UsageError if flags conflict or name unreadable files. */
   constructor(flags: Flags, failure: FailurePrefix = "Error doing request", signal?: AbortSignal) {
@@ -45,7 +46,7 @@ export class Client {
     this.retries = flags.count("retries") ?? 0;
     const seconds = (name: string) => flags.count(name) ?? 0;
     const min = Math.max(0.5, seconds("min-backoff"));
-    this.#backoffMs = { min: 1000 * min, max: 1000 * Math.max(min, seconds("max-backoff")) };
+    this.#backoff = { minMs: 1000 * min, maxMs: 1000 * Math.max(min, seconds("max-backoff")) };
     this.#flags = flags;
     this.#failurePrefix = failure;
     this.#signal = signal;
@@ -82,8 +83,7 @@ export class Client {
       this.#signal?.throwIfAborted();
       if (retriesLeft <= 0 || outcome.final) throw outcome.error;
       logToStderr(outcome.error.message);
-      const { min, max } = this.#backoffMs;
-      const waitMs = Math.min(max, min * 2 ** attempt);
+      const waitMs = backoffMs(this.#backoff, attempt + 1);
       await new Promise((resolve) => setTimeout(resolve, waitMs));
     }
   }

@@ -4,8 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
-
-type Env = Readonly<Record<string, string | undefined>>;
+import type { Env } from "./env.ts";
 
 /** The CA bundles of Debian, Red Hat, SUSE and Alpine. */
 const BUNDLES = [

@@ -12,10 +12,9 @@ import {
 } from "../../core/storage/objstore/s3-credentials.ts";
 import type { StaticKeys } from "../../core/storage/objstore/s3-url.ts";
 import { trustSystemAuthorities } from "./ca-certificates.ts";
+import type { Env } from "./env.ts";
 import { fetchWithTransport, systemFetch } from "./network.ts";
 import { resolveProxy } from "./proxy.ts";
-
-type Env = Readonly<Record<string, string | undefined>>;
 
 /** `tls` applies to STS. The SDK is loaded only when static keys are not enough. */
 export async function awsCredentials(

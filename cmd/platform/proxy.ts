@@ -11,8 +11,7 @@
  * In lower case they count where the upper case is not set. This machine itself is never behind a proxy.
  */
 import { BlockList, isIP } from "node:net";
-
-type Env = Readonly<Record<string, string | undefined>>;
+import type { Env } from "./env.ts";
 
 /** Undefined for a direct connection. */
 export function resolveProxy(url: URL, env: Env): string | undefined {

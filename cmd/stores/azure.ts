@@ -11,11 +11,10 @@ import {
 } from "../../core/storage/objstore/azure-settings.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
 import { azureCredentials } from "../platform/cloud-identity.ts";
+import type { Env } from "../platform/env.ts";
 import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
 import type { ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
-
-type Env = Readonly<Record<string, string | undefined>>;
 
 export const AZURE: RemoteOpener = {
   byAddress: async (address) => {

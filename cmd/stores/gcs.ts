@@ -13,12 +13,11 @@ import {
   readGcsSettings,
 } from "../../core/storage/objstore/gcs-settings.ts";
 import { prefixedStore } from "../../core/storage/store/objects/prefixed.ts";
+import type { Env } from "../platform/env.ts";
 import { fetchWithTransport } from "../platform/network.ts";
 import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
 import type { RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
-
-type Env = Readonly<Record<string, string | undefined>>;
 
 export const GCS: RemoteOpener = {
   byAddress: async (address) => {

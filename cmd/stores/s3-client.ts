@@ -11,12 +11,11 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { HttpClientSettings, S3Settings } from "../../core/storage/objstore/s3-settings.ts";
 import { trustSystemAuthorities } from "../platform/ca-certificates.ts";
 import { awsCredentials } from "../platform/cloud-identity.ts";
+import type { Env } from "../platform/env.ts";
 import { pooledFetch } from "../platform/network.ts";
 import { resolveProxy } from "../platform/proxy.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
 import type { StoreTelemetry } from "./remote-opener.ts";
-
-type Env = Readonly<Record<string, string | undefined>>;
 
 const loadSdk = () => import("../../adapters/objstore/s3-sdk/object-store.ts");
 

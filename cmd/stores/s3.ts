@@ -8,11 +8,10 @@ import {
   type S3Settings,
 } from "../../core/storage/objstore/s3-settings.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
+import type { Env } from "../platform/env.ts";
 import type { OpenedStore, ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
 import { connectS3 } from "./s3-client.ts";
-
-export type Env = Readonly<Record<string, string | undefined>>;
 
 export const S3: RemoteOpener = {
   byAddress: openS3,

@@ -6,6 +6,7 @@ import { crc32c } from "../lib/bytes/crc32c.ts";
 import { fromUtf8 } from "../lib/bytes/text.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
 import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
+import { waitAtMost } from "../lib/concurrency/timeout.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { WalDisk } from "../ports/wal-disk.ts";
@@ -200,10 +201,10 @@ export class DeferredRetry {
     const { deferred, clock } = this.#deps;
     if (this.#nextRoundMs === Infinity) return await deferred.added.next(signal);
     const controller = new AbortController();
-    await Promise.race([
-      clock.sleep(this.#nextRoundMs - clock.ticksMs(), controller.signal),
-      deferred.added.next(AbortSignal.any([signal, controller.signal])),
-    ]);
+    await waitAtMost(
+      { clock, ms: this.#nextRoundMs - clock.ticksMs(), signal },
+      deferred.added.next(controller.signal),
+    );
     controller.abort();
   }
 

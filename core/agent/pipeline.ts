@@ -81,8 +81,6 @@ const STAGE_TYPES: Readonly<Record<string, StageType>> = {
   geoip: { shape: GEOIP_SHAPE, create: geoipStage },
 };
 
-export const STAGE_NAMES: readonly string[] = Object.keys(STAGE_TYPES);
-
 /** Observes each entry before and after a stage. `after` receives undefined for a dropped entry. */
 export interface Inspector {
   before(stage: string, entry: Entry): void;

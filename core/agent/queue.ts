@@ -9,6 +9,7 @@
 import { ByteWriter } from "../lib/bytes/writer.ts";
 import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
 import { Semaphore } from "../lib/concurrency/semaphore.ts";
+import { waitAtMost } from "../lib/concurrency/timeout.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { WalDisk } from "../ports/wal-disk.ts";
@@ -209,10 +210,7 @@ export class Queue {
         isLast = this.#isClosing;
         if (pending.record.seq <= this.#sent) break;
         const controller = new AbortController();
-        await Promise.race([
-          clock.sleep(RETRY_MS, controller.signal),
-          this.#changes.next(controller.signal),
-        ]);
+        await waitAtMost({ clock, ms: RETRY_MS }, this.#changes.next(controller.signal));
         controller.abort();
       }
     }

@@ -3,6 +3,8 @@
  * exponential backoff; permanent ones are dropped and counted. A batch that gets 429 while other
  * streams wait is deferred, and one that gets 413 is halved.
  */
+
+import { backoffMs } from "../lib/concurrency/backoff.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -324,7 +326,7 @@ export class Sender {
   #backoffMs(tries: number): number {
     const { config, random } = this.#options;
     const { minBackoffMs: min, maxBackoffMs: max } = config;
-    const low = Math.min(max, min * 2 ** Math.min(tries - 1, 40));
+    const low = backoffMs({ minMs: min, maxMs: max }, tries);
     const high = Math.min(max, low * 2);
     return high > low ? random.int(Math.floor(low), Math.ceil(high)) : max;
   }

@@ -1,6 +1,7 @@
 /** The ruler polls the rule store and schedules the groups that the ring assigns to it. */
 
 import { Semaphore } from "../lib/concurrency/semaphore.ts";
+import { withTimeout } from "../lib/concurrency/timeout.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { RunQuery } from "./evaluation/queries.ts";
@@ -14,7 +15,6 @@ import type { RulerSettings, TenantRulerSettings } from "./settings.ts";
 import { type Sharding, selectOwnedShards, splitIntoShards } from "./sharding.ts";
 import { type GroupStatus, getGroupStatus } from "./status.ts";
 import type { RuleStore } from "./store/store.ts";
-import { withTimeout } from "./timeout.ts";
 
 export interface RulerDeps extends SendersDeps, Pick<ScheduleDeps, "offsetOf" | "deletes"> {
   readonly store: RuleStore;

@@ -1,4 +1,6 @@
 /** Runs one group on its schedule: evaluates it, saves its alerts and dispatches the results. */
+
+import { withTimeout } from "../lib/concurrency/timeout.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { EvaluationDeps, EvaluationResult } from "./evaluation/context.ts";
@@ -6,7 +8,6 @@ import { GroupState } from "./evaluation/group-state.ts";
 import type { StoredGroup } from "./rules/group.ts";
 import { computeOffsetMs, type RuleShard } from "./sharding.ts";
 import { SavedAlerts, type SavedAlertsDeps } from "./store/saved-alerts.ts";
-import { withTimeout } from "./timeout.ts";
 
 export interface ScheduleDeps extends EvaluationDeps {
   readonly objects: SavedAlertsDeps["objects"];

@@ -1,5 +1,6 @@
 /** An object store over a Cloudflare R2 binding, which needs no credentials or signing. */
 
+import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type {
@@ -92,7 +93,7 @@ export class R2ObjectStore implements ObjectStore {
         return await call();
       } catch (error) {
         if (tries === TRIES_MAX || !TRANSIENT.test(String(error))) throw error;
-        await this.#clock.sleep(FIRST_DELAY_MS * 2 ** (tries - 1), signal);
+        await this.#clock.sleep(backoffMs({ minMs: FIRST_DELAY_MS }, tries), signal);
         signal?.throwIfAborted();
       }
     }

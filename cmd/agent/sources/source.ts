@@ -3,6 +3,7 @@ import type { ScrapeConfig } from "../../../core/agent/config/config.ts";
 import type { Position } from "../../../core/agent/positions.ts";
 import type { EntryProcessor, Job } from "../../../core/agent/processor.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
+import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -48,7 +49,7 @@ export function waitForAbort(signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
 }
 
-const BACKOFF_MS = { first: 250, most: 30_000 };
+const BACKOFF = { minMs: 250, maxMs: 30_000 };
 
 const RETRY_AFTER_MS_MAX = 5 * 60_000;
 
@@ -71,11 +72,7 @@ export async function runWithBackoff(
   { clock, isOnce }: Pick<SourceDeps, "clock" | "isOnce">,
   { signal, failed }: { signal: AbortSignal; failed: (reason: string) => void },
 ): Promise<void> {
-  for (
-    let waitMs = BACKOFF_MS.first;
-    !signal.aborted;
-    waitMs = Math.min(2 * waitMs, BACKOFF_MS.most)
-  ) {
+  for (let failures = 1; !signal.aborted; failures++) {
     const startMs = clock.ticksMs();
     let retryAfterMs = 0;
     await work().catch((error) => {
@@ -83,7 +80,8 @@ export async function runWithBackoff(
       if (!signal.aborted) failed(errorMessage(error));
     });
     if (isOnce) return;
-    if (clock.ticksMs() - startMs > BACKOFF_MS.most) waitMs = BACKOFF_MS.first;
+    if (clock.ticksMs() - startMs > BACKOFF.maxMs) failures = 1;
+    const waitMs = backoffMs(BACKOFF, failures);
     // Jitter keeps the agents of all nodes from retrying at the same time.
     await clock.sleep(retryAfterMs + waitMs * (0.5 + Math.random() / 2), signal);
   }

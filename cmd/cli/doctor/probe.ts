@@ -1,5 +1,5 @@
 /** One read-only check, and what it finds. */
-import { withTimeout } from "../../../core/ruler/timeout.ts";
+import { withTimeout } from "../../../core/lib/concurrency/timeout.ts";
 import { runtime } from "../../platform/runtime.ts";
 
 export type Result =
@@ -66,9 +66,12 @@ export async function runProbe(
   { check, subject, fix, run }: Probe,
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const results = await withTimeout({ clock: runtime.clock, ms: timeoutMs }, run).catch(
-    (error: unknown) => [diagnose(error, fix)],
-  );
+  const done = new AbortController();
+  const results = await withTimeout({ clock: runtime.clock, ms: timeoutMs }, () =>
+    run(done.signal),
+  ).catch((error: unknown) => [diagnose(error, fix)]);
+  // Closes the connections that the check has left open.
+  done.abort();
   return results.map((result) => ({ check, subject, ...result }));
 }
 

@@ -1,4 +1,7 @@
 /** Prints the response of `query`: data to stdout, everything else to stderr. */
+
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
 import { LineFormat } from "../../terminal/line-format.ts";
 import {
@@ -160,12 +163,8 @@ async function* whenIdle<T>(
   try {
     for (;;) {
       const next = iterator.next();
-      let timer: ReturnType<typeof setTimeout> | undefined;
-      const idle = new Promise<"idle">((resolve) => {
-        timer = setTimeout(() => resolve("idle"), IDLE_MS);
-      });
-      const first = await Promise.race([next, idle]).finally(() => clearTimeout(timer));
-      if (first === "idle") await onIdle();
+      const early = await waitAtMost({ clock: systemClock, ms: IDLE_MS }, next);
+      if (early === undefined) await onIdle();
       const { value, done } = await next;
       if (done === true) return;
       yield value;

@@ -1,5 +1,6 @@
 /** `lokits rules backfill`: evaluates recording rules over past data from a server or a bucket. */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import type { MatrixSeries } from "../../../core/model/result.ts";
 import { nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
 import type { QueryOutput, RangeRequest } from "../../../core/ports/query-service.ts";
@@ -219,7 +220,7 @@ function createRemoteWriter(
         throw new Error(
           `remote write at ${new Date(points[0]!.timeMs).toISOString()}: ${failure.text}${hint}`,
         );
-      await network.clock.sleep(125 * 2 ** attempt);
+      await network.clock.sleep(backoffMs({ minMs: 250 }, attempt));
     }
   };
   return async (series) => {

@@ -8,9 +8,11 @@ import { dirname, join } from "node:path";
 import type { SqliteDeleteRequests } from "../../../adapters/sqlite/delete-requests.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { UnknownVersion } from "../../../core/lib/bytes/versioned-json.ts";
-import { grouped } from "../../../core/lib/text/grouped.ts";
+import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest, Corrupt } from "../../../core/model/errors.ts";
+import { groupBy } from "../../../core/model/maps.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -134,7 +136,7 @@ async function openRequestStore(settings: AppSettings, logger: Logger): Promise<
   const local = await openFile(path, logger);
   if (local === undefined) return bucket;
   const pending = local.foreign().filter(({ status }) => status === "received");
-  for (const [, parts] of grouped(pending, ({ id }) => id)) {
+  for (const [, parts] of groupBy(pending, ({ id }) => id)) {
     // Imports Loki's requests. A duplicate was already imported before a crash.
     await bucket.add(parts).catch((error) => {
       if (!(error instanceof BadRequest)) throw error;
@@ -255,16 +257,13 @@ async function importPeriodically(
     });
   const first = attempt();
   void first.then(async () => {
-    for (
-      let waitMs = IMPORT_WAIT_MS;
-      !signal.aborted;
-      waitMs = Math.min(2 * waitMs, IMPORT_PERIOD_MS)
-    ) {
-      await clock.sleep(waitMs, signal);
+    const backoff = { minMs: IMPORT_WAIT_MS, maxMs: IMPORT_PERIOD_MS };
+    for (let attempts = 1; !signal.aborted; attempts++) {
+      await clock.sleep(backoffMs(backoff, attempts), signal);
       if (!signal.aborted) await attempt();
     }
   });
-  await Promise.race([first, clock.sleep(IMPORT_WAIT_MS, signal)]);
+  await waitAtMost({ clock, ms: IMPORT_WAIT_MS, signal }, first);
 }
 
 function updateGauges(meter: Meter, active: ActiveDeletes): void {

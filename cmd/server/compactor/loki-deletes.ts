@@ -3,9 +3,9 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { undefinedOn } from "../../../adapters/disk/files.ts";
-import { grouped } from "../../../core/lib/text/grouped.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
+import { groupBy } from "../../../core/model/maps.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
@@ -73,7 +73,7 @@ export async function importLokiDeletes(
 ): Promise<boolean> {
   const found = await readLokiDeleteRequests(settings, objects);
   if (found === undefined) return false;
-  const byName = grouped(found, requestName);
+  const byName = groupBy(found, requestName);
   const known = new Set((await requests.list()).map(requestName));
   let changed = false;
   for (const [name, parts] of byName) {

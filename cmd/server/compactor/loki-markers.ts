@@ -5,8 +5,8 @@
 
 import { join } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
-import { grouped } from "../../../core/lib/text/grouped.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
+import { groupBy } from "../../../core/model/maps.ts";
 import { periodAt } from "../../../core/model/schema.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -37,7 +37,7 @@ export async function importLokiMarkers(
       if (!file) continue;
       try {
         const chunks = await decodeLokiMarkers(file);
-        for (const [store, own] of grouped(chunks, chunkStore)) {
+        for (const [store, own] of groupBy(chunks, chunkStore)) {
           await new Marker({ ...runtime, store }).mark(own, nsToMs(BigInt(time)));
         }
         await source.delete(key);

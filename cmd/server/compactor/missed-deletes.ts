@@ -5,6 +5,7 @@ import { undefinedOn } from "../../../adapters/disk/files.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { unindexedChunks } from "../../../core/ingest/ingester/unindexed-chunks.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
@@ -68,7 +69,7 @@ export async function startAndRepeatDeletes(options: MissedDeletesOptions): Prom
       }
     }
   };
-  await Promise.race([repeat(), clock.sleep(START_WAIT_MS, signal)]);
+  await waitAtMost({ clock, ms: START_WAIT_MS, signal }, repeat());
 }
 
 async function repeatMissed(

@@ -11,6 +11,7 @@ import { IngesterLifecycle, type IngesterPhase } from "../../../core/ingest/inge
 import { createReadinessCheck } from "../../../core/ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -150,7 +151,7 @@ export function createIngesterModule(
       if (sharesRings(config)) await new ActiveIndex(config, local.logger).recall(local.uploaded);
       const uploadsLoaded = sharesRings(config) ? loadRecentUploads(settings, local) : undefined;
       await startWithMissedDeletes(settings, local, signal);
-      await Promise.race([uploadsLoaded, runtime.clock.sleep(RECENT_UPLOADS_WAIT_MS)]);
+      await waitAtMost({ clock: runtime.clock, ms: RECENT_UPLOADS_WAIT_MS }, uploadsLoaded);
       const { history } = rings();
       if (history?.hadPeers === false) {
         // Lines accepted alone have one copy, which a quorum read can miss until they are stored.

@@ -2,6 +2,7 @@
 
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -161,7 +162,7 @@ export function createWorkerModule(
       const workerDeps = { logger: deps.logger, signal, fetch };
       working = (await startWorker(config, deps.cluster(), workerDeps))?.done;
     },
-    stop: (waitMs) => Promise.race([working, runtime.clock.sleep(waitMs)]),
+    stop: (waitMs) => waitAtMost({ clock: runtime.clock, ms: waitMs }, working),
   };
 }
 

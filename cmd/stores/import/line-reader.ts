@@ -1,5 +1,6 @@
 /** Converts log lines to entries, assigning each a timestamp and a stream. */
 
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import { messageLevel } from "../../../core/analysis/logfile/message-level.ts";
@@ -7,6 +8,7 @@ import { joinEvents } from "../../../core/analysis/logfile/multiline.ts";
 import { readLineField } from "../../../core/analysis/logfile/read-field.ts";
 import { unwrap } from "../../../core/analysis/logfile/unwrap.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { createLabels, labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
 import type { Entry } from "../../../core/model/block.ts";
@@ -261,9 +263,8 @@ export async function* deliverWhileWaiting(
   for (;;) {
     const next = batches.next();
     const beganMs = performance.now();
-    const timeout = Promise.withResolvers<undefined>();
-    const timer = setTimeout(timeout.resolve, Math.max(0, LIVE_WAIT_MS - waitedMs));
-    const early = await Promise.race([next, timeout.promise]).finally(() => clearTimeout(timer));
+    const ms = Math.max(1, LIVE_WAIT_MS - waitedMs);
+    const early = await waitAtMost({ clock: systemClock, ms }, next);
     waitedMs += performance.now() - beganMs;
     if (early === undefined) {
       await deliver();

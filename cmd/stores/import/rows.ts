@@ -44,7 +44,7 @@ export function entryAt({ times, text, starts, ends, metadata }: Block, row: num
 }
 
 /** Copies rows [first, end), so that the original block can be freed. */
-export function sliceRows(block: Block, first: number, end: number): Block {
+export function copyRowRange(block: Block, first: number, end: number): Block {
   if (first === 0 && end === block.rows) return block;
   const rows = end - first;
   if (block.metadata !== undefined)

@@ -13,7 +13,7 @@ import { pickRows } from "../../../core/storage/chunk/sort.ts";
 import type { ChunkWriter } from "./chunk-writer.ts";
 import type { DistinctEntries } from "./distinct.ts";
 import type { Batch } from "./line-reader.ts";
-import { entriesToBlock, sliceRows, sortRows } from "./rows.ts";
+import { copyRowRange, entriesToBlock, sortRows } from "./rows.ts";
 import { RunFile } from "./sorted-runs.ts";
 
 /** The size limit of the main buffer, and separately of the buffer of late lines. */
@@ -102,17 +102,17 @@ export class LineSorter {
           ? 0
           : firstRow(block, buffer.written);
       if (first > 0) {
-        const late = sliceRows(block, 0, first);
+        const late = copyRowRange(block, 0, first);
         buffer.late.push(late);
         this.#lateBytes += estimateBytes(late);
       }
       const end = first + Math.ceil((block.rows - first) * fraction);
       if (end > first) {
-        await this.#write(buffer.id, sliceRows(block, first, end));
+        await this.#write(buffer.id, copyRowRange(block, first, end));
         buffer.written = block.times[end - 1]!;
       }
       if (end === block.rows) continue;
-      const rest = sliceRows(block, end, block.rows);
+      const rest = copyRowRange(block, end, block.rows);
       buffer.blocks.push(rest);
       this.#bufferedBytes += estimateBytes(rest);
     }

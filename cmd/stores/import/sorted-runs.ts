@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Block } from "../../../core/model/block.ts";
 import { rowsWithin } from "../../../core/storage/chunk/merge.ts";
-import { sliceRows, sortRows } from "./rows.ts";
+import { copyRowRange, sortRows } from "./rows.ts";
 
 /** Lines of one page, bytes. A longer line has a page for itself. */
 const PAGE_BYTES = 128 << 10;
@@ -96,8 +96,8 @@ export class RunFile {
       for (const cursor of open) {
         const block = cursor.block!;
         const end = bound === undefined ? block.rows : rowsWithin(block, bound, bound + 1n).end;
-        if (end > 0) ready.push(sliceRows(block, 0, end));
-        cursor.block = end === block.rows ? undefined : sliceRows(block, end, block.rows);
+        if (end > 0) ready.push(copyRowRange(block, 0, end));
+        cursor.block = end === block.rows ? undefined : copyRowRange(block, end, block.rows);
       }
       yield sortRows(ready);
     }
@@ -112,7 +112,7 @@ export class RunFile {
     const { times, text, starts, ends } = block;
     let size = ROW_BYTES * (end - first);
     for (let row = first; row < end; row++) size += ends[row]! - starts[row]!;
-    const column = block.metadata && sliceRows(block, first, end).metadata;
+    const column = block.metadata && copyRowRange(block, first, end).metadata;
     const metadataJson = utf8(
       column ? JSON.stringify([column.symbols, [...column.firsts], [...column.pairs]]) : "",
     );

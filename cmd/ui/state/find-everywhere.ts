@@ -1,12 +1,12 @@
 /** Searches all streams for a value in the text, in a label or in structured metadata. */
 import { quote } from "../../../core/lib/go/quote.ts";
+import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
 import { RESERVED } from "../../../core/logql/syntax/tokens.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { setQuery } from "./actions.ts";
 import { errorMessage } from "./api.ts";
 import { estimateCost } from "./cost.ts";
 import { fetchLines } from "./fetch-lines.ts";
-import { escapeRegex } from "./query-edit.ts";
 import { failSearch, resetSearch } from "./search.ts";
 import { isWithinBudget } from "./session.ts";
 import { nowNs, resolveRange } from "./time-range.ts";

@@ -1,10 +1,10 @@
 /** Finds text in the loaded lines, and determines what is highlighted in them. */
 
 import { computed, signal } from "@preact/signals";
+import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import { STRING, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
 import { notify } from "./notice.ts";
-import { escapeRegex } from "./query-edit.ts";
 import { goToNext, rows } from "./rows.ts";
 import { activeSearch } from "./search.ts";
 

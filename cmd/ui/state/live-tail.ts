@@ -3,6 +3,7 @@
  * request.
  */
 import { batch, signal } from "@preact/signals";
+import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { pluralize } from "../text/format-number.ts";
 import { encodeForm, errorMessage } from "./api.ts";
 import { credentials } from "./credentials.ts";
@@ -22,8 +23,7 @@ interface Frame {
   readonly dropped_more?: number;
 }
 
-const RETRY_MS = 500;
-const RETRY_MS_MAX = 15_000;
+const BACKOFF = { minMs: 500, maxMs: 15_000 };
 /** Render ticks between updates of the fields and rate, and between screen reader announcements. */
 const SAMPLE_TICKS = 20;
 const ANNOUNCE_TICKS = 100;
@@ -49,7 +49,7 @@ export class Tail {
   #lastActivity: bigint | undefined;
   /** The start of a gap that has not been backfilled. */
   #gapStart: bigint | undefined;
-  #retryMs = RETRY_MS;
+  #failures = 0;
   #ticks = 0;
   #undrawn = 0;
   #recent = { lines: 0, sinceMs: Date.now() };
@@ -132,8 +132,8 @@ export class Tail {
         this.#gapStart ??= maxTime(this.#since, this.#lastActivity - BACKFILL_MARGIN_NS);
       // A WebSocket does not expose a 401, so detect it with an HTTP request.
       loadSession().catch(() => {});
-      setTimeout(() => this.#connect(), this.#retryMs);
-      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+      this.#failures++;
+      setTimeout(() => this.#connect(), backoffMs(BACKOFF, this.#failures));
     };
   }
 
@@ -143,7 +143,7 @@ export class Tail {
     dropped_more: unlisted = 0,
   }: Frame): void {
     this.#lastActivity = nowNs();
-    this.#retryMs = RETRY_MS;
+    this.#failures = 0;
     this.#count(this.#buffer.add(flattenStreams(streams)));
     if (listed.length + unlisted === 0) return;
     const { value: before } = this.dropped;

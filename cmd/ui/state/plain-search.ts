@@ -1,8 +1,9 @@
 /** Translates the search box's input into LogQL: `{app="shop"} timeout OR expired -debug status>=500`. */
 import { quote } from "../../../core/lib/go/quote.ts";
+import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
 import { EXTENSION_FUNCTIONS, FUNCTIONS } from "../../../core/logql/syntax/tokens.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
-import { DROP_ERRORS, escapeRegex, withFilter, withParser, withStage } from "./query-edit.ts";
+import { DROP_ERRORS, withFilter, withParser, withStage } from "./query-edit.ts";
 import { checkQuery, isLogQuery } from "./query-syntax.ts";
 
 export interface SearchInput {

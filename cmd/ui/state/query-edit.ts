@@ -1,6 +1,7 @@
 /** Edits the text of a query, such as adding a filter, and preserves the rest as typed. */
 
 import { quote } from "../../../core/lib/go/quote.ts";
+import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import {
   END,
@@ -56,10 +57,6 @@ export function withAnyValue(
     parsed.query,
     `| ${values.map((value) => `${parsed.label}=${quote(value)}`).join(" or ")}`,
   );
-}
-
-export function escapeRegex(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 
 export const DROP_ERRORS = "| drop __error__, __error_details__";

@@ -2,6 +2,8 @@
  * Joins the cluster through its seed addresses, with exponential backoff. A member that reaches no
  * seed runs alone and keeps trying, so a cluster that starts in pieces merges by itself.
  */
+
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -55,9 +57,9 @@ export async function joinWithRetry(
   onExhausted: (error: Unavailable) => void,
 ): Promise<void> {
   const { settings, clock, signal, logger } = deps;
-  let backoffMs = settings.pauseMinMs;
+  const backoff = { minMs: settings.pauseMinMs, maxMs: settings.pauseMaxMs };
   for (let tries = 1; ; tries++) {
-    await clock.sleep(backoffMs, signal);
+    await clock.sleep(backoffMs(backoff, tries), signal);
     if (signal.aborted) return;
     if ((await joinOnce(deps)) > 0) break;
     if (tries === settings.triesMax) {
@@ -65,7 +67,6 @@ export async function joinWithRetry(
       logger.log("warn", "joining memberlist cluster failed, going on alone", { err: error });
       onExhausted(error);
     }
-    backoffMs = Math.min(settings.pauseMaxMs, backoffMs * 2);
   }
 }
 

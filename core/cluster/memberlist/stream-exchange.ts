@@ -1,4 +1,6 @@
 /** Handles a member's TCP streams, mainly push/pull exchanges of full state in either direction. */
+
+import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GossipStream, GossipTransport } from "../../ports/gossip-transport.ts";
@@ -37,7 +39,7 @@ export class StreamExchange {
 
   async pushPull(to: PeerAddress, join: boolean): Promise<void> {
     const stream = await this.#deps.transport.dial(toDialAddress(to));
-    await this.#withTimeout(stream, async () => {
+    await this.#runAndClose(stream, async () => {
       await writeMessage(stream, this.#buildPushPull(join), this.#deps);
       const response = await readMessage(stream, this.#deps, true);
       if (response.kind === "error") throw new BadRequest(`${to} says: ${response.text}`);
@@ -59,7 +61,7 @@ export class StreamExchange {
       return;
     }
     this.#streams++;
-    await this.#withTimeout(stream, async () => {
+    await this.#runAndClose(stream, async () => {
       const message = await readMessage(stream, this.#deps);
       if (message.kind === "pushPull") {
         await writeMessage(stream, this.#buildPushPull(message.state.join), this.#deps, true);
@@ -76,14 +78,12 @@ export class StreamExchange {
   }
 
   /** Closes the stream when the work ends or times out. */
-  async #withTimeout(stream: GossipStream, work: () => Promise<void>): Promise<void> {
+  async #runAndClose(stream: GossipStream, work: () => Promise<void>): Promise<void> {
     const { clock, streamTimeoutMs } = this.#deps;
-    const done = new AbortController();
-    void clock.sleep(streamTimeoutMs, done.signal).then(() => stream.close());
     try {
-      await work();
+      await withTimeout({ clock, ms: streamTimeoutMs }, work);
     } finally {
-      done.abort();
+      stream.close();
     }
   }
 }

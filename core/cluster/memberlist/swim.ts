@@ -178,7 +178,7 @@ function gossip(context: StepContext): void {
   for (const { address, versions } of pickRandom(candidates, gossipNodes, random)) {
     const messages = takePendingBroadcasts(context, 0);
     if (messages.length === 0) return;
-    effects.push({ kind: "send", to: address, messages, crc: versions[1] >= 5 });
+    effects.push({ kind: "send", to: address, messages, crc: versions[1] >= CRC_VERSION });
   }
 }
 
@@ -241,7 +241,7 @@ function ping(context: StepContext, node: GossipNode): void {
     kind: "send",
     to: node.address,
     messages: [both],
-    crc: node.versions[1] >= 5,
+    crc: node.versions[1] >= CRC_VERSION,
   });
 }
 

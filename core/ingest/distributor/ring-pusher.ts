@@ -4,6 +4,7 @@
  */
 
 import { streamToken } from "../../cluster/ring/stream-token.ts";
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { lineBytes } from "../../model/block.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";
@@ -27,7 +28,7 @@ export interface RingPusherDeps {
 }
 
 /** The first retry delay, which doubles with each attempt. */
-const BACKOFF_MS = 100;
+const BACKOFF = { minMs: 100 };
 /** An ingester with a larger backlog is skipped, to bound memory. */
 const BACKLOG_BYTES_MAX = 16 << 20;
 
@@ -113,15 +114,16 @@ export class RingPusher implements Pusher {
       throw new Unavailable(`ingester ${instance.address} is too far behind`);
     }
     const endMs = clock.ticksMs() + retryMs;
-    for (let backoffMs = BACKOFF_MS; ; backoffMs *= 2) {
+    for (let attempt = 1; ; attempt++) {
       meter.count("loki_distributor_ingester_appends_total", 1, labels);
       try {
         await pusherAt(instance).push(tenant, streams);
         return;
       } catch (error) {
         meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
-        if (!(error instanceof Unavailable) || clock.ticksMs() + backoffMs >= endMs) throw error;
-        await clock.sleep(backoffMs);
+        const delayMs = backoffMs(BACKOFF, attempt);
+        if (!(error instanceof Unavailable) || clock.ticksMs() + delayMs >= endMs) throw error;
+        await clock.sleep(delayMs);
       }
     }
   }

@@ -3,8 +3,8 @@
  * acknowledged, and store-pushes.ts turns it into chunks later.
  */
 
-import { grouped } from "../../lib/text/grouped.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
@@ -40,7 +40,7 @@ export class Inbox implements Pusher {
 export function inboxBarrier(objects: ObjectStore, logger: Logger): FlushBarrier {
   return async (requests) => {
     const ready: DeleteRequest[] = [];
-    for (const [tenant, tenantRequests] of grouped(requests, (request) => request.tenant)) {
+    for (const [tenant, tenantRequests] of groupBy(requests, (request) => request.tenant)) {
       const oldest = await oldestPush(objects, `${PUSHES}${tenant}/`);
       const stored = tenantRequests.filter(
         ({ createdMs }) => oldest === undefined || createdMs < oldest.atMs,

@@ -5,9 +5,9 @@
  * index type.
  */
 import { labelValue } from "../../lib/labels/labels.ts";
+import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Select } from "../../ports/log-source.ts";
-import { escapeRegex } from "../engine/plan/stream-matchers.ts";
 
 /** More slices than this are not worth their calls. */
 const SLICES_MAX = 1024;

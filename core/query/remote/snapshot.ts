@@ -1,7 +1,6 @@
 /** The querier's side of rpc/snapshot.ts: spans whose lines stay in the ingesters for a metric query. */
 
 import { callBidiStream } from "../../cluster/rpc/call.ts";
-import { withinKeepalive } from "../../cluster/rpc/keepalive.ts";
 import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import { SNAPSHOT } from "../../cluster/rpc/methods.ts";
 import type { Quorum } from "../../cluster/rpc/quorum.ts";
@@ -10,6 +9,7 @@ import type {
   SNAPSHOT_RESPONSE,
   SNAPSHOT_SPAN,
 } from "../../cluster/rpc/snapshot.ts";
+import { ALIVE_MS } from "../../cluster/rpc/snapshot.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
 import { bytesEqual } from "../../lib/bytes/equal.ts";
@@ -17,6 +17,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { Block } from "../../model/block.ts";
@@ -188,7 +189,7 @@ class Snapshot implements RemoteReader {
     return this.#mutex.run(async () => {
       try {
         const done = exchange().then(() => true);
-        while (!(await withinKeepalive(done, this.#clock))) {
+        while (!(await waitAtMost({ clock: this.#clock, ms: ALIVE_MS }, done))) {
           if (++this.#missed >= MISSED_MAX)
             throw new Unavailable("the ingester did not respond in time");
         }

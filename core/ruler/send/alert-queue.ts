@@ -3,6 +3,8 @@
  * other.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { escapeHtmlInJson } from "../../lib/go/json-text.ts";
 import { msToNs, printNanos } from "../../model/time.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -18,8 +20,7 @@ export interface SendDeps extends Network {
 }
 
 const BATCH_MAX = 64;
-const BACKOFF_MIN_MS = 500;
-const BACKOFF_MAX_MS = 10_000;
+const BACKOFF = { minMs: 500, maxMs: 10_000 };
 
 export class AlertQueue {
   /** May be replaced by a target with the same URL. */
@@ -57,14 +58,17 @@ export class AlertQueue {
   /** Pending notifications get one more attempt. */
   async close(waitMs: number): Promise<void> {
     this.#closing.abort();
-    await Promise.race([this.#sending, this.#deps.clock.sleep(waitMs, this.#closed.signal)]);
+    await waitAtMost(
+      { clock: this.#deps.clock, ms: waitMs, signal: this.#closed.signal },
+      this.#sending,
+    );
     this.#closed.abort();
     this.#drop([...this.#pending.values()], "the receiver is left");
   }
 
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
-    for (let backoffMs = 0; this.#pending.size > 0; ) {
+    for (let failures = 0; this.#pending.size > 0; ) {
       const batch = this.#oldest(BATCH_MAX);
       const startMs = clock.ticksMs();
       const failure = await this.#post(batch);
@@ -81,15 +85,13 @@ export class AlertQueue {
       if (failure === undefined) this.#markDelivered(batch);
       else if (!failure.isRetryable) this.#drop(batch, failure.text);
       else if (this.#closing.signal.aborted) break;
-      else if (backoffMs === 0)
+      else if (failures === 0)
         logger.log("warn", "Error sending alert, trying again", {
           ...this.#labels,
           err: failure.text,
         });
-      backoffMs = failure?.isRetryable
-        ? Math.min(BACKOFF_MAX_MS, backoffMs * 2 || BACKOFF_MIN_MS)
-        : 0;
-      if (backoffMs > 0) await clock.sleep(backoffMs, this.#closing.signal);
+      failures = failure?.isRetryable ? failures + 1 : 0;
+      if (failures > 0) await clock.sleep(backoffMs(BACKOFF, failures), this.#closing.signal);
     }
     this.#sending = undefined;
   }

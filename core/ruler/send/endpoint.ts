@@ -4,12 +4,12 @@
 
 import type { Item } from "../../config/value.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import { unescapeQuery } from "../../lib/template/escape.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Resolver } from "../../ports/resolver.ts";
 import { publicErrorMessage } from "../error-message.ts";
-import { withTimeout } from "../timeout.ts";
 import { checkResolved, parseTargetUrl } from "./ssrf-check.ts";
 
 export interface Endpoint {

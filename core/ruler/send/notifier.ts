@@ -3,11 +3,11 @@
  * discovery.
  */
 
+import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { relabel } from "../../lib/labels/relabel.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
-import { withTimeout } from "../timeout.ts";
 import { AlertQueue, type SendDeps } from "./alert-queue.ts";
 import type { AlertTarget } from "./alert-targets.ts";
 

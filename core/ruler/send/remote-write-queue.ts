@@ -3,6 +3,8 @@
  * order.
  */
 
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { relabel } from "../../lib/labels/relabel.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -64,7 +66,10 @@ export class WriteQueue {
     this.#flush();
     this.#closing.abort();
     await this.#writing;
-    await Promise.race([this.#sending, this.#deps.clock.sleep(waitMs, this.#closed.signal)]);
+    await waitAtMost(
+      { clock: this.#deps.clock, ms: waitMs, signal: this.#closed.signal },
+      this.#sending,
+    );
     this.#closed.abort();
   }
 
@@ -115,7 +120,7 @@ export class WriteQueue {
 
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
-    for (let backoffMs = 0; this.#spool.pending.size > 0; ) {
+    for (let failures = 0; this.#spool.pending.size > 0; ) {
       const first: SpooledRequest = this.#spool.pending.values().next().value!;
       const { backoffMinMs, backoffMaxMs, retriesOn429 } = this.target;
       const failure = await this.#post(first).catch((error) => ({
@@ -126,10 +131,11 @@ export class WriteQueue {
       const fields = { ...this.#labels, count: first.samples, err: failure?.text };
       if (failure !== undefined && isRetried(failure, retriesOn429)) {
         if (this.#closing.signal.aborted) break;
-        if (backoffMs === 0) logger.log("warn", "Failed to send batch, retrying", fields);
+        if (failures === 0) logger.log("warn", "Failed to send batch, retrying", fields);
         meter.count(`${METRIC}_retried_total`, first.samples, this.#labels);
-        backoffMs = Math.min(backoffMaxMs, backoffMs * 2 || backoffMinMs);
-        await clock.sleep(backoffMs, this.#closing.signal);
+        failures++;
+        const delayMs = backoffMs({ minMs: backoffMinMs, maxMs: backoffMaxMs }, failures);
+        await clock.sleep(delayMs, this.#closing.signal);
       } else {
         if (failure !== undefined) logger.log("error", "samples are dropped", fields);
         else
@@ -143,7 +149,7 @@ export class WriteQueue {
           first.samples,
           this.#labels,
         );
-        if (failure?.status !== 0) backoffMs = 0;
+        if (failure?.status !== 0) failures = 0;
         await this.#spool.remove(first).catch((err) => this.#diskFailed(err));
       }
       this.#reportBacklog();

@@ -3,10 +3,10 @@
  * the URL.
  */
 import { parseMediaType } from "../../ingest/codec/body.ts";
+import { createTimeoutError, withTimeout } from "../../lib/concurrency/timeout.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { withDeadline } from "./deadline.ts";
 import { parseRequestUrl } from "./request-url.ts";
 import type { HttpSettings } from "./services.ts";
 
@@ -121,11 +121,12 @@ export async function readBodyWithTimeout(
   { clock, ms, ...options }: ReadBytesOptions & { clock: Clock; ms: number },
 ): Promise<Uint8Array<ArrayBuffer>> {
   try {
-    return await withDeadline(() => readBytes(request, bytesMax, options), {
-      clock,
-      ms,
-      signal: request.signal,
-    });
+    const timeout = { clock, ms: ms > 0 ? ms : Infinity, signal: request.signal };
+    return await withTimeout(
+      timeout,
+      () => readBytes(request, bytesMax, options),
+      createTimeoutError,
+    );
   } catch (error) {
     if (!(error instanceof DOMException && error.name === "TimeoutError")) throw error;
     throw new StalledBody(

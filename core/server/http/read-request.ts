@@ -2,10 +2,11 @@
  * The common first step of read endpoints: resolves the tenants, parameters and timeout of a
  * request.
  */
+
+import { createTimeoutError, withTimeout } from "../../lib/concurrency/timeout.ts";
 import { addWarning } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { QueryService, Warn } from "../../ports/query-service.ts";
-import { withDeadline } from "./deadline.ts";
 import { DownstreamError } from "./errors.ts";
 import { type Form, readForm } from "./form.ts";
 import type { RouteCall } from "./route.ts";
@@ -51,7 +52,8 @@ export async function parseReadRequest(
   const ms = timeouts.length === 0 ? 0 : Math.min(...timeouts);
   async function execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     try {
-      return await withDeadline(work, { clock, ms, signal: call.signal });
+      const timeout = { clock, ms: ms > 0 ? ms : Infinity, signal: call.signal };
+      return await withTimeout(timeout, work, createTimeoutError);
     } catch (error) {
       throw new DownstreamError(error);
     }

@@ -2,6 +2,8 @@
  * Applies `server.graceful_shutdown_timeout` to the whole shutdown, even if the store hangs,
  * because supervisors kill a slow process.
  */
+
+import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { StoreCalls } from "../../storage/store/objects/shutdown-timeout.ts";
 
@@ -37,14 +39,12 @@ export async function withShutdownTimeout(
       : { silenceMs: waitMs, totalMs: Number.POSITIVE_INFINITY },
     done.signal,
   );
-  const rejectAtDeadline = async () => {
-    await clock.sleep(totalMs, done.signal);
-    if (done.signal.aborted) return;
-    const seconds = totalMs / 1000;
-    throw new Error(`it took longer than server.graceful_shutdown_timeout, ${seconds}s`);
-  };
   try {
-    await Promise.race([stop(waitMs), ...(canRelyOnWal ? [rejectAtDeadline()] : [])]);
+    await withTimeout(
+      { clock, ms: canRelyOnWal ? totalMs : Infinity },
+      () => stop(waitMs),
+      () => new Error(`it took longer than server.graceful_shutdown_timeout, ${totalMs / 1000}s`),
+    );
   } finally {
     done.abort();
   }

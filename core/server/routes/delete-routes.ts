@@ -4,9 +4,9 @@
  */
 
 import { quoteJson } from "../../lib/go/json-text.ts";
-import { grouped } from "../../lib/text/grouped.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { newRequest } from "../../storage/deletes/request.ts";
@@ -188,7 +188,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
 
 /** Groups parts by request id, oldest request first. */
 function groupByRequest(parts: readonly DeleteRequest[]): DeleteRequest[][] {
-  const groups = [...grouped(parts, ({ id }) => id).values()];
+  const groups = [...groupBy(parts, ({ id }) => id).values()];
   return groups.sort(([a], [b]) => a!.createdMs - b!.createdMs);
 }
 

@@ -6,6 +6,7 @@
  * before, so objects written through this view stay in its listings until a request for them finds them gone.
  */
 import { compareText } from "../../lib/bytes/text.ts";
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -105,16 +106,16 @@ export class ConsistentListingStore implements ObjectStore {
   async #waitUntilListed(key: string): Promise<void> {
     const { clock, logger, signal } = this.#options;
     const deadlineMs = clock.ticksMs() + RECENT_MS;
-    for (let waitMs = FIRST_RETRY_MS; ; waitMs = Math.min(2 * waitMs, MAX_RETRY_MS)) {
+    for (let attempt = 1; ; attempt++) {
       for await (const object of this.#store.list(key)) if (object.key === key) return;
       if (clock.ticksMs() >= deadlineMs) {
         throw new Unavailable(
           `the store does not list ${key} ${RECENT_MS / 60_000} minutes after its upload`,
         );
       }
-      if (waitMs === FIRST_RETRY_MS)
+      if (attempt === 1)
         logger.log("warn", "waiting for the store to list an uploaded object", { key });
-      await clock.sleep(waitMs, signal);
+      await clock.sleep(backoffMs({ minMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, attempt), signal);
       signal?.throwIfAborted();
     }
   }

@@ -5,9 +5,9 @@
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
-import { grouped } from "../../lib/text/grouped.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -229,7 +229,7 @@ async function scanStores(
 ): Promise<{ count: number; errors: unknown[] }> {
   let count = 0;
   const errors: unknown[] = [];
-  for (const indexes of grouped(options.sites, ({ objects }) => objects).values()) {
+  for (const indexes of groupBy(options.sites, ({ objects }) => objects).values()) {
     try {
       count += await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes });
     } catch (err) {
@@ -308,7 +308,7 @@ async function completeDeletes(
 ): Promise<void> {
   const requests = options.deletes?.requests;
   if (requests === undefined) return;
-  const byRun = grouped(await requests.rewritten(), ({ receipt }) => receipt.processedMs);
+  const byRun = groupBy(await requests.rewritten(), ({ receipt }) => receipt.processedMs);
   for (const [endMs, run] of byRun) {
     const hasMarks = await Promise.all(stores.map((store) => isSweepDue(store, endMs)));
     if (hasMarks.includes(true)) continue;

@@ -4,12 +4,12 @@
  * local, so they continue during a bucket outage.
  */
 
-import { grouped } from "../../lib/text/grouped.ts";
 import type {
   DeleteReceipt,
   DeleteRequest,
   UnreadableDeleteRequest,
 } from "../../model/delete-request.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -140,7 +140,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   async #reconcile(): Promise<void> {
     const { local, bucket, logger } = this.#deps;
-    const localRequests = grouped(await local.list(), requestKey);
+    const localRequests = groupBy(await local.list(), requestKey);
     const states = await bucket.listStates();
     this.#unread = findUnreadable(states.filter((state) => !localRequests.has(requestKey(state))));
     for (const state of states) {

@@ -2,6 +2,8 @@
  * Caches an expiring credential. It is fetched on first use, shared by all callers and refreshed
  * before expiry. A slow or failing token service fails no request while the cached value is valid.
  */
+
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 export interface Issued<T> {
@@ -37,10 +39,11 @@ export class RefreshingCredential<T> {
     if (cached === undefined || nowMs >= cached.endMs) return await this.#renew();
     if (nowMs < cached.renewMs) return cached.value;
     cached.renewMs = nowMs + RETRY_MS;
-    const waited = new AbortController();
     // A persistent failure reaches callers when the cached credential expires.
-    await Promise.race([this.#renew().catch(() => {}), this.#clock.sleep(WAIT_MS, waited.signal)]);
-    waited.abort();
+    await waitAtMost(
+      { clock: this.#clock, ms: WAIT_MS },
+      this.#renew().catch(() => {}),
+    );
     return (this.#cached ?? cached).value;
   }
 

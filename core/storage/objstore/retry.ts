@@ -3,6 +3,7 @@
  * a per-prefix rate limit.
  */
 
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
@@ -172,7 +173,7 @@ export class Retrier {
   /** Half of the delay is random, so that requests that failed together do not retry together. */
   #delayMs(tries: number): number {
     const { delayMinMs, delayMaxMs } = this.#policy;
-    const fullMs = Math.min(delayMaxMs, delayMinMs * 2 ** Math.min(tries - 1, 30));
+    const fullMs = backoffMs({ minMs: delayMinMs, maxMs: delayMaxMs }, tries);
     return fullMs / 2 + this.#random.int(0, Math.floor(fullMs / 2) + 1);
   }
 }

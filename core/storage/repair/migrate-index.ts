@@ -6,9 +6,9 @@
  */
 
 import { printLabels } from "../../lib/labels/labels.ts";
-import { grouped } from "../../lib/text/grouped.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { groupBy } from "../../model/maps.ts";
 import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -168,7 +168,7 @@ interface Target {
 /** Plans one file per tenant and day, so a weekly table becomes seven. */
 function planTargets({ table, day, days }: IndexObject, series: readonly TenantSeries[]): Target[] {
   const prefix = table.slice(0, -String(day / days).length);
-  const tenants = grouped(series, ({ tenant }) => tenant);
+  const tenants = groupBy(series, ({ tenant }) => tenant);
   const targets: Target[] = [];
   for (let next = day; next < day + days; next++) {
     const fromMs = next * DAY_MS;

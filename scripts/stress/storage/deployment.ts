@@ -15,6 +15,7 @@ import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../../core/ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
 import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import type { Limits } from "../../../core/model/limits.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
@@ -287,7 +288,7 @@ export class Deployment {
       isClustered: this.#isClustered,
       signal: new AbortController().signal,
     });
-    await Promise.race([recalled, clock.sleep(5000)]);
+    await waitAtMost({ clock, ms: 5000 }, recalled);
     if (process.isAlive) {
       this.#network.listen(server.name, {
         ...serveIngester(ingester, { ...context, source, uploaded }, undefined),

@@ -1,6 +1,7 @@
 /** Pushes label filters down into the stream selector. */
 
 import { printMatchers } from "../../../lib/labels/matcher.ts";
+import { escapeRegex } from "../../../lib/text/escape-regex.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
@@ -41,8 +42,4 @@ function toStreamMatchers(filter: LabelFilter): Matcher[] {
   if (op !== "=") return [];
   if (value === "") return [{ name, op, value }];
   return [{ name, op: "=~", value: `${escapeRegex(value)}|` }];
-}
-
-export function escapeRegex(text: string): string {
-  return text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
 }

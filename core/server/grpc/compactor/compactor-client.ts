@@ -4,6 +4,7 @@ import { callUnary } from "../../../cluster/rpc/call.ts";
 import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { COMPACTOR } from "../../../cluster/rpc/methods.ts";
 import { Memo } from "../../../lib/cache/cache.ts";
+import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
@@ -65,7 +66,9 @@ export function compactorClient(options: CompactorClientOptions) {
     if (entry.state !== undefined && entry.untilMs > clock.ticksMs()) return entry.state;
     const fresh = refresh(tenant, entry.state);
     const orStale = (old: State) =>
-      old.isStale ? Promise.race([fresh, clock.sleep(STALE_WAIT_MS).then(() => old)]) : fresh;
+      old.isStale
+        ? waitAtMost({ clock, ms: STALE_WAIT_MS }, fresh).then((result) => result ?? old)
+        : fresh;
     entry.state = entry.state?.then(orStale) ?? fresh;
     entry.untilMs = clock.ticksMs() + TTL_MS;
     // Calls time out before the entry expires, so this replaces no newer state.

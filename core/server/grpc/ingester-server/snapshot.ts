@@ -4,9 +4,9 @@
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
-import { withinKeepalive } from "../../../cluster/rpc/keepalive.ts";
 import type { MessageInit, MessageOf } from "../../../cluster/rpc/message.ts";
 import {
+  ALIVE_MS,
   MESSAGE_BYTES,
   type SNAPSHOT_REQUEST,
   type SNAPSHOT_RESPONSE,
@@ -14,6 +14,7 @@ import {
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
@@ -149,7 +150,7 @@ async function* respond(
 /** Inserts empty responses while the next one is not ready. */
 async function* withKeepalives(responses: AsyncGenerator<Response>, clock: Clock) {
   for (let next = responses.next(); ; ) {
-    const ready = await withinKeepalive(next, clock);
+    const ready = await waitAtMost({ clock, ms: ALIVE_MS }, next);
     if (ready?.done) return;
     yield ready?.value ?? {};
     if (ready !== undefined) next = responses.next();

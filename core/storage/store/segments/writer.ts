@@ -2,6 +2,8 @@
  * Collects the chunks that this process stores and writes one segment per partition and index upload.
  * It never fails a write: what it cannot index is left to the compactor's catch-up.
  */
+
+import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { chunkInObject } from "../../chunk/object.ts";
 import type { StoredChunk } from "../sink.ts";
 import { type BuildContext, type SourceChunk, type StartBuild, writeSegments } from "./build.ts";
@@ -116,7 +118,10 @@ export class SegmentWriter {
 
   /** Drains for at most `timeoutMs` and abandons the rest. */
   async close(timeoutMs: number): Promise<void> {
-    await Promise.race([this.drain(), this.#options.clock.sleep(timeoutMs, this.#closed.signal)]);
+    await waitAtMost(
+      { clock: this.#options.clock, ms: timeoutMs, signal: this.#closed.signal },
+      this.drain(),
+    );
     this.#closed.abort();
   }
 

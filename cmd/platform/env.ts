@@ -1,0 +1,2 @@
+/** Environment variables: `process.env`, or a substitute for it. */
+export type Env = Readonly<Record<string, string | undefined>>;

@@ -1,0 +1,57 @@
+/** Timeouts on the Clock port. `withTimeout` cancels late work; `waitAtMost` lets it continue. */
+import { Unavailable } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { unlessAborted } from "./unless-aborted.ts";
+
+export interface Timeout {
+  readonly clock: Pick<Clock, "sleep">;
+  /** Infinity disables the timeout. */
+  readonly ms: number;
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Runs `work` with a signal that aborts on timeout or with the outer signal. The result then rejects
+ * even if `work` ignores its signal: with the outer signal's reason, or with `createError()`.
+ */
+export async function withTimeout<T>(
+  timeout: Timeout,
+  work: (signal: AbortSignal) => Promise<T>,
+  createError = (): Error => new Unavailable(`no answer within ${timeout.ms / 1000}s`),
+): Promise<T> {
+  const { signal } = timeout;
+  signal?.throwIfAborted();
+  const controller = new AbortController();
+  const working = work(controller.signal).then((value) => ({ value }));
+  const result = await waitAtMost(timeout, working);
+  if (result !== undefined) return result.value;
+  controller.abort(signal?.aborted ? signal.reason : createError());
+  throw controller.signal.reason;
+}
+
+/** Resolves to the promise's value, or to undefined on timeout or abort. Leaves no timer behind. */
+export async function waitAtMost<T>(
+  { clock, ms, signal }: Timeout,
+  promise: Promise<T> | undefined,
+): Promise<T | undefined> {
+  if (promise === undefined) return undefined;
+  const timer = new AbortController();
+  // Without a reason the runtime would build an exception.
+  const stop = () => timer.abort(null);
+  const result = unlessAborted(timer.signal, promise);
+  signal?.addEventListener("abort", stop);
+  if (signal?.aborted) stop();
+  else if (ms !== Infinity) void clock.sleep(ms, timer.signal).then(stop);
+  try {
+    return await result;
+  } finally {
+    signal?.removeEventListener("abort", stop);
+    stop();
+  }
+}
+
+/** The error of `AbortSignal.timeout`, for callers that recognize a timeout by its name. */
+export function createTimeoutError(): Error {
+  return new DOMException("deadline exceeded", "TimeoutError");
+}
