@@ -14,7 +14,7 @@ import { freePort } from "../../scripts/integration/free-port.ts";
 import { inFolder, type RunningServer, startServer } from "../testing/process.ts";
 
 const ROLES = ["distributor", "querier", "query-frontend", "ruler", "compactor"] as const;
-const NGINX_FILE = new URL("../../fixtures/gateway/nginx.conf", import.meta.url);
+const NGINX_FILE = new URL("../../docs/examples/nginx.conf", import.meta.url);
 const skip = spawnSync("nginx", ["-v"]).error === undefined ? false : "there is no nginx";
 
 /** Starts a stub that echoes its name and the request. */

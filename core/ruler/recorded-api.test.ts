@@ -1,5 +1,5 @@
 /**
- * Compares the rules API and invalid rule files with recordings of Loki. fixtures/ruler/README.md
+ * Compares the rules API and invalid rule files with recordings of Loki. docs/ruler-differences.md
  * lists the differences.
  */
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
  * Compares notifications and writes with recordings of Loki when receivers fail, rules change and
- * the process restarts. fixtures/ruler/README.md lists the differences.
+ * the process restarts. docs/ruler-differences.md lists the differences.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
  * Evaluates recorded rule files over the same lines and timestamps as Loki.
- * fixtures/ruler/README.md lists the differences.
+ * docs/ruler-differences.md lists the differences.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
  * The gateway's routing of paths to roles. It follows the nginx routes of Loki's Helm charts, old
- * and new; fixtures/gateway/nginx.conf is the nginx equivalent.
+ * and new; docs/examples/nginx.conf is the nginx equivalent.
  */
 export type Upstream = "distributor" | "querier" | "query-frontend" | "ruler" | "compactor";
 

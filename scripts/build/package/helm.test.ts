@@ -7,7 +7,8 @@ import { parse } from "yaml";
 import { VERSION } from "../../../cmd/platform/version.ts";
 import { loadConfig } from "../../../core/config/load.ts";
 
-const read = (name: string) => readFileSync(join(import.meta.dirname, name), "utf8");
+const read = (name: string) =>
+  readFileSync(join(import.meta.dirname, "../../../docs/examples", name), "utf8");
 
 test("the values name this release's image", () => {
   for (const chart of ["loki", "loki-distributed"])

@@ -22,8 +22,8 @@ export interface Topology {
   stop(): Promise<void>;
 }
 
-const fixture = (name: string) =>
-  readFileSync(join(import.meta.dirname, "../../../fixtures", name), "utf8");
+const readProjectFile = (name: string) =>
+  readFileSync(join(import.meta.dirname, "../../..", name), "utf8");
 
 /** Retains lines from 2023, and matches the query settings of the recorded Loki. */
 const RECORDING_SETTINGS = {
@@ -42,7 +42,7 @@ export async function startTopology(
 ): Promise<Topology> {
   const { folder, network } = options;
   const host = network === undefined ? "127.0.0.1" : HUB;
-  const base = parse(fixture("config/seed-rendered.yaml"));
+  const base = parse(readProjectFile("fixtures/config/seed-rendered.yaml"));
   const s3 = await startS3rver(host);
   await s3.makeBucket(base.storage_config.aws.bucketnames);
   const memcached = await startMemcached(`${host}:${await freePorts(1)}`);
@@ -89,7 +89,7 @@ async function startNginx(cluster: TestCluster, folder: string): Promise<Daemon>
   const address = `127.0.0.1:${await freePorts(1)}`;
   const upstream = (role: string) =>
     new URL(cluster.url(cluster.members.has(role) ? role : "distributor")).host;
-  const text = fixture("gateway/nginx.conf")
+  const text = readProjectFile("docs/examples/nginx.conf")
     .replace("listen 8080", `listen ${address}`)
     .replaceAll(/(upstream (\S+) \{ server )[^;]+/g, (_, start, role) => start + upstream(role));
   writeFileSync(join(folder, "nginx.conf"), `master_process off;\nuser root;\n${text}`);
