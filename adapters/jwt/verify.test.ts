@@ -65,11 +65,11 @@ test("a valid token is accepted, and an invalid one is rejected with the reason"
     [await signToken({ expires: NOW - 20 }), "ok ci"],
     [await signToken({ expires: NOW - 40 }), "the token has expired"],
     [await signToken({ expires: undefined }), "the token's claim exp is missing"],
-    [await signToken({ issuer: "https://evil.example" }), "the token's claim iss is not as wanted"],
-    [await signToken({ audience: "grafana" }), "the token's claim aud is not as wanted"],
-    [await signToken({ claims: { nbf: NOW + 40 } }), "the token's claim nbf is not as wanted"],
+    [await signToken({ issuer: "https://evil.example" }), "the token's claim iss is invalid"],
+    [await signToken({ audience: "grafana" }), "the token's claim aud is invalid"],
+    [await signToken({ claims: { nbf: NOW + 40 } }), "the token's claim nbf is invalid"],
     [await signToken({ key: other.privateKey }), "the token's signature is wrong"],
-    [await signToken({ kid: "k2" }), "no key that we know has signed the token"],
+    [await signToken({ kid: "k2" }), "the token is not signed by a known key"],
     [unsigned({ alg: "none" }, claims), "the token's algorithm is not allowed"],
     [unsigned({ alg: "HS256", kid: "k1" }, claims), "the token's algorithm is not allowed"],
     ["a.b.c", "no token"],
@@ -231,7 +231,7 @@ const formatJwks = async (keys: Readonly<Record<string, CryptoKey>>) => {
   });
   return JSON.stringify({ keys: await Promise.all(entries) });
 };
-const UNKNOWN = "no key that we know has signed the token";
+const UNKNOWN = "the token is not signed by a known key";
 
 test("an unknown key ID triggers a refresh, at most twice a minute", async () => {
   const { verdict, publish, advance, requests, close } = await startRotationTest();

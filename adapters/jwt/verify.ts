@@ -52,7 +52,7 @@ export function joseVerifier(options: VerifyOptions): TokenVerifier {
       } catch (error) {
         const why = describeRejection(error);
         if (why === undefined) {
-          throw new Unavailable("the keys that sign tokens cannot be had", { cause: error });
+          throw new Unavailable("failed to fetch the token signing keys", { cause: error });
         }
         return { ok: false, why };
       }
@@ -120,11 +120,11 @@ async function discover(
     string,
     unknown
   >;
-  if (advertisedIssuer !== issuer) throw new Unavailable(`${url} is of another issuer`);
-  if (typeof keys !== "string") throw new Unavailable(`${url} names no jwks_uri`);
+  if (advertisedIssuer !== issuer) throw new Unavailable(`${url} belongs to a different issuer`);
+  if (typeof keys !== "string") throw new Unavailable(`${url} has no jwks_uri`);
   // Keys fetched over plain HTTP could be forged in transit, so they must use the issuer's scheme.
   if (new URL(keys).protocol !== new URL(issuer).protocol) {
-    throw new Unavailable(`${url} names keys on another protocol`);
+    throw new Unavailable(`${url} has a jwks_uri with a different protocol`);
   }
   return openKeys(keys);
 }
@@ -135,10 +135,10 @@ async function discover(
 function describeRejection(error: unknown): string | undefined {
   if (error instanceof errors.JWTExpired) return "the token has expired";
   if (error instanceof errors.JWTClaimValidationFailed) {
-    return `the token's claim ${error.claim} is ${error.reason === "missing" ? "missing" : "not as wanted"}`;
+    return `the token's claim ${error.claim} is ${error.reason === "missing" ? "missing" : "invalid"}`;
   }
   if (error instanceof errors.JWKSTimeout || error instanceof errors.JWKSInvalid) return undefined;
-  if (error instanceof errors.JWKSNoMatchingKey) return "no key that we know has signed the token";
+  if (error instanceof errors.JWKSNoMatchingKey) return "the token is not signed by a known key";
   if (error instanceof errors.JWKSMultipleMatchingKeys)
     return "several keys may have signed the token";
   if (error instanceof errors.JOSEAlgNotAllowed) return "the token's algorithm is not allowed";
@@ -146,6 +146,6 @@ function describeRejection(error: unknown): string | undefined {
     return "the token's signature is wrong";
   // jose uses its generic error code for an unexpected response from the key server.
   if (error instanceof errors.JOSEError && error.code !== "ERR_JOSE_GENERIC") return "no token";
-  if (error instanceof TypeError) return "no key of ours fits the token";
+  if (error instanceof TypeError) return "no configured key matches the token";
   return undefined;
 }

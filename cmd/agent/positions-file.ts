@@ -143,7 +143,7 @@ function readState(path: string, logger: Logger): SavedState {
     };
   } catch (error) {
     if (error instanceof UnknownVersion) throw new Error(`${path}: ${error.message}`);
-    const text = "files are known by their names alone, and what is in the queue is sent again";
+    const text = "files are identified by name only, and queued batches are resent";
     logger.log("warn", text, { path, error: errorMessage(error) });
     return EMPTY_STATE;
   }

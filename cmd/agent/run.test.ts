@@ -96,7 +96,7 @@ test("-check-syntax reports configuration errors", () =>
   withHarness(async (harness) => {
     const cases = [
       [{ client: "batchsiz: 1" }, /field batchsiz not found.*batchsize/],
-      [{ scrape: "kafka: {}" }, /has kafka, which lokits does not have/],
+      [{ scrape: "kafka: {}" }, /has kafka, which lokits does not support/],
       [{ scrape: "pipeline_stages: [regex: {}]" }, /invalid regex stage config/],
     ] as const;
     for (const [overrides, expected] of cases) {

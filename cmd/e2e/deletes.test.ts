@@ -92,7 +92,7 @@ test("an unreadable delete request causes a query warning, or an error in strict
       return { status: response.status, text };
     };
     for (const [body, why] of [
-      ["", "0 characters that are no JSON"],
+      ["", "0 characters of invalid JSON"],
       [intact.replace('app=\\"a\\"', 'app=\\"b\\"'), "its checksum is"],
       [
         intact.replace('"version":1', '"version":2').replace(/,"crc32c":"\w+"/, ""),

@@ -163,7 +163,9 @@ test("rotated keys are accepted, and an unavailable provider gives 503 unless ke
     const token = await idp.sign(first);
     const { status, text } = await sendQuery(url, { authorization: bearer(token) });
     assert.equal(status, 503, text);
-    await until("the failure to be told", () => /cannot be had/.test(log()));
+    await until("the failure to be told", () =>
+      /failed to fetch the token signing keys/.test(log()),
+    );
     assert.ok(!log().includes(token) && !text.includes(token));
   });
   idp.close();

@@ -104,7 +104,7 @@ test("a mismatched TLS key is reported with its file, also by -verify-config", a
     const logged = async (...more: string[]) =>
       (await lokits(["serve", ANY_PORT, ...more], { cwd })).stderr;
     const wrong =
-      /server\.http_tls_config \(cert_file a\.crt, key_file b\.key\): the key is not the certificate's/;
+      /server\.http_tls_config \(cert_file a\.crt, key_file b\.key\): the key does not match the certificate/;
     assert.match(await logged("-config.file=c.yaml"), wrong);
     assert.match(await logged("-config.file=c.yaml", "-verify-config"), wrong);
     assert.match(

@@ -68,7 +68,7 @@ export class DeferredBatches {
       if (this.size >= this.#options.sizeMax) throw new Error("they fill wal.max_size");
       await this.replace(++this.#lastNumber, batch);
     } catch (err) {
-      const message = "refused lines cannot be set aside, so other streams wait";
+      const message = "failed to defer rate-limited lines, so other streams are blocked";
       if (!this.#hasWarned) this.#options.logger.log("warn", message, { err });
       this.#hasWarned = true;
       return false;

@@ -116,13 +116,10 @@ function compileStage(definition: YamlValue, deps: StageDeps, inspector?: Inspec
   const [name, config] = first ?? ["", null];
   try {
     const kind = Object.hasOwn(STAGE_TYPES, name) ? STAGE_TYPES[name] : undefined;
-    if (name === "eventlogmessage") throw new GoError("lokits does not have Windows events");
+    if (name === "eventlogmessage") throw new GoError("Windows events are not supported");
     if (kind === undefined) throw new GoError(`Unknown stage type: ${name}`);
     for (const setting of kind.shape === undefined ? [] : unknownSettings(config, kind.shape)) {
-      deps.logger.log(
-        "warn",
-        `the ${name} stage ignores a setting that it does not know: ${setting}`,
-      );
+      deps.logger.log("warn", `the ${name} stage ignores an unknown setting: ${setting}`);
     }
     const nested: CompileStages = (inner) => compilePipeline(inner, deps, inspector);
     const stage = kind.create(config, deps, nested);

@@ -38,7 +38,7 @@ export function parsePositions(text: string): Map<string, string> {
     throw new GoError(`yaml: line ${problems[0]!.line}: ${problems[0]!.text}`);
   const positions = new Map<string, string>();
   if (root === undefined || (root.kind === "scalar" && root.tag === "null")) return positions;
-  if (root.kind !== "map") throw new GoError("yaml: positions are a map of paths and offsets");
+  if (root.kind !== "map") throw new GoError("yaml: positions must be a map of paths to offsets");
   const list = root.entries.find(({ key }) => key === "positions")?.value;
   if (list?.kind !== "map") return positions;
   for (const { key, value } of list.entries)

@@ -204,7 +204,7 @@ export class Queue {
         await this.#wal.log(this.#writeBuffer.view());
         break;
       } catch (error) {
-        const text = "the queue cannot be written, lines go on as they are sent";
+        const text = "the queue cannot be written, sending lines from memory";
         if (!wasFailing) logger.log("error", text, { err: error });
         this.#makeReady(pending);
         isLast = this.#isClosing;
@@ -232,7 +232,7 @@ export class Queue {
       this.#segments.add({ index, last: this.#seq, size: this.#openSize, records });
       [this.#open, this.#openSize] = [[], 0];
     } catch (error) {
-      this.#options.logger.log("error", "the queue cannot begin a segment", { err: error });
+      this.#options.logger.log("error", "failed to create a queue segment", { err: error });
       // On a full disk the records have been sent from memory.
       this.#open = this.#open.filter(({ record }) => record.seq > this.#sent);
       const size = this.#open.reduce((sum, pending) => sum + pending.size, 0);

@@ -61,7 +61,7 @@ export class MemoryExhausted extends Unavailable {
   readonly wanted: number;
 
   constructor(wanted: number) {
-    super(`no memory for ${wanted} bytes now: others hold it`);
+    super(`cannot reserve ${wanted} bytes: the memory is in use`);
     this.wanted = wanted;
   }
 }

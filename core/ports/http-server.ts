@@ -101,6 +101,6 @@ function checkHeadSize({ url, headers }: Request): Response | undefined {
   let bytes = url.length;
   for (const [name, value] of headers) bytes += name.length + value.length + ": \r\n".length;
   if (bytes <= HEAD_BYTES_MAX) return undefined;
-  const text = `the address and the headers of the request have ${bytes} bytes, want at most ${HEAD_BYTES_MAX}; a query may come as a form by POST\n`;
+  const text = `the address and the headers of the request have ${bytes} bytes, want at most ${HEAD_BYTES_MAX}; send a long query as a POST form\n`;
   return new Response(text, { status: 431, headers: { "Content-Type": "text/plain" } });
 }

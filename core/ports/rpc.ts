@@ -106,5 +106,5 @@ export class RpcFailure extends Error {
 /** Users see this when a member hangs, so it must not read as if they had cancelled the query. */
 export const PEER_CLOSED = new RpcFailure(
   RPC_CODES.unavailable,
-  "the connection was given up: the member does not answer, or is no longer needed",
+  "the connection was closed: the member is unresponsive or no longer needed",
 );

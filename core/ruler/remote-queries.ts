@@ -43,7 +43,7 @@ export function createRemoteQuerier({
     const addresses = await frontends();
     const first = nextIndex++ % addresses.length;
     let failure: unknown = new Unavailable(
-      "ruler.evaluation.query_frontend.address stands for no frontend",
+      "ruler.evaluation.query_frontend.address resolves to no frontend",
     );
     for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
       try {

@@ -113,7 +113,7 @@ export class Ruler {
     const { clock, logger } = this.#deps;
     await withTimeout({ clock, ms: waitMs / 2 }, () =>
       Promise.all(groups.map((group) => group.save())),
-    ).catch((err) => logger.log("warn", "not all alerts are saved", { err }));
+    ).catch((err) => logger.log("warn", "failed to save some alerts", { err }));
   }
 
   async #poll(): Promise<void> {
@@ -162,7 +162,7 @@ export class Ruler {
       ]),
     );
     if (owned.size !== this.#scheduled.size)
-      logger.log("info", "rule groups at work", { groups: owned.size, of: allIds.size });
+      logger.log("info", "rule groups running", { groups: owned.size, of: allIds.size });
     for (const [id, group] of this.#scheduled) {
       if (owned.has(id)) continue;
       this.#scheduled.delete(id);

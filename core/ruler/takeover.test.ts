@@ -139,8 +139,8 @@ const KEY = "lokits/alerts/t/3e0ea82b8e6c40701209513be25848e1";
 
 for (const [name, text, startsAt] of [
   ["of version 1 are restored", SAVED, 1],
-  ["that are damaged are told of, and begin anew", SAVED.replace('"value":"1"', '"value":"2"'), 11],
-  ["of a later version are told of, and left alone", '{"version":2}', 11],
+  ["that are damaged are logged and reset", SAVED.replace('"value":"1"', '"value":"2"'), 11],
+  ["of a later version are logged and left unchanged", '{"version":2}', 11],
 ] as const) {
   test(`saved alerts ${name}`, async () => {
     const harness = new RulerHarness({ from: 10 }).setRules({ alert: "A", expr: "vector(1)" });

@@ -16,8 +16,8 @@ export class SimClock implements Clock {
   readonly #sleepers: Sleeper[] = [];
 
   /**
-   * Starts at this moment, Unix nanoseconds. Fewer turns are for worlds in which much happens, each thing of it short.
-   * Instead of a number, `turns` may be a function that resolves when the microtask queue is empty.
+   * Starts at `startNs`, in Unix nanoseconds. Fewer `microtasks` per wakeup speed up simulations with many short tasks.
+   * Instead of a number, it may be a function that resolves when the microtask queue is empty.
    */
   constructor(
     startNs = 1_700_000_000_000_000_000n,

@@ -45,7 +45,7 @@ export class SimGossip {
     if (link(from, to) === "silent") await clock.sleep(DIAL_TIMEOUT_MS);
     const handler = this.#handlers.get(to);
     if (link(from, to) !== "open" || handler === undefined)
-      throw new Unavailable(`${to}: nobody there`);
+      throw new Unavailable(`${to}: connection refused`);
     await clock.sleep(delayMs(from, to));
     const outbound = new Pipe();
     const inbound = new Pipe();

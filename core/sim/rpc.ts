@@ -102,7 +102,7 @@ export class SimRpc {
 
 /** How often a silent link is tried again. */
 const RESEND_MS = 200;
-const CALL_ENDED = new RpcFailure(RPC_CODES.cancelled, "the call is over");
+const CALL_ENDED = new RpcFailure(RPC_CODES.cancelled, "the call has ended");
 
 class SimPeer implements RpcPeer {
   readonly #from: string;
@@ -194,7 +194,7 @@ async function awaitOrAbort<T>(signal: AbortSignal, promise: Promise<T>): Promis
 }
 
 function connectionRefused(address: string): RpcFailure {
-  return new RpcFailure(RPC_CODES.unavailable, `nobody listens at ${address}`);
+  return new RpcFailure(RPC_CODES.unavailable, `no listener at ${address}`);
 }
 
 function deadlineExceeded(): RpcFailure {

@@ -89,7 +89,7 @@ function createGroup(index: number): object {
 }
 
 async function waitForRules(server: RunningServer): Promise<void> {
-  while (!server.log().includes("rule groups at work")) await sleep(200);
+  while (!server.log().includes("rule groups running")) await sleep(200);
 }
 
 async function measureIdle(name: string, { child }: RunningServer): Promise<void> {

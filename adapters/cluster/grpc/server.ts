@@ -177,7 +177,7 @@ function toServedCall(
   },
 ): ServerCallContext {
   const controller = new AbortController();
-  call.on("cancelled", () => controller.abort(new Error("the caller gave up")));
+  call.on("cancelled", () => controller.abort(new Error("cancelled by the caller")));
   return {
     metadata: textMetadata(call.metadata),
     peer: peerHost(call.getPeer()),

@@ -52,7 +52,7 @@ export const bunCodecs: Codecs = createCodecs(
       compress: (bytes, hard) => {
         if (bytes.length === 0) return bytes;
         if (!HAS_ZSTD)
-          throw new Unavailable("this runtime writes no zstd: it takes Bun, Deno or Node 22.15");
+          throw new Unavailable("this runtime cannot write zstd: use Bun, Deno or Node 22.15");
         return asUint8Array(zlib.zstdCompressSync(bytes, { params: hard ? ZSTD_HIGH : ZSTD }));
       },
       decompress: (bytes, sizeMax, sizeHint) => {

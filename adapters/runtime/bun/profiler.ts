@@ -14,7 +14,7 @@ export function bunProfiler(clock: Clock): Profiler {
   let busy = false;
   return {
     async cpu(ms, signal) {
-      if (busy) throw new Unavailable("the profiler runs already");
+      if (busy) throw new Unavailable("the profiler is already running");
       busy = true;
       try {
         const { Session } = await import("node:inspector/promises");

@@ -126,7 +126,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   stop(): void {
     for (const thread of [...this.#threads]) {
       thread.worker.terminate();
-      this.#removeThread(thread, "the process ends");
+      this.#removeThread(thread, "the process is exiting");
     }
   }
 
@@ -190,7 +190,7 @@ export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): voi
   parentPort!.on("message", async (request: Request<Task>) => {
     if ("gone" in request) {
       // The caller cancelled the task.
-      if (current?.id === request.gone) current.controller.abort(new Error("called off"));
+      if (current?.id === request.gone) current.controller.abort(new Error("cancelled"));
       return;
     }
     const { id, task } = request;

@@ -197,10 +197,10 @@ export function assertTls(tls: TlsProxyConfig): void {
 function toTlsOptions({ cert, key, clients, versionMin, ciphers }: TlsProxyConfig): TlsOptions {
   assertCertificates(cert, "the certificate");
   if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
-    throw new Error("the key is not the certificate's");
+    throw new Error("the key does not match the certificate");
   }
   // An empty CA would fall back to all system CAs.
-  if (clients !== undefined) assertCertificates(clients.authority, "the clients' authority");
+  if (clients !== undefined) assertCertificates(clients.authority, "the client CA");
   return {
     cert,
     key,
@@ -226,12 +226,12 @@ const PEM = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
 /** Throws unless the text has certificates: a file may be read while it is being written. */
 function assertCertificates(text: string, what: string): void {
   const blocks = text.match(PEM) ?? [];
-  if (blocks.length === 0) throw new Error(`${what} has no block of PEM that is whole`);
+  if (blocks.length === 0) throw new Error(`${what} has no complete PEM block`);
   for (const [index, block] of blocks.entries()) {
     try {
       new X509Certificate(block);
     } catch (error) {
-      throw new Error(`block ${index + 1} of ${what} is no certificate`, { cause: error });
+      throw new Error(`block ${index + 1} of ${what} is not a certificate`, { cause: error });
     }
   }
 }

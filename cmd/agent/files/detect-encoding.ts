@@ -35,7 +35,7 @@ export function detectTextEncoding(head: Uint8Array, configured: string): string
   if (first < 0 || !head.subarray(first).includes(0)) return "";
   // A crash can also leave zeros between lines.
   const hasControls = head.some((byte) => byte > 0 && byte < 7);
-  if (hasControls || !head.includes(10)) throw new NotText("it is no text", false);
+  if (hasControls || !head.includes(10)) throw new NotText("it is not a text file", false);
   return "";
 }
 
@@ -48,5 +48,5 @@ export function checkSparseFile(file: TailedFile): void {
   const last = file.bytesAt(Math.max(0, end - HEAD_BYTES), Math.min(end, HEAD_BYTES));
   if (last.at(-1) === 10 || !last.includes(0)) return;
   if (end < file.size || last.some((byte) => byte > 0 && byte < 7))
-    throw new NotText("it is no text", false);
+    throw new NotText("it is not a text file", false);
 }

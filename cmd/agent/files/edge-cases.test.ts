@@ -47,7 +47,7 @@ test("a binary file is skipped and logged once", () =>
     assert.deepEqual(server.received(), ["l1"]);
     assert.deepEqual(agent.log.map((line) => /"error":"(.*)"/.exec(line)?.[1]).sort(), [
       "it is compressed, and decompression is not enabled",
-      "it is no text",
+      "it is not a text file",
     ]);
   }));
 

@@ -129,7 +129,7 @@ test("lastlog and a named pipe are skipped with one warning each", () =>
     execSync("mkfifo pipelog; echo 1 > syslog", { cwd: folder });
     assert.match(
       (await once({ path: "*log" })).toSorted().join("\n"),
-      /^.*lastlog.*no text.*\n.*named pipe.*$/,
+      /^.*lastlog.*not a text file.*\n.*named pipe.*$/,
     );
     await expectLines("1");
   }));

@@ -69,7 +69,8 @@ export class RotatedFiles {
     const now = this.#list((name) => isRotationOf(this.#name, name));
     const text = (all: readonly Candidate[]) =>
       all.map(({ file }) => file.path + file.identity).join();
-    if (text(now) !== text(this.#siblings)) throw new FileMoved(`names in ${this.#folder} change`);
+    if (text(now) !== text(this.#siblings))
+      throw new FileMoved(`files in ${this.#folder} are being renamed`);
     return [...this.#adopted.values()].sort((a, b) => a.bornMs - b.bornMs);
   }
 

@@ -47,7 +47,7 @@ export function createDirectSink({ config, logger, meter }: SinkDeps): Sink {
     close: async () => {
       await last;
       const lost = unsent + Math.max(...senders.map(({ dropped }) => dropped));
-      if (lost > 0) throw new Error(`batches with ${lost} lines were not taken whole`);
+      if (lost > 0) throw new Error(`batches with ${lost} lines were not fully accepted`);
     },
   };
 }

@@ -28,7 +28,7 @@ export function createPushClient({
   return async (body, { tenant, id }, signal) => {
     // A stage may take the tenant from a line. Retrying such a batch would block all others.
     if (/[^ -~]/.test(tenant))
-      return { status: 400, text: "the tenant has characters that a header cannot have" };
+      return { status: 400, text: "the tenant contains characters that are invalid in a header" };
     const requestSignal =
       timeoutMs > 0 ? AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) : signal;
     const request = {
@@ -78,7 +78,7 @@ async function toPushResult(response: Response): Promise<PushResult> {
       /^text\/html/i.test(response.headers.get("content-type") ?? "") &&
       response.headers.get("content-length") !== "0";
     return isPage
-      ? { status: -1, text: "the answer is a web page, want that of a push API" }
+      ? { status: -1, text: "the response is a web page; check that the URL is a push endpoint" }
       : { status, text: "" };
   }
   const [line = ""] = (await readBodyPrefix(response)).split("\n");

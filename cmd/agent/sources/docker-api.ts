@@ -25,7 +25,7 @@ export class DockerApi {
     if (rest === undefined)
       throw new Error(`host is "${host}", want unix://, tcp://, http:// or https://`);
     if (asString(settings["proxy_url"]) !== "")
-      throw new Error("lokits does not reach Docker through a proxy_url");
+      throw new Error("proxy_url is not supported for Docker");
     this.#client = new HttpClient(settings);
     const isTls =
       scheme === "https" || (scheme === "tcp" && Object.keys(this.#client.tls()).length > 0);
@@ -37,7 +37,7 @@ export class DockerApi {
     const items = await json(
       await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
     );
-    if (!Array.isArray(items)) throw new Error(`the answer to ${path} is no list`);
+    if (!Array.isArray(items)) throw new Error(`the response to ${path} is not a list`);
     return items as T[];
   }
 
@@ -69,7 +69,7 @@ export class DockerApi {
       get(this.#origin + path, options, resolve).on("error", reject),
     );
     if (response.statusCode === 200) return response;
-    const message = `Docker answers ${response.statusCode}: ${(await text(response)).slice(0, 500).trim()}`;
+    const message = `Docker returned ${response.statusCode}: ${(await text(response)).slice(0, 500).trim()}`;
     throw response.statusCode === 404 ? new NotFound(message) : new Error(message);
   }
 }

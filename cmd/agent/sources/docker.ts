@@ -49,7 +49,7 @@ export class DockerSource implements Source {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger, job, isOnce } = this.#deps;
     const failed = (error: string) =>
-      logger.log("error", "containers cannot be listed", { job: job.name, error });
+      logger.log("error", "failed to list containers", { job: job.name, error });
     const work = async () => {
       while (!signal.aborted) {
         await this.#refresh(signal);
@@ -80,7 +80,7 @@ export class DockerSource implements Source {
             ...(fault && { error: fault }),
           }),
           ...(streamLabels === undefined && {
-            dropped: "relabelling drops it, or leaves it no label",
+            dropped: "dropped by relabelling, or left without labels",
           }),
         };
       },
@@ -186,7 +186,7 @@ export class DockerSource implements Source {
     } catch (error) {
       if (signal.aborted || state.fault === errorMessage(error)) return;
       state.fault = errorMessage(error);
-      logger.log("error", "the log of a container cannot be read", {
+      logger.log("error", "failed to read container logs", {
         container: id,
         error: state.fault,
       });

@@ -52,7 +52,7 @@ export class FileDiscovery implements Discovery {
       const state = `${stat?.ino} ${stat?.size} ${stat?.mtimeMs}`;
       if (state === cached?.state) continue;
       const targets = await readTargets(path).catch((error) => {
-        this.#deps.logger.log("error", "a file of targets cannot be read", {
+        this.#deps.logger.log("error", "failed to read a targets file", {
           path,
           error: errorMessage(error),
         });

@@ -88,7 +88,7 @@ export class JournalSource implements Source {
     let errorOutput = "";
     const exit = once(child, "close").then(
       ([code]) => code as number | null,
-      (error: Error) => (errorOutput = `journalctl does not start: ${error.message}`),
+      (error: Error) => (errorOutput = `failed to start journalctl: ${error.message}`),
     );
     child.stderr.on("data", (chunk: Buffer) => (errorOutput = (errorOutput + chunk).slice(-1000)));
     this.#lastError = "";
@@ -104,7 +104,7 @@ export class JournalSource implements Source {
     // systemd 250 to 253 may require --boot=all, which much older versions do not support.
     if (/--boot.* with --merge/.test(errorOutput))
       this.#followFlags = ["--follow", "--merge", "--boot=all"];
-    if (code !== 0) throw new Error(errorOutput.trim() || `journalctl left with ${code}`);
+    if (code !== 0) throw new Error(errorOutput.trim() || `journalctl exited with ${code}`);
   }
 
   #processEntry(fields: JournalEntry): void {

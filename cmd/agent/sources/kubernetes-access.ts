@@ -70,7 +70,7 @@ function readKubeconfig(file: string): ApiAccess {
   if (url === "") throw new Error(`${file} has no current-context with a server`);
   if (nodeAt(user, "exec") ?? nodeAt(user, "auth-provider"))
     throw new Error(
-      `${file} signs in by a program, which lokits does not run; want a token or a certificate`,
+      `${file} uses a credential plugin, which is not supported; use a token or a certificate`,
     );
   const path = (name: string) => name && resolve(dirname(file), name);
   const pem = (key: string, node: YamlNode | undefined, name: string) => ({

@@ -73,7 +73,7 @@ export class KubernetesWatch<T extends KubernetesObject> {
     for await (const chunk of body ?? []) {
       const lines = (rest + decoder.decode(chunk as Uint8Array, { stream: true })).split("\n");
       rest = lines.pop()!;
-      if (rest.length > EVENT_CHARS_MAX) throw new Error("an event of the watch has no end");
+      if (rest.length > EVENT_CHARS_MAX) throw new Error("unterminated watch event");
       for (const line of lines) if (line.trim() !== "" && !this.#apply(JSON.parse(line))) return;
     }
   }
@@ -83,7 +83,7 @@ export class KubernetesWatch<T extends KubernetesObject> {
     if (type === "ERROR") {
       this.#resourceVersion = undefined;
       if (object.code === GONE) return false;
-      throw new Error(`the watch ends with ${object.code}: ${object.message}`);
+      throw new Error(`the watch failed with ${object.code}: ${object.message}`);
     }
     this.#resourceVersion = object.metadata.resourceVersion;
     if (type === "BOOKMARK") return true;

@@ -84,7 +84,7 @@ export class PodDiscovery implements Discovery {
   async run(signal: AbortSignal): Promise<void> {
     const { logger, job, isOnce } = this.#deps;
     const failed = (error: string) =>
-      logger.log("error", "Kubernetes cannot be asked", { job: job.name, error });
+      logger.log("error", "Kubernetes API request failed", { job: job.name, error });
     const watching = [...this.#pods, ...this.#nodes].map((watch) =>
       runWithBackoff(() => (isOnce ? watch.list(signal) : watch.follow(signal)), this.#deps, {
         signal,

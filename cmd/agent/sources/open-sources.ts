@@ -71,7 +71,7 @@ async function* openJobSources(deps: JobSourceDeps): AsyncGenerator<Source> {
   for (const config of docker) yield new (await import("./docker.ts")).DockerSource(config, deps);
   if (syslog === undefined && pushApi === undefined) return;
   if (deps.isOnce) {
-    deps.logger.log("warn", "a run that ends does not listen for lines", { job: deps.job.name });
+    deps.logger.log("warn", "listeners are not started in a one-shot run", { job: deps.job.name });
     return;
   }
   if (syslog !== undefined) yield await (await import("./syslog.ts")).openSyslog(deps);

@@ -91,7 +91,7 @@ async function runScenario(hook: Webhook, start: Start): Promise<void> {
   const before = await listAlerts();
   const count = sent().length;
   for (const ruler of [local, remote])
-    assert.match(ruler.log(), /rule groups at work" groups=[1-9]/);
+    assert.match(ruler.log(), /rule groups running" groups=[1-9]/);
 
   await local.stop("SIGKILL");
   // Forget the member, as an operator would, instead of waiting for its heartbeat to time out.

@@ -43,7 +43,7 @@ function readHttpHeaders(node: YamlNode | undefined): HttpHeader[] {
   if (node === undefined || (node.kind === "scalar" && node.tag === "null")) return [];
   const invalid = () =>
     new GoError(
-      "http_headers wants lists by header name: {X-Name: {values: [], secrets: [], files: []}}",
+      "http_headers expects lists by header name: {X-Name: {values: [], secrets: [], files: []}}",
     );
   if (node.kind !== "map") throw invalid();
   return node.entries.flatMap(({ key: name, value: lists }) => {

@@ -148,14 +148,16 @@ function parseScrapeConfig(item: Item, node: YamlNode | undefined): ScrapeConfig
   const jobName = asString(item["job_name"]);
   const unsupported = UNSUPPORTED_SOURCES.find((name) => nodeAt(node, name) !== undefined);
   if (unsupported !== undefined) {
-    throw new GoError(`scrape config "${jobName}" has ${unsupported}, which lokits does not have`);
+    throw new GoError(
+      `scrape config "${jobName}" has ${unsupported}, which lokits does not support`,
+    );
   }
   const role = asItems(item["kubernetes_sd_configs"])
     .map((value) => value["role"])
     .find((value) => value !== "pod");
   if (role !== undefined) {
     throw new GoError(
-      `scrape config "${jobName}" has the Kubernetes role "${role}", lokits has the role pod`,
+      `scrape config "${jobName}" has the Kubernetes role "${role}", only the role pod is supported`,
     );
   }
   const stages = nodeAt(node, "pipeline_stages");

@@ -8,17 +8,17 @@ import { type Key, keysIn, FLAGS as LOKI_FLAGS } from "../../config/keys.ts";
 import { AGENT_KEY_TREE } from "./config.ts";
 
 const PROCESS_FLAGS = {
-  "config.file": "promtail's configuration, or several by commas of which the first is taken",
-  "config.expand-env": "put environment variables into the text of the configuration file",
+  "config.file": "Promtail configuration file; of a comma-separated list, the first is used",
+  "config.expand-env": "expand environment variables in the configuration file",
   "check-syntax": "check the configuration and exit",
   "dry-run": "print what would be sent, and send nothing",
-  once: "send what files and the journal have now, and exit",
+  once: "send the current contents of files and the journal, then exit",
   inspect: "print what each stage of a pipeline changes",
   "print-config-stderr": "print the configuration on stderr before starting",
   "log-config-reverse-order": "log the configuration, last line first",
-  store: "bucket to write to, without a server, until every file was read",
+  store: "write directly to this bucket, and exit when all files are read",
   "store-config": "Loki's configuration, for the schema of --store",
-  "org-id": "tenant of lines that go into a bucket",
+  "org-id": "tenant for lines written to a bucket",
   version: "print the version and exit",
   help: "print the flags and exit",
   h: "print the flags and exit",

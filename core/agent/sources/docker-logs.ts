@@ -63,7 +63,9 @@ export class DockerLogs {
     if (bytes.length < HEADER_BYTES) return undefined;
     const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(4);
     if (bytes[0]! > 3 || size > LINE_BYTES_MAX)
-      throw new Corrupt(`a frame of stream ${bytes[0]} with ${size} bytes is none of Docker's`);
+      throw new Corrupt(
+        `a frame of stream ${bytes[0]} with ${size} bytes is not a valid Docker log frame`,
+      );
     if (bytes.length < HEADER_BYTES + size) return undefined;
     const part = this.#buffer.take(HEADER_BYTES + size).subarray(HEADER_BYTES);
     if (bytes[0] === 3) throw new Corrupt(rawText(part).trim());

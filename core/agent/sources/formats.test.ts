@@ -86,5 +86,5 @@ test("DockerLogs joins the parts of long lines, in frames and from a terminal", 
     `stdout 5 ${part}y`,
     "stdout 5 z",
   ]);
-  assert.throws(() => lines(`${frame(1, "a\n")}no frame at all`), /none of Docker's/);
+  assert.throws(() => lines(`${frame(1, "a\n")}no frame at all`), /not a valid Docker log frame/);
 });

@@ -60,7 +60,7 @@ function compileMetric(
   const fullName = (prefix || "promtail_custom_") + name;
   if (!VALID_NAME.test(fullName)) {
     const fields = { metric: fullName };
-    deps.logger.log("warn", "a metric is left out of /metrics: its name is none", fields);
+    deps.logger.log("warn", "a metric is omitted from /metrics: its name is invalid", fields);
   }
   const idleMs = parseIdleMs(settings.max_idle_duration);
   const { metrics } = deps;

@@ -51,7 +51,7 @@ function tryCompileTemplate(replace: string, deps: StageDeps): RenderTemplate | 
     return compileStageTemplate(replace, deps);
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
-    deps.logger.log("warn", "a replace stage does nothing: its template has a mistake", {
+    deps.logger.log("warn", "a replace stage is skipped: its template is invalid", {
       err: error.message,
     });
     return undefined;

@@ -126,7 +126,7 @@ export class Envelope {
     const labelMatches =
       size === this.header.length && this.header.every((byte, index) => byte === bytes[index]);
     if (!labelMatches && !this.#anyLabel)
-      throw new Corrupt("message of a cluster with another label");
+      throw new Corrupt("message from a cluster with another label");
     return bytes.subarray(size);
   }
 }

@@ -64,7 +64,7 @@ export async function joinWithRetry(
     if ((await joinOnce(deps)) > 0) break;
     if (tries === settings.triesMax) {
       const error = new Unavailable(`no memberlist member reached in ${tries} tries`);
-      logger.log("warn", "joining memberlist cluster failed, going on alone", { err: error });
+      logger.log("warn", "joining memberlist cluster failed, continuing alone", { err: error });
       onExhausted(error);
     }
   }

@@ -119,7 +119,7 @@ export class KeyValueStore implements GossipApplication {
       if (codec === undefined || key === "") return;
       this.#merge(key, codec, codec.decode(value), bytes);
     } catch (err) {
-      this.#logger.log("warn", "memberlist value not understood", { err });
+      this.#logger.log("warn", "failed to decode a memberlist value", { err });
     }
   }
 

@@ -70,7 +70,7 @@ export class Keyring {
       const text = new Uint8Array(plain);
       return version === 0 ? text.subarray(0, text.length - (text.at(-1) ?? 0)) : text;
     }
-    throw new Corrupt("message is encrypted with a key that is not in the ring");
+    throw new Corrupt("message is encrypted with a key that is not in the keyring");
   }
 }
 

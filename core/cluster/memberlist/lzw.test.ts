@@ -17,6 +17,6 @@ test("LZW round-trips, including across dictionary resets", () => {
 test("lzwDecompress() rejects oversized and corrupt input", () => {
   const bomb = lzwCompress(new Uint8Array(1_000_000));
   assert.throws(() => lzwDecompress(bomb, 1000), /more than 1000 bytes/);
-  assert.throws(() => lzwDecompress(bomb.subarray(0, 100), 1_000_000), /without an end/);
+  assert.throws(() => lzwDecompress(bomb.subarray(0, 100), 1_000_000), /no end code/);
   assert.throws(() => lzwDecompress(Uint8Array.of(0, 0xff, 0xff, 0xff), 1000), /LZW code/);
 });

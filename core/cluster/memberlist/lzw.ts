@@ -82,7 +82,7 @@ function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
       starts[last] = previous!.start;
       sizes[last] = previous!.size + 1;
     }
-    if (code > last) throw new Corrupt(`LZW code ${code}, of ${last}`);
+    if (code > last) throw new Corrupt(`invalid LZW code ${code}, the last is ${last}`);
     const start = size;
     size += code < CLEAR ? 1 : sizes[code]!;
     if (size > sizeMax) throw new TooLarge(`message unpacks to more than ${sizeMax} bytes`);
@@ -129,7 +129,7 @@ class BitReader {
 
   take(width: number): number {
     for (; this.#count < width; this.#count += 8) {
-      if (this.#at === this.#bytes.length) throw new Corrupt("LZW text without an end");
+      if (this.#at === this.#bytes.length) throw new Corrupt("LZW data has no end code");
       this.#bits |= this.#bytes[this.#at++]! << this.#count;
     }
     const code = this.#bits & ((1 << width) - 1);

@@ -113,9 +113,7 @@ export class GossipMember {
 
   setMeta(meta: Uint8Array): void {
     if (meta.length > META_SIZE_MAX)
-      throw new BadRequest(
-        `a member's description has ${meta.length} bytes, at most ${META_SIZE_MAX}`,
-      );
+      throw new BadRequest(`member metadata has ${meta.length} bytes, at most ${META_SIZE_MAX}`);
     this.#dispatch({ kind: "meta", meta });
   }
 
@@ -178,7 +176,7 @@ export class GossipMember {
         this.#streams
           .pushPull(effect.to, false)
           .catch((err) =>
-            logger.log("debug", "no exchange with memberlist member", { member: effect.to, err }),
+            logger.log("debug", "memberlist push/pull failed", { member: effect.to, err }),
           );
         break;
       case "user":
@@ -194,8 +192,8 @@ export class GossipMember {
         application.changed?.(change, node);
         break;
       }
-      case "refused":
-        logger.log("warn", "memberlist message rejected", { why: effect.why });
+      case "rejected":
+        logger.log("warn", "memberlist message rejected", { why: effect.reason });
         break;
     }
   }
@@ -229,7 +227,7 @@ export class GossipMember {
       this.#dispatch({ kind: "packet", from, messages });
     } catch (err) {
       meter.count("loki_memberlist_tcp_transport_packets_received_errors_total", 1);
-      logger.log("warn", "memberlist packet refused", { from, err });
+      logger.log("warn", "memberlist packet rejected", { from, err });
     } finally {
       this.#packets--;
     }

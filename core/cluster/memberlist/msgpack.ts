@@ -88,7 +88,7 @@ export class Unpacker {
           : typeByte === 0xdf
             ? this.#readUint(4)
             : undefined;
-    if (size === undefined) throw new Corrupt(`a map wanted at ${this.at - 1}, got ${typeByte}`);
+    if (size === undefined) throw new Corrupt(`expected a map at ${this.at - 1}, got ${typeByte}`);
     if (size > FIELDS_MAX) throw new Corrupt(`a map of ${size} fields, at most ${FIELDS_MAX}`);
     const fields = new Map<string, Value>();
     for (let index = 0; index < size; index++) {

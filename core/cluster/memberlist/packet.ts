@@ -95,7 +95,7 @@ function unwrap(
   budget: { bytes: number; messages: number },
 ): GossipMessage[] {
   if (budget.messages-- === 0) throw new Corrupt(`packet has more than ${MESSAGES_MAX} messages`);
-  if (depth > DEPTH_MAX) throw new Corrupt("messages wrapped too often");
+  if (depth > DEPTH_MAX) throw new Corrupt("messages are nested too deeply");
   switch (bytes[0]) {
     case TYPE.crc: {
       const rest = bytes.subarray(5);

@@ -68,7 +68,7 @@ export type GossipEvent =
       readonly messages: readonly GossipMessage[];
     }
   /** The member list from a push/pull. */
-  | { readonly kind: "told"; readonly nodes: readonly NodeInfo[] }
+  | { readonly kind: "remoteState"; readonly nodes: readonly NodeInfo[] }
   | { readonly kind: "broadcast"; readonly broadcast: Broadcast }
   /** This member's metadata has changed. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
@@ -90,7 +90,7 @@ export type GossipEffect =
       readonly node: GossipNode;
     }
   /** A message was rejected. */
-  | { readonly kind: "refused"; readonly why: string };
+  | { readonly kind: "rejected"; readonly reason: string };
 
 type Draft<T> = { -readonly [Key in keyof T]: T[Key] };
 

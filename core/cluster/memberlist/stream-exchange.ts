@@ -48,9 +48,9 @@ export class StreamExchange {
   }
 
   #mergeRemoteState(message: StreamMessage, from: string): void {
-    if (message.kind !== "pushPull") throw new BadRequest(`${from} answers with ${message.kind}`);
+    if (message.kind !== "pushPull") throw new BadRequest(`${from} responded with ${message.kind}`);
     const { nodes, userState } = message.state;
-    this.#deps.onEvent({ kind: "told", nodes });
+    this.#deps.onEvent({ kind: "remoteState", nodes });
     if (userState.length > 0) this.#deps.application.merge(userState);
   }
 
@@ -71,9 +71,7 @@ export class StreamExchange {
         if (message.node === "" || message.node === this.#deps.self.name)
           await writeMessage(stream, ack, this.#deps, true);
       } else if (message.kind === "user") application.handleMessage(message.payload);
-    }).catch((err) =>
-      logger.log("warn", "memberlist conversation failed", { from: stream.from, err }),
-    );
+    }).catch((err) => logger.log("warn", "memberlist stream failed", { from: stream.from, err }));
     this.#streams--;
   }
 
@@ -101,11 +99,12 @@ export async function fetchMemberState(
   try {
     await writeMessage(stream, { kind: "pushPull", state: EMPTY_STATE }, options);
     const response = await readMessage(stream, options, true).catch((cause) => {
-      const hint = "it is no member of memberlist, or its cluster has another label or secret";
+      const hint = "it is not a memberlist member, or its cluster has another label or secret";
       throw new Unavailable(`${address} does not answer: ${hint}`, { cause });
     });
     if (response.kind === "pushPull") return response.state;
-    const text = response.kind === "error" ? response.text : `an answer of type ${response.kind}`;
+    const text =
+      response.kind === "error" ? response.text : `unexpected response of type ${response.kind}`;
     throw new BadRequest(`${address} says: ${text}`);
   } finally {
     stream.close();

@@ -41,7 +41,7 @@ export async function readMessage(
   for (;;) {
     while (buffer.size < neededBytes) {
       const chunk = await stream.read();
-      if (chunk === undefined) throw new Unavailable(`${stream.from} broke off a conversation`);
+      if (chunk === undefined) throw new Unavailable(`${stream.from} closed the stream early`);
       buffer.raw(chunk);
     }
     try {
@@ -50,7 +50,7 @@ export async function readMessage(
       if (!(error instanceof IncompleteInput)) throw error;
       neededBytes = Math.max(buffer.size + 1, error.size);
       if (neededBytes > MESSAGE_BYTES_MAX)
-        throw new Corrupt(`${stream.from} says more than ${MESSAGE_BYTES_MAX} bytes`);
+        throw new Corrupt(`${stream.from} sent more than ${MESSAGE_BYTES_MAX} bytes`);
     }
   }
 }
@@ -74,7 +74,6 @@ function decodePlain(bytes: Uint8Array): StreamMessage {
     return { kind: "user", payload: reader.take(reader.map().number("UserMsgLen")).slice() };
   }
   const message = decodeMessage(bytes);
-  if (message === undefined)
-    throw new Corrupt(`unknown message type ${bytes[0]} in a conversation`);
+  if (message === undefined) throw new Corrupt(`unknown message type ${bytes[0]} in a stream`);
   return message;
 }

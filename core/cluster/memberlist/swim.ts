@@ -87,7 +87,7 @@ export function step(
     case "packet":
       for (const message of event.messages) handleMessage(context, message, event.from);
       break;
-    case "told":
+    case "remoteState":
       mergeNodes(context, event.nodes);
       break;
     case "broadcast":
@@ -143,7 +143,7 @@ function handleMessage(context: StepContext, message: GossipMessage, from: PeerA
       context.effects.push({ kind: "user", payload: message.payload });
       break;
     case "error":
-      context.effects.push({ kind: "refused", why: `${from} says: ${message.text}` });
+      context.effects.push({ kind: "rejected", reason: `${from} says: ${message.text}` });
       break;
   }
 }
@@ -393,9 +393,9 @@ function handleStateMessage(context: StepContext, message: Alive | SuspectOrDead
  * it.
  */
 function mergeNodes(context: StepContext, nodes: readonly NodeInfo[]): void {
-  const why = findVersionConflict([...context.state.nodes.values(), ...nodes]);
-  if (why !== undefined) {
-    context.effects.push({ kind: "refused", why });
+  const reason = findVersionConflict([...context.state.nodes.values(), ...nodes]);
+  if (reason !== undefined) {
+    context.effects.push({ kind: "rejected", reason });
     return;
   }
   for (const { name, state, ...node } of nodes) {
@@ -425,8 +425,8 @@ function handleAlive(context: StepContext, alive: Alive): void {
   const isMoved =
     current !== undefined && toDialAddress(current.address) !== toDialAddress(alive.address);
   if (isMoved && !mayMove(context, current)) {
-    const why = `${alive.node} is ${current.address}, not ${alive.address}`;
-    effects.push({ kind: "refused", why });
+    const reason = `${alive.node} is ${current.address}, not ${alive.address}`;
+    effects.push({ kind: "rejected", reason });
     return;
   }
   const incarnation = current?.incarnation ?? -1;

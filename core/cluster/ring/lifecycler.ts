@@ -163,7 +163,7 @@ export class Lifecycler implements RingMembership {
       this.#checkDuplicateId();
       // Keep trying after a failure, so that the instance is healthy again once the store recovers.
       await this.#put((members) => this.#buildEntry(members)).catch((err) =>
-        logger.log("warn", "no heartbeat written", { ring: this.#deps.key, err }),
+        logger.log("warn", "failed to write the ring heartbeat", { ring: this.#deps.key, err }),
       );
     }
   }
@@ -220,7 +220,7 @@ export class Lifecycler implements RingMembership {
       ({ id, heartbeatSeconds }) => id !== self.id && heartbeatSeconds * 1000 < sinceMs,
     );
     for (const { id } of unhealthy)
-      logger.log("warn", "forgetting a silent instance", { ring: key, instance: id });
+      logger.log("warn", "forgetting an unhealthy instance", { ring: key, instance: id });
     return unhealthy.length === 0
       ? members
       : removeMembers(

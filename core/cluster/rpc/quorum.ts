@@ -31,7 +31,7 @@ export function unaryCall<Q, A>(method: Method<unknown, Q, A, unknown>, request:
 
 const RETRY_MS = 500;
 const HEDGE_MS = 2000;
-const NOT_NEEDED = new Unavailable("others have answered");
+const NOT_NEEDED = new Unavailable("quorum already reached");
 
 export class Quorum {
   /** Ids of the members to call first. All are called at once if these are no quorum. */

@@ -40,7 +40,7 @@ export function decodePlain(bytes: Uint8Array): unknown {
     if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes follow the last column`);
     return value;
   } catch (cause) {
-    throw new Corrupt(`${bytes.length} bytes that are no plain data`, { cause });
+    throw new Corrupt(`${bytes.length} bytes are not valid plain data`, { cause });
   }
 }
 
@@ -58,7 +58,8 @@ function toJson(value: unknown, columns: Uint8Array[]): unknown {
       columns.push(new Uint8Array(value.buffer, value.byteOffset, value.byteLength)) - 1,
     ];
   }
-  if (Object.getPrototypeOf(value) !== Object.prototype) throw new Bug(`${value} is no plain data`);
+  if (Object.getPrototypeOf(value) !== Object.prototype)
+    throw new Bug(`${value} is not plain data`);
   return mapValues(value, (field) => toJson(field, columns));
 }
 
@@ -70,7 +71,7 @@ function fromJson(json: unknown, takeColumn: (index: unknown) => Uint8Array): un
   if (kind === "undefined") return undefined;
   if (kind === "bigint") return BigInt(first);
   if (kind === "number") return Number(first);
-  if (!Object.hasOwn(COLUMNS, kind)) throw new Corrupt(`there is no kind ${kind}`);
+  if (!Object.hasOwn(COLUMNS, kind)) throw new Corrupt(`unknown kind ${kind}`);
   // Copy, because a typed array must be aligned to its element size.
   return new COLUMNS[kind as keyof typeof COLUMNS](Uint8Array.from(takeColumn(first)).buffer);
 }

@@ -32,7 +32,7 @@ export function encodeVersionedJson(fields: JsonRecord): Uint8Array {
 export function parseVersionedJson(text: string): JsonRecord {
   const [, body, sum] = CHECKSUM_PATTERN.exec(text) ?? [];
   if (body !== undefined && computeChecksum(body) !== sum) {
-    throw new Corrupt(`its checksum is ${sum}, of its bytes ${computeChecksum(body)}`);
+    throw new Corrupt(`its checksum is ${sum}, but the content hashes to ${computeChecksum(body)}`);
   }
   const fields = parseObject(text);
   const { version = VERSION } = fields;
@@ -58,11 +58,11 @@ function parseObject(text: string): JsonRecord {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw new Corrupt(`${text.length} characters that are no JSON`, { cause: error });
+    throw new Corrupt(`${text.length} characters of invalid JSON`, { cause: error });
   }
   if (typeof value === "object" && value !== null && !Array.isArray(value))
     return value as JsonRecord;
-  throw new Corrupt("JSON that is no object");
+  throw new Corrupt("JSON value is not an object");
 }
 
 function computeChecksum(text: string): string {

@@ -144,7 +144,7 @@ function readDescriptor(cursor: ByteCursor): {
   if (flags >>> 6 !== 1 || flags & RESERVED) throw new Corrupt(`lz4 frame flags are ${flags}`);
   if (blockId < 4) throw new Corrupt(`lz4 block size is number ${blockId}`);
   const declared = flags & CONTENT_SIZE ? cursor.u32le() + 2 ** 32 * cursor.u32le() : undefined;
-  if (flags & DICTIONARY) throw new Corrupt(`lz4 frame wants dictionary ${cursor.u32le()}`);
+  if (flags & DICTIONARY) throw new Corrupt(`lz4 frame requires dictionary ${cursor.u32le()}`);
   const want = headerChecksum(cursor.bytes, start, cursor.at);
   const got = cursor.u8();
   if (got !== want) throw new Corrupt(`lz4 header checksum is ${got}, not ${want}`);

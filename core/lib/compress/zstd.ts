@@ -116,7 +116,7 @@ function readHeader(cursor: ByteCursor): {
   if (descriptor & 0x08) throw new Corrupt(`zstd frame descriptor is ${descriptor}`);
   const windowByte = single ? 0 : cursor.u8();
   const dictionary = littleEndian(cursor, [0, 1, 2, 4][descriptor & 3]!);
-  if (dictionary !== 0) throw new Corrupt(`zstd frame wants dictionary ${dictionary}`);
+  if (dictionary !== 0) throw new Corrupt(`zstd frame requires dictionary ${dictionary}`);
   const sizeBytes = [single ? 1 : 0, 2, 4, 8][descriptor >>> 6]!;
   const size = littleEndian(cursor, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
   const base = 2 ** (10 + (windowByte >>> 3));

@@ -156,7 +156,7 @@ export class AlertEvaluator {
       }
       for (const [pastMatches, atMs] of history) updatePending(alerts, pastMatches, atMs);
     } catch (err) {
-      logger.log("warn", "the time before the restart is not looked at", {
+      logger.log("warn", "failed to evaluate the period before the restart", {
         user: group.tenant,
         name: rule.alert,
         err,
@@ -177,7 +177,7 @@ export class AlertEvaluator {
         if (clock.ticksMs() > untilMs) break;
       }
     } catch (err) {
-      logger.log("warn", "the lines of an alert are not found", {
+      logger.log("warn", "failed to fetch sample lines for an alert", {
         user: group.tenant,
         name: this.#alertingRule.rule.alert,
         err,

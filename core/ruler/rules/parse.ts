@@ -31,7 +31,7 @@ export function readRuleFile(text: string, { mayNameNamespace = false } = {}): R
       ...START,
       kind: "value",
       text: "EOF",
-      advice: "a file without rules says `groups: []`",
+      advice: "a file without rules must contain `groups: []`",
     });
   }
   const file = yaml.fields(

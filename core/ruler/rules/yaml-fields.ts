@@ -24,7 +24,7 @@ type OptionalNode = YamlNode | undefined;
 
 /** Unquoted selectors and templates look like YAML flow mappings. */
 const UNQUOTED = /: +\{\{|expr: +(\{|[^'"].*: )/;
-const QUOTE_HINT = `a text that begins with { or has ": " in it needs single quotes`;
+const QUOTE_HINT = `a string that begins with { or contains ": " needs single quotes`;
 
 export class YamlFields {
   readonly problems: RuleProblem[];
@@ -59,7 +59,7 @@ export class YamlFields {
         const suggestion = nearest(key, names);
         const advice =
           suggestion === undefined
-            ? `known are ${names.join(", ")}`
+            ? `valid fields are ${names.join(", ")}`
             : `did you mean ${suggestion}?`;
         this.problems.push({
           ...place,

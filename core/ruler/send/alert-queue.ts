@@ -63,7 +63,7 @@ export class AlertQueue {
       this.#sending,
     );
     this.#closed.abort();
-    this.#drop([...this.#pending.values()], "the receiver is left");
+    this.#drop([...this.#pending.values()], "the notifier was stopped");
   }
 
   async #send(): Promise<void> {

@@ -81,7 +81,7 @@ export function readAlertTargets(config: Config): AlertTarget[] {
     const { host } = new URL(endpoint.url);
     if (isService && !/^_[^.]+\._[^.]+\./.test(host)) {
       throw new BadRequest(
-        `with discovery the host is a name of SRV records, _port._tcp.service; it is ${host}`,
+        `with discovery the host must be an SRV name, _port._tcp.service; got ${host}`,
       );
     }
     return {

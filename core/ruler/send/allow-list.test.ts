@@ -82,6 +82,6 @@ test("the cloud identity of the ruler never reaches a tenant's own target", () =
     "azuread.cloud",
   ]) {
     assert.deepEqual(restrict({ [key]: "x" }, {}), {});
-    assert.throws(() => restrict({}, { [key]: "x" }), /needs its own|no identity/);
+    assert.throws(() => restrict({}, { [key]: "x" }), /needs its own|not select an identity/);
   }
 });

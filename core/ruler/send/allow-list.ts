@@ -35,11 +35,11 @@ export function restrictTarget<T extends Target>(
   const keys = Object.keys(endpoint.http);
   const file = keys.find((key) => FILE.test(key) && !isInherited(key));
   if (file !== undefined)
-    throw new BadRequest(`${file}: with ruler.allowed_targets overrides may name no file`);
+    throw new BadRequest(`${file}: with ruler.allowed_targets overrides may not reference files`);
   const identity = keys.find((key) => IDENTITY.test(key) && !isInherited(key));
   if (identity !== undefined)
     throw new BadRequest(
-      `${identity}: with ruler.allowed_targets overrides may choose no identity`,
+      `${identity}: with ruler.allowed_targets overrides may not select an identity`,
     );
   const operatorUrls = operators.flatMap((operator) => listContactedUrls(operator.endpoint));
   const tenantUrls = listContactedUrls(endpoint).filter((url) => !operatorUrls.includes(url));

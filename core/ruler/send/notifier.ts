@@ -98,7 +98,7 @@ export class Notifier {
             address.includes(":") ? `[${address}]` : address,
           ),
     ).catch(
-      (err) => void logger.log("warn", "Alertmanagers are not found", { name: hostname, err }),
+      (err) => void logger.log("warn", "Alertmanager discovery failed", { name: hostname, err }),
     );
     const urls =
       hosts?.map((host) => Object.assign(new URL(endpoint.url), { host }).href) ??

@@ -121,7 +121,8 @@ function authenticationProblem(values: Item): string | undefined {
     return `at most one of ${methods.join(" and ")} must be configured`;
   if (!values["sigv4.access_key"] !== !values["sigv4.secret_key"])
     return "sigv4 needs both access_key and secret_key, or neither";
-  if (!/^[\w-]*$/.test(String(values["sigv4.region"] ?? ""))) return "sigv4.region is no region";
+  if (!/^[\w-]*$/.test(String(values["sigv4.region"] ?? "")))
+    return "sigv4.region is not a valid region";
   return missingKeys(values, "oauth2", ["client_id", "token_url"]);
 }
 

@@ -112,10 +112,14 @@ export class WriteQueue {
   }
 
   #diskFailed(err: unknown): void {
-    this.#deps.logger.log("error", "ruler.wal.dir fails, samples wait in memory", {
-      ...this.#labels,
-      err,
-    });
+    this.#deps.logger.log(
+      "error",
+      "failed to write to ruler.wal.dir, buffering samples in memory",
+      {
+        ...this.#labels,
+        err,
+      },
+    );
   }
 
   async #send(): Promise<void> {
@@ -163,7 +167,7 @@ export class WriteQueue {
     if (ageMaxMs > 0 && this.#deps.clock.nowMs() - spooled.atMs > ageMaxMs)
       throw new Error("they are older than ruler.wal.max_age");
     if (this.#spool.size > SPOOL_BYTES_MAX)
-      throw new Error(`more than ${SPOOL_BYTES_MAX} bytes wait`);
+      throw new Error(`more than ${SPOOL_BYTES_MAX} bytes are pending`);
     const customHeaders = Object.entries(this.target.headers).map(([name, value]) => [
       name.toLowerCase(),
       value,

@@ -51,7 +51,7 @@ export function readWriteTargets(config: Config): WriteTarget[] {
   const blockAt = (path: string): Item => {
     const value = config.value(path) || {};
     if (isBlock(value)) return value;
-    throw new BadRequest(`${path}: want a block of keys`);
+    throw new BadRequest(`${path}: expected a mapping`);
   };
   const single = blockAt("ruler.remote_write.client");
   const clients = {

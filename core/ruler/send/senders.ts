@@ -29,7 +29,7 @@ export class Senders {
     const { disk, logger } = this.#deps;
     const found = await disk
       .folders("")
-      .catch((err) => void logger.log("error", "ruler.wal.dir is not read", { err }));
+      .catch((err) => void logger.log("error", "failed to read ruler.wal.dir", { err }));
     if (this.#isClosed) return;
     for (const tenant of found?.folders.flatMap((name) => storedTenant(name) ?? []) ?? [])
       this.#getQueues(tenant);

@@ -38,7 +38,7 @@ test("an invalid target is rejected with its key", async () => {
   for (const [ruler, expected] of [
     [{ alertmanager_url: "am.test:9093" }, /ruler.alertmanager_url: want an address/],
     [{ webhook_url: "http://169.254.169.254/" }, /ruler.webhook_url: .* metadata address/],
-    [{ enable_alertmanager_discovery: true }, /name of SRV records/],
+    [{ enable_alertmanager_discovery: true }, /must be an SRV name/],
     [{ alert_relabel_configs: [{ acton: "drop" }] }, /ruler.alert_relabel_configs: field acton/],
     [remoteWrite({ proxy_url: "http://169.254.1.1" }), /clients.c.url: .* metadata address/],
     [remoteWrite({ remote_timeout: "soon" }), /clients.c.remote_timeout: not a valid duration/],

@@ -29,7 +29,7 @@ export function parseTargetUrl(text: string): URL {
     throw new BadRequest("want an address that begins with http:// or https://");
   const url = new URL(text);
   if (isMetadata(url.hostname))
-    throw new BadRequest(`${url.hostname} is a cloud's metadata address, and no target`);
+    throw new BadRequest(`${url.hostname} is a cloud metadata address and is not allowed`);
   return url;
 }
 
@@ -42,7 +42,7 @@ export async function checkResolved(text: string, resolver: Resolver): Promise<v
   const addresses = await resolver.addresses(hostname.replace(/^\[|\]$/g, "")).catch(() => []);
   const found = addresses.find(isMetadata);
   if (found !== undefined)
-    throw new BadRequest(`${hostname} stands for ${found}, a cloud's metadata address`);
+    throw new BadRequest(`${hostname} resolves to ${found}, a cloud metadata address`);
 }
 
 /** Entries are `host`, `host:port` and `*.domain`. Without any, all are allowed. */

@@ -21,7 +21,7 @@ export class UntypedBlock {
   constructor(path: string, ...layers: readonly (Value | undefined)[]) {
     this.path = path;
     const present = layers.filter((layer) => layer !== undefined && layer !== "");
-    if (!present.every(isBlock)) throw new BadRequest(`${path}: want a block of keys`);
+    if (!present.every(isBlock)) throw new BadRequest(`${path}: expected a mapping`);
     this.values = Object.fromEntries(present.flatMap((layer) => flatten(layer, "")));
   }
 
@@ -100,7 +100,7 @@ function relabelConfig(rule: Item): RelabelConfig {
     if (key === "modulus" && Number.isSafeInteger(value)) return [key, value];
     if (key === "source_labels" && Array.isArray(value)) return [key, value.map(String)];
     throw new BadRequest(
-      `field ${key} is none of ${RELABEL_STRING_KEYS.join(", ")}, a number modulus, a list source_labels`,
+      `field ${key} is not one of ${RELABEL_STRING_KEYS.join(", ")}, a number modulus, a list source_labels`,
     );
   });
   return Object.fromEntries(fields);

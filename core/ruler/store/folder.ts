@@ -139,7 +139,7 @@ export function validateNamespace(namespace: string): string {
   const fits = utf8Size(namespace) <= NAME_BYTES_MAX;
   if (fits && LEFTOVER.test(namespace))
     throw new BadRequest(
-      `invalid namespace ${quote(namespace)}: in a folder of rules such a file is taken for an editor's, and not read`,
+      `invalid namespace ${quote(namespace)}: in a folder of rules such a name is skipped as an editor's temporary file`,
     );
   let name = namespace;
   while (fits && /%[\da-f]{2}/i.test(name)) {

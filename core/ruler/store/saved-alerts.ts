@@ -49,7 +49,7 @@ export class SavedAlerts {
       return group;
     } catch (err) {
       this.#isNewerVersion = err instanceof UnknownVersion;
-      this.#deps.logger.log("warn", "the alerts of a group are not restored", {
+      this.#deps.logger.log("warn", "failed to restore a group's alerts", {
         key: this.#key,
         err,
       });
@@ -81,7 +81,7 @@ export class SavedAlerts {
       else await objects.put(this.#key, encodeSaved(group));
       this.#stored = { states, atMs };
     } catch (err) {
-      logger.log("warn", "the alerts of a group are not saved", { key: this.#key, err });
+      logger.log("warn", "failed to save a group's alerts", { key: this.#key, err });
     }
   }
 }

@@ -116,7 +116,7 @@ export class Expander {
 
   #run(text: string, data: Value): string {
     if (this.#outputChars > TEXT_MAX)
-      throw new GoError(`the templates of one rule may make ${TEXT_MAX} characters`);
+      throw new GoError(`the templates of one rule may produce at most ${TEXT_MAX} characters`);
     const source = this.#sources.get(text) ?? parseSource(this.#deps.alert, VARIABLES + text);
     this.#sources.set(text, source);
     const timeNs = msToNs(this.#deps.timeMs);
@@ -137,6 +137,6 @@ export class Expander {
     if (result instanceof GoError) throw result;
     if (result !== undefined) return result;
     if (this.#queryResults.size < QUERIES_MAX) throw new QueryNeeded(query);
-    throw new GoError(`the templates of one rule may ask ${QUERIES_MAX} different queries`);
+    throw new GoError(`the templates of one rule may run at most ${QUERIES_MAX} different queries`);
   }
 }

@@ -77,7 +77,7 @@ export async function* formatOpenMetrics(
     count += fragment.times.length;
     if (count > POINTS_MAX)
       throw new BadRequest(
-        `${name} has more than ${POINTS_MAX} samples: take a shorter time, or --remote-write`,
+        `${name} has more than ${POINTS_MAX} samples: use a shorter time range, or --remote-write`,
       );
     const key = labelsKey(fragment.labels);
     const before = bySeries.get(key) ?? [];

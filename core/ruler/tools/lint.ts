@@ -51,7 +51,7 @@ export function lintRules(
 function* lintRule(rule: Rule, intervalMs: number): Generator<string> {
   const expr = parseRuleQuery(rule.expr);
   if (expr.kind === "log") {
-    yield "a log query gives no numbers, so every evaluation fails: count its lines with count_over_time(… [5m])";
+    yield "a log query returns no samples, so every evaluation fails: count its lines with count_over_time(… [5m])";
     return;
   }
   const range = longestRange(expr);
@@ -66,8 +66,8 @@ function* lintRule(rule: Rule, intervalMs: number): Generator<string> {
     yield "without lines there is no series, not a 0, so this never fires: use absent_over_time";
   for (const [name, text] of rule.labels) {
     if (/\$value\b|\.Value\b/.test(text) && !/\bif\b/.test(text))
-      yield `label ${name} has the value, so each new value is a new alert: make it an annotation`;
-    if (/\.Lines\b/.test(text)) yield `label ${name}: .Lines is there in annotations only`;
+      yield `label ${name} contains the value, so each new value is a new alert: make it an annotation`;
+    if (/\.Lines\b/.test(text)) yield `label ${name}: .Lines is available only in annotations`;
   }
   const kept = resultLabels(expr);
   const texts = [...rule.labels, ...rule.annotations].map(([, text]) => text).join(" ");

@@ -24,7 +24,8 @@ export function createMemoryQuerier(lines: readonly InputLine[], clock: Clock): 
     if (byStream.get(key)?.push(line) === undefined) byStream.set(key, [line]);
   }
   const all = [...byStream.values()].map(toStreamSpans);
-  const unsupported = () => Promise.reject(new Bug("rules ask for lines, not for the index"));
+  const unsupported = () =>
+    Promise.reject(new Bug("index queries are not supported in rule tests"));
   const source: LogSource = {
     streams: async ({ matchers }) => {
       const compiled = matchers.map(compileMatcher);

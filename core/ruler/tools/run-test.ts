@@ -110,7 +110,7 @@ async function runCheck(
     }
   }
   if (runs.some(({ state }) => atMs / state.intervalMs > EVALUATIONS_MAX))
-    return `a test may take ${EVALUATIONS_MAX} evaluations`;
+    return `a test may run at most ${EVALUATIONS_MAX} evaluations`;
   for (const run of runs) await run.until(atMs);
   const rules = runs.flatMap(({ state }) => state.rules).filter(({ rule }) => rule[kind] === name);
   if (rules.length === 0) return "there is no such rule";

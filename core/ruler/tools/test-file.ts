@@ -68,7 +68,7 @@ const STATES = { exp_alerts: "firing", exp_pending: "pending", exp_resolved: "re
 
 export function readTestFile(text: string): TestFile {
   const yaml = new YamlFields(text, { isStrict: true });
-  const file = yaml.fields(yaml.root, "file of tests", [
+  const file = yaml.fields(yaml.root, "test file", [
     "rule_files",
     "groups",
     "evaluation_interval",
@@ -78,7 +78,7 @@ export function readTestFile(text: string): TestFile {
   const tests = yaml.list(file.tests, "tests").map((node) => readTest(yaml, node, intervalMs));
   if (tests.length === 0 && yaml.problems.length === 0)
     yaml.report({ line: 1, column: 1 }, "the file has no tests");
-  const ruleFiles = yaml.list(file.rule_files, "names of files").map((node) => yaml.text(node));
+  const ruleFiles = yaml.list(file.rule_files, "file names").map((node) => yaml.text(node));
   return {
     ruleFiles,
     groups: new GroupReader(yaml, text).groups(file.groups),
@@ -226,7 +226,9 @@ export function parseCounts(text: string): number[] {
   for (const word of text.trim().split(/\s+/)) {
     const [, first, change = "0", times] = /^(\d+|_)(?:([+-]\d+)?x(\d+))?$/.exec(word) ?? [];
     if (first === undefined)
-      throw new BadRequest(`${quote(word)} is no count: want such as 3, 3x5, 1+2x5 or _x5`);
+      throw new BadRequest(
+        `${quote(word)} is not a valid count: use a form such as 3, 3x5, 1+2x5 or _x5`,
+      );
     const length = first === "_" ? Number(times ?? 1) : Number(times ?? 0) + 1;
     if (counts.length + length > LINES_MAX) throw new BadRequest(TOO_MANY);
     for (let step = 0; step < length; step++)

@@ -48,9 +48,9 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     (await (await setUpReducedRetention()).objects.get(RETENTION_POLICY_KEY))!,
   );
   for (const [text, reason] of [
-    ["", /no JSON/],
-    [valid.slice(0, valid.length / 2), /no JSON/],
-    ["null", /no object/],
+    ["", /invalid JSON/],
+    [valid.slice(0, valid.length / 2), /invalid JSON/],
+    ["null", /not an object/],
     ['{"tenants":[],"sizeBytes":0}', /tenants: \[\] is no object/],
     ['{"tenants":{"t":{"period":5,"streams":[]}},"sizeBytes":0}', /periodMs is undefined/],
     [valid.replace("2592", "1592"), /its checksum is/],

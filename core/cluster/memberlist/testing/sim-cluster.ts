@@ -53,8 +53,8 @@ export class SimCluster {
       const nodes = [...this.members.get(address)!.nodes.values()];
       return decodePushPull(encodePushPull({ join: true, nodes, userState: NO_BYTES })).nodes;
     });
-    this.dispatch(to, { kind: "told", nodes: nodeLists[0]! });
-    this.dispatch(from, { kind: "told", nodes: nodeLists[1]! });
+    this.dispatch(to, { kind: "remoteState", nodes: nodeLists[0]! });
+    this.dispatch(from, { kind: "remoteState", nodes: nodeLists[1]! });
   }
 
   broadcast(from: string, broadcast: Broadcast): void {

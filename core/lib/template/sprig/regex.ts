@@ -1,4 +1,4 @@
-/** Sprig's functions with regular expressions. Those that begin with `must` fail where the others do nothing. */
+/** Sprig's functions with regular expressions. */
 
 import { GoError } from "../../go/go-error.ts";
 import { quote } from "../../go/quote.ts";
