@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { GrpcDialer } from "../../adapters/cluster/grpc/dialer.ts";
 import { openTcpTransport } from "../../adapters/cluster/memberlist/tcp.ts";
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { Envelope } from "../../core/cluster/memberlist/envelope.ts";
 import { fetchMemberState } from "../../core/cluster/memberlist/stream-exchange.ts";
@@ -104,7 +105,7 @@ async function assertClosed(): Promise<void> {
     dialTimeoutMs: 60_000,
     writeTimeoutMs: 60_000,
   });
-  const plain = { envelope: new Envelope({ label: "" }), compress: true };
+  const plain = { envelope: new Envelope({ label: "" }), compress: true, clock: systemClock };
   await assert.rejects(
     fetchMemberState(transport, `127.0.0.1:${port + 2}`, plain),
     /does not answer/,

@@ -73,6 +73,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
       const { userState } = await fetchMemberState(transport, address, {
         envelope,
         compress: true,
+        clock: runtime.clock,
       });
       return [...unresolved, ...checkState(config, userState)];
     } catch (error) {

@@ -95,7 +95,11 @@ async function fetchState(addresses: readonly string[], envelope: Envelope): Pro
   let failure: unknown;
   for (const address of addresses) {
     try {
-      return await fetchMemberState(transport, address, { envelope, compress: true });
+      return await fetchMemberState(transport, address, {
+        envelope,
+        compress: true,
+        clock: runtime.clock,
+      });
     } catch (error) {
       failure = error;
     }

@@ -88,17 +88,20 @@ export class StreamExchange {
 
 // Fetches a member's full state with an empty push/pull, without joining the cluster.
 
+const FETCH_TIMEOUT_MS = 10_000;
 const EMPTY_STATE: PushPull = { join: false, nodes: [], userState: new Uint8Array() };
 
 export async function fetchMemberState(
   transport: Pick<GossipTransport, "dial">,
   address: string,
-  options: StreamOptions,
+  options: StreamOptions & { readonly clock: Clock },
 ): Promise<PushPull> {
   const stream = await transport.dial(address);
   try {
     await writeMessage(stream, { kind: "pushPull", state: EMPTY_STATE }, options);
-    const response = await readMessage(stream, options, true).catch((cause) => {
+    const timeout = { clock: options.clock, ms: FETCH_TIMEOUT_MS };
+    const read = () => readMessage(stream, options, true);
+    const response = await withTimeout(timeout, read).catch((cause) => {
       const hint = "it is not a memberlist member, or its cluster has another label or secret";
       throw new Unavailable(`${address} does not answer: ${hint}`, { cause });
     });

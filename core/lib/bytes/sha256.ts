@@ -1,6 +1,6 @@
 /**
  * Synchronous SHA-256 (FIPS 180-4). For the short strings of an index, WebCrypto's promise costs
- * ten times as much as the digest.
+ * ten times as much as the digest, and @noble/hashes is about ten times slower too.
  */
 
 const BLOCK_SIZE = 64;

@@ -56,16 +56,20 @@ export async function forEachConcurrent<T>(
   const stopped = () => failures.length > 0 || signal?.aborted === true;
 
   let isComplete = true;
-  for await (const item of items) {
-    while (active > 0 && (active >= width || bytes + sizeOf(item) > bytesMax) && !stopped())
-      await changed();
-    if (stopped()) {
-      isComplete = false;
-      break;
+  try {
+    for await (const item of items) {
+      while (active > 0 && (active >= width || bytes + sizeOf(item) > bytesMax) && !stopped())
+        await changed();
+      if (stopped()) {
+        isComplete = false;
+        break;
+      }
+      const entry = { item, done: false };
+      queue.push(entry);
+      void start(entry);
     }
-    const entry = { item, done: false };
-    queue.push(entry);
-    void start(entry);
+  } catch (error) {
+    failures.push(error);
   }
   while (active > 0) await changed();
   if (failures.length > 0) throw failures[0];

@@ -140,3 +140,10 @@ test("printPromDuration() uses years and weeks only for exact multiples", () => 
   check(1_500_000_000n, "1s500ms");
   check(999_999n, "0s");
 });
+
+test("the name of an Object.prototype member is not a duration unit", () => {
+  for (const text of ["1constructor", "1toString", "1h1__proto__"]) {
+    assert.equal(goDurationSeconds(text), undefined);
+    assert.match(goDurationError(text), /unknown unit/);
+  }
+});

@@ -101,7 +101,7 @@ function scan(text: string): bigint | string {
     if (whole.replace(/^0+/, "").length > INT64_DIGITS || BigInt(whole) > MAX_NS + 1n)
       return invalid();
     if (unitName === "") return `time: missing unit in duration ${timeQuote(text)}`;
-    const unit = UNITS[unitName];
+    const unit = Object.hasOwn(UNITS, unitName) ? UNITS[unitName] : undefined;
     if (unit === undefined) {
       return `time: unknown unit ${timeQuote(unitName)} in duration ${timeQuote(text)}`;
     }

@@ -85,14 +85,14 @@ export const SPRIG_LISTS: FunctionTable = {
   dict: defineVariadic([], "any", (_, pairs) => {
     const out: Record<string, Value> = {};
     for (let at = 0; at < pairs.length; at += 2)
-      out[valueToString(pairs[at])] = pairs[at + 1] ?? "";
+      setKey(out, valueToString(pairs[at]), pairs[at + 1] ?? "");
     return out;
   }),
   get: define(["any", "string"], ([map, key]) =>
     Object.hasOwn(requireMap(map), key) ? requireMap(map)[key] : "",
   ),
   set: define(["any", "string", "any"], ([map, key, value]) => {
-    (requireMap(map) as Record<string, Value>)[key] = value;
+    setKey(requireMap(map), key, value);
     return map;
   }),
   unset: define(["any", "string"], ([map, key]) => {
@@ -115,13 +115,16 @@ export const SPRIG_LISTS: FunctionTable = {
     const target = requireMap(map) as Record<string, Value>;
     for (const other of others)
       for (const [key, value] of Object.entries(requireMap(other))) {
-        if (!isTrue(target[key])) target[key] = value;
+        if (!Object.hasOwn(target, key) || !isTrue(target[key])) setKey(target, key, value);
       }
     return target;
   }),
-  mergeOverwrite: defineVariadic(["any"], "any", ([map], others) =>
-    Object.assign(requireMap(map) as Record<string, Value>, ...others.map(requireMap)),
-  ),
+  mergeOverwrite: defineVariadic(["any"], "any", ([map], others) => {
+    const target = requireMap(map);
+    for (const other of others)
+      for (const [key, value] of Object.entries(requireMap(other))) setKey(target, key, value);
+    return target;
+  }),
   dig: defineVariadic([], "any", (_, args) => {
     if (args.length < 3) throw new GoError("dig needs at least three arguments");
     const [fallback, map] = args.slice(-2);
@@ -166,4 +169,9 @@ function intRange(from: number, to: number, step: number): Int[] {
   checkSize(Math.max(0, (to - from) / step));
   for (let at = from; step > 0 ? at < to : at > to; at += step) out.push(new Int(at));
   return out;
+}
+
+/** Plain assignment to the key `__proto__` would change the prototype instead. */
+function setKey(map: object, key: string, value: Value): void {
+  Object.defineProperty(map, key, { value, writable: true, enumerable: true, configurable: true });
 }
