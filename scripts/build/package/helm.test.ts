@@ -18,7 +18,7 @@ test("the values name this release's image", () => {
 test("their variables give Loki 3's defaults and open the route of the chart's hook", async () => {
   const variables: { name: string; value: string }[] = parse(read("helm/loki.yaml")).write.extraEnv;
   const { config } = await loadConfig({
-    args: ["-config.file=../../../fixtures/config/newer-chart.yaml", "-target=write"],
+    args: ["-config.file=../../fixtures/config/newer-chart.yaml", "-target=write"],
     readFile: async (name) => read(name),
     env: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
     nowMs: Date.now(),

@@ -288,7 +288,7 @@ export class Deployment {
       isClustered: this.#isClustered,
       signal: new AbortController().signal,
     });
-    await waitAtMost({ clock, ms: 5000 }, recalled);
+    if (recalled !== false) await waitAtMost({ clock, ms: 5000 }, recalled);
     if (process.isAlive) {
       this.#network.listen(server.name, {
         ...serveIngester(ingester, { ...context, source, uploaded }, undefined),
