@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { renameSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -76,4 +77,17 @@ test("delete() removes folders that it leaves empty, never the root", async () =
   assert.deepEqual(await readdir(join(root, "a")), ["e"]);
   await store.delete("a/e");
   assert.deepEqual(await readdir(root), []);
+});
+
+test("folders() lists a file or its replacement when it is replaced during the listing", async () => {
+  const root = await folder();
+  const store = new DiskObjectStore(root);
+  await store.put("0", BYTES);
+  for (let round = 0; round < 200; round++) {
+    const listing = store.folders("");
+    // Varies the step of the listing at which the file is replaced.
+    for (let step = 0; step < round % 3; step++) await readdir(root);
+    renameSync(join(root, `${round}`), join(root, `${round + 1}`));
+    assert.notDeepEqual((await listing).objects, [], `round ${round}`);
+  }
 });

@@ -62,14 +62,19 @@ export class DiskObjectStore implements ObjectStore {
   async folders(prefix: string, options?: CallOptions): Promise<Folders> {
     assert(prefix === "" || prefix.endsWith("/"), `prefix ${prefix} does not end in /`);
     options?.signal?.throwIfAborted();
-    const names = await this.#listNames(prefix);
     const isFolder = (name: string) => name.endsWith("/");
-    return {
-      folders: names.filter(isFolder).map((name) => name.slice(0, -1)),
-      objects: await this.#statObjects(
-        names.filter((name) => !isFolder(name)).map((name) => prefix + name),
-      ),
-    };
+    let names = await this.#listNames(prefix);
+    for (;;) {
+      const folders = names.filter(isFolder).map((name) => name.slice(0, -1));
+      const keys = names.filter((name) => !isFolder(name)).map((name) => prefix + name);
+      const objects = await this.#statObjects(keys);
+      if (objects.length === keys.length) return { folders, objects };
+      // A file that was removed meanwhile may have a replacement that is newer than `names`.
+      const current = await this.#listNames(prefix);
+      // A dangling symbolic link is listed every time.
+      if (current.join() === names.join()) return { folders, objects };
+      names = current;
+    }
   }
 
   async delete(key: string, options?: CallOptions): Promise<void> {

@@ -33,7 +33,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
 
 /** The actions that a command accepts as its first argument. */
 export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
-  compact: ["verify", "rebuild", "inspect", "migrate", "stats", "skip-files"],
+  compact: ["verify", "rebuild", "inspect", "migrate", "stats", "index", "skip-files"],
   rules: ["check", "lint", "test", "diff", "sync", "backfill"],
   delete: ["create", "list", "cancel"],
   completion: ["bash", "zsh", "fish"],

@@ -1,4 +1,5 @@
 /** End-to-end tests of the `compact` subcommands, on copies of the recorded buckets. */
+
 import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import {
   QUERY_ALL_ARGS,
 } from "../../testing/corpus.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
+import { ResumeFile } from "./resume-file.ts";
 
 function listTenants(bucket: string): string[] {
   return bucket.startsWith("multi-tenant") ? ["team-a", "team-b"] : ["fake"];
@@ -200,6 +202,12 @@ test("a bucket written by Loki keeps its lines after indexing and packing", asyn
       assert.deepEqual([stderr, code], ["", 0], args.join(" "));
       return stdout;
     };
+    for (const flag of ["--no-index-segments", "--no-skip-files"])
+      assert.doesNotMatch(await compact(flag, "--dry-run", "-q"), /index segments/);
+    assert.match(
+      await compact("index", "--dry-run"),
+      /^(\d+) of \1 chunks have no index segment: /,
+    );
     assert.match(
       await compact("skip-files", "--dry-run"),
       /^(\d+) of \1 chunks have no skip file: /,
@@ -214,9 +222,9 @@ test("a bucket written by Loki keeps its lines after indexing and packing", asyn
     );
     assert.match(
       await compact("verify"),
-      /; \d+ marked for deletion; \d+ skip files; all is well\n$/,
+      /; \d+ marked for deletion; \d+ index segments; all is well\n$/,
     );
-    assert.match(await compact("stats"), /^skip files: \d+, /m);
+    assert.match(await compact("stats"), /^index segments: \d+, /m);
     await assertCorpus("v13-gzip", store);
   });
 });
@@ -228,6 +236,7 @@ test("compact subcommands reject invalid arguments with exit code 2, and each ha
       ["verify", "--store", ".", "extra", "words"],
       /^lokits compact verify: "extra" is one word too/,
     ],
+    [["constructor"], /there is no tool "constructor"/],
     [["verify"], /--store or --config.file is wanted/],
     [["stats", "--store", ".", "--top", "-3"], /^lokits compact stats: [^\n]+\n$/],
     [
@@ -247,7 +256,7 @@ test("compact subcommands reject invalid arguments with exit code 2, and each ha
     assert.equal(code, 2, args.join(" "));
     assert.match(stderr, message);
   }
-  for (const tool of ["inspect", "verify", "rebuild", "migrate", "stats", "skip-files"]) {
+  for (const tool of ["inspect", "verify", "rebuild", "migrate", "stats", "index", "skip-files"]) {
     const { stdout, code } = await lokits(["compact", tool, "--help"]);
     assert.equal(code, 0);
     assert.match(stdout, new RegExp(`lokits compact ${tool} `));
@@ -375,5 +384,34 @@ test("compact rebuild restores deleted lines only with --ignore-deletes", async 
     assert.equal(await rebuild(), "other\n");
     assert.equal(await rebuild("--replace"), "other\n");
     assert.equal(await rebuild("--ignore-deletes"), "other\nsecret\n");
+  });
+});
+
+test("migrate rejects --dry-run for a copy", async () => {
+  await inFolder(async (cwd) => {
+    const args = ["--store", join(BUCKETS, "v13-gzip"), "--to-store", "copy", "--dry-run"];
+    const { stderr, code } = await lokits(["compact", "migrate", ...args], { cwd });
+    assert.match(stderr, /--dry-run requires --index/);
+    assert.deepEqual([code, await readdir(cwd)], [2, []]);
+  });
+});
+
+test("rebuild --dry-run leaves the resume file unchanged", async () => {
+  await inFolder(async (cwd) => {
+    const store = join(BUCKETS, "v13-gzip");
+    const path = join(cwd, "state.json");
+    await new ResumeFile(path, { tool: "rebuild", store, replace: false, tenants: [] }).save([]);
+    const saved = await readFile(path, "utf8");
+    const { stderr } = await lokits([
+      "compact",
+      "rebuild",
+      "--store",
+      store,
+      "--resume",
+      path,
+      "--dry-run",
+    ]);
+    assert.equal(stderr, "");
+    assert.equal(await readFile(path, "utf8"), saved);
   });
 });

@@ -11,7 +11,7 @@ const tools: Record<string, () => Promise<CommandDef>> = {
   rebuild: async () => (await import("./rebuild.ts")).command,
   migrate: async () => (await import("./migrate.ts")).command,
   stats: async () => (await import("./stats.ts")).command,
-  "skip-files": async () => (await import("./index-command.ts")).command,
+  index: async () => (await import("./index-command.ts")).command,
 };
 
 const summaries: Record<string, string> = {
@@ -20,7 +20,7 @@ const summaries: Record<string, string> = {
   rebuild: "rebuild the index from the chunks",
   migrate: "copy a bucket, or convert its index",
   stats: "count lines, bytes, streams and label values by tenant and day",
-  "skip-files": "build missing index segments",
+  index: "build missing index segments",
 };
 
 /**
@@ -46,7 +46,9 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
 /** Selects the command from the arguments after `compact`. */
 export async function resolveCompactCommand(args: readonly string[]): Promise<CommandDef> {
   const [subcommand = ""] = args;
-  return (await tools[subcommand]?.()) ?? command;
+  // `skip-files` is the former name of `index`.
+  const name = subcommand === "skip-files" ? "index" : subcommand;
+  return Object.hasOwn(tools, name) ? await tools[name]!() : command;
 }
 
 export const command: CommandDef = defineCommand({

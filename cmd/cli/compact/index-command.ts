@@ -1,4 +1,4 @@
-/** `lokits compact skip-files`: builds index segments for the chunks of a bucket that have none. */
+/** `lokits compact index`: builds index segments for the chunks of a bucket that have none. */
 import { type ArgsDef, defineCommand } from "citty";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
@@ -27,27 +27,35 @@ const args: ArgsDef = {
 
 export const command = defineCommand({
   meta: {
-    name: "compact skip-files",
+    name: "compact index",
     description: `Build index segments, which let queries skip text, for chunks that have none, such as Loki's
 
 Each of these chunks is read once. Damaged segments are rebuilt, and the per-chunk skip files of earlier
 releases are deleted. An interrupted run resumes when it is started again; servers may be running meanwhile.
+The former name lokits compact skip-files still works.
 
 Examples:
-  lokits compact skip-files --store s3://logs --dry-run
-  lokits compact skip-files --config.file /etc/loki/config.yaml`,
+  lokits compact index --store s3://logs --dry-run
+  lokits compact index --config.file /etc/loki/config.yaml`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => run(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => run(rawArgs, signal)),
 });
 
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseToolFlags(rawArgs, { args });
-  return await forEachBucket(flags, (bucket) => runOne(bucket, flags, signal));
+  const flags = parseToolFlags(toolArgs(rawArgs), { args });
+  // Scripts that use the former name of the command get its former output.
+  const noun = rawArgs[0] === "skip-files" ? "skip file" : "index segment";
+  return await forEachBucket(flags, (bucket) => runOne(bucket, flags, noun, signal));
 }
 
-async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promise<number> {
-  const progress = new Progress("skip files", { quiet: flags.on("quiet"), unit: "chunks" });
+async function runOne(
+  bucket: Bucket,
+  flags: Flags,
+  noun: string,
+  signal: AbortSignal,
+): Promise<number> {
+  const progress = new Progress(`${noun}s`, { quiet: flags.on("quiet"), unit: "chunks" });
   const emit = createReportWriter(flags, progress);
   const dryRun = flags.on("dry-run");
   let findings = 0;
@@ -60,19 +68,19 @@ async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promis
       return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
   });
-  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun));
+  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun, noun));
   if (!report.complete) return INTERRUPTED;
   return findings > 0 ? 1 : 0;
 }
 
-function formatSummary(report: IndexBucketReport, dryRun: boolean): string {
+function formatSummary(report: IndexBucketReport, dryRun: boolean, noun: string): string {
   const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
   const rest = `${missing} of ${chunks} chunks`;
   const bytes = formatByteCount(missingBytes);
   const parts = [
     dryRun
-      ? `${rest} have no skip file: ${bytes} would be read`
-      : `${rest} had no skip file, ${bytes}: ${made} made`,
+      ? `${rest} have no ${noun}: ${bytes} would be read`
+      : `${rest} had no ${noun}, ${bytes}: ${made} made`,
     ...(strays > 0
       ? [`${strays} of chunks that are gone ${dryRun ? "would be " : ""}deleted`]
       : []),

@@ -100,6 +100,8 @@ Examples:
 async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
   if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
+  if (flags.on("dry-run"))
+    throw new UsageError("--dry-run requires --index: a copy has no dry run");
   const destination = parseDestination(flags);
   const tenants = parseTenantMapping(flags.list("tenant"));
   const window = { from: flags.text("from"), to: destination.end };

@@ -46,10 +46,11 @@ const args: ArgsDef = {
     type: "boolean",
     description: "Report changes by tenant, stream and day without making them",
   },
-  "skip-files": {
+  "index-segments": {
     type: "boolean",
-    description: "Read chunks to build and merge index segments; --no-skip-files for none",
+    description: "Read chunks to build and merge index segments; --no-index-segments for none",
   },
+  "skip-files": { type: "boolean", description: "Former name of --index-segments" },
   "join-after": {
     type: "string",
     description:
@@ -119,7 +120,9 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
     dryRun: flags.on("dry-run"),
     provesAll: true,
-    buildsSegments: !flags.given("skip-files") || flags.on("skip-files"),
+    buildsSegments: ["index-segments", "skip-files"].every(
+      (name) => !flags.given(name) || flags.on(name),
+    ),
     signal,
     ...(showsProgress && { onTable: drawTable, onJoined: drawJoined }),
     ...(packAfterMs !== undefined && { packing: recompressionAfter(packAfterMs) }),

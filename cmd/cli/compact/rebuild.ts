@@ -146,7 +146,9 @@ async function rebuildBucket(
     dryRun,
     signal,
     done: await resume.load(),
-    onDone: (done) => resume.save(done),
+    onDone: async (done) => {
+      if (!dryRun) await resume.save(done);
+    },
     onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
     onFinding: (finding) => {
       damaged++;
@@ -178,7 +180,7 @@ async function rebuildBucket(
   }
   const { chunks } = report;
   if (!report.complete) return { code: INTERRUPTED, chunks };
-  await resume.remove();
+  if (!dryRun) await resume.remove();
   return { code: damaged > 0 ? 1 : 0, chunks };
 }
 

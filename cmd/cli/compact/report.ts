@@ -13,8 +13,8 @@ export interface ReportOptions {
 }
 
 /** A table that cannot be compacted cannot be indexed either, and is listed once. */
-export function tableFailures({ compaction, retention, joined, segments }: PassReport) {
-  const earlier = [compaction, retention, joined].flatMap((step) => step?.failures ?? []);
+export function tableFailures({ compaction, retention, joined, packed, segments }: PassReport) {
+  const earlier = [compaction, retention, joined, packed].flatMap((step) => step?.failures ?? []);
   const tables = new Set(earlier.map(({ table }) => table));
   return [...earlier, ...segments.failures.filter(({ table }) => !tables.has(table))];
 }
@@ -74,7 +74,7 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
     ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
     ...(written + removed > 0 && { segments: { written, removed } }),
     ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
-    ...(packed && { packed }),
+    ...(packed && { packed: { ...packed, failures: undefined } }),
   });
 }
 
@@ -95,8 +95,8 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
     const size = `~${formatByteCount(1024 * segments.missingKb)} uncompressed`;
     lines.push(
       options.dryRun
-        ? `skip files: ${segments.missing} chunks without one, ${size}, would be read`
-        : `skip files: made for ${segments.made} of ${segments.missing} chunks without one, ${size}`,
+        ? `index segments: ${segments.missing} chunks without one, ${size}, would be read`
+        : `index segments: built for ${segments.made} of ${segments.missing} chunks without one, ${size}`,
     );
   }
   if (segments.removed > 0)

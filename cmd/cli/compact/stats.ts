@@ -124,7 +124,7 @@ function* formatText({ tenants, tables, skipFiles }: BucketStats, top: number): 
   }
   if (skipFiles.files === 0) return;
   yield "";
-  yield `skip files: ${skipFiles.files}, ${formatByteCount(skipFiles.bytes)}`;
+  yield `index segments: ${skipFiles.files}, ${formatByteCount(skipFiles.bytes)}`;
 }
 
 function formatSizeCells(

@@ -137,8 +137,8 @@ function formatSummary(report: VerifyReport): string {
     `${named} named by ${indexFiles} index files`,
     ...(young > 0 ? [`${young} that no index names yet: --grace 0s lists them`] : []),
     ...(marked > 0 ? [`${marked} marked for deletion`] : []),
-    ...(files > 0 ? [[`${files} skip files`, ...unused].join(", ")] : []),
-    ...(unused.length > 0 ? ["compact skip-files mends them"] : []),
+    ...(files > 0 ? [[`${files} index segments`, ...unused].join(", ")] : []),
+    ...(unused.length > 0 ? ["compact index repairs them"] : []),
     found.length === 0 ? okMessage : found.map(([kind, count]) => `${count} ${kind}`).join(", "),
     ...(complete ? [] : ["interrupted"]),
   ];

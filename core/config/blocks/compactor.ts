@@ -53,6 +53,11 @@ export const COMPACTOR: readonly KeyDefinition[] = [
       "Applies retention rules that are shorter than the previous ones; otherwise they wait, and the log says what they would delete",
     lokitsOnly: true,
   }),
+  setting("recover_orphans", "bool", "true", "compactor.recover-orphans", {
+    description:
+      "Indexes chunks that a crash left unindexed. Turn it off if another installation shares the chunk store",
+    lokitsOnly: true,
+  }),
   setting("join_after", "duration", "0s", "compactor.join-after", {
     description:
       "In days that ended so long ago, the small chunks of each stream are joined and replicas' duplicates are dropped; 0 for never",

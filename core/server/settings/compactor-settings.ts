@@ -3,7 +3,10 @@
 import type { Config } from "../../config/config.ts";
 import type { PassOptions } from "../../storage/compactor/pass.ts";
 
-export type CompactorSettings = Pick<PassOptions, "choice" | "retention" | "sweeping"> & {
+export type CompactorSettings = Pick<
+  PassOptions,
+  "choice" | "retention" | "sweeping" | "ignoresOrphans"
+> & {
   readonly deletes: { readonly cancelPeriodMs: number; readonly batchSize: number };
 };
 
@@ -11,6 +14,7 @@ export function compactorSettings(config: Config): CompactorSettings {
   const number = (key: string) => config.number(`compactor.${key}`);
   const ms = (key: string) => config.ms(`compactor.${key}`);
   return {
+    ignoresOrphans: !config.bool("compactor.recover_orphans"),
     choice: {
       skipLatestTables: number("skip_latest_n_tables"),
       tablesMax: number("tables_to_compact"),

@@ -274,9 +274,6 @@ export const NO_ROW = -1;
 
 const SLOTS_MIN = 64;
 
-/** Logarithm of the bytes of a line that its hash is made of. */
-const SAMPLE_BITS = 5;
-
 class RowIndex {
   /** Row + 1 by hash; 0 is free. Collisions go to the next slot. */
   #slots = new Int32Array(SLOTS_MIN);
@@ -319,7 +316,7 @@ class RowIndex {
 }
 
 /**
- * Hashes the timestamp, a sample of the line, and the metadata in any order. Equal strings must
+ * Hashes the timestamp, the line, and the metadata in any order. Equal strings must
  * have equal indexes in `pairs`.
  */
 function hashEntry(rows: TimedLines, row: number, { pairs, start, end }: Pairs): number {
@@ -327,10 +324,9 @@ function hashEntry(rows: TimedLines, row: number, { pairs, start, end }: Pairs):
   let hash = Math.imul(lanes[2 * row]!, 0x9e3779b1) ^ Math.imul(lanes[2 * row + 1]!, 0x85ebca77);
   const stop = ends[row]!;
   const size = stop - starts[row]!;
-  // Sampling a long line is enough, because candidates are compared in full.
-  const step = 1 + (size >>> SAMPLE_BITS);
   hash ^= size;
-  for (let at = starts[row]!; at < stop; at += step) {
+  // With a sample of the bytes, lines that differ only in an id would collide and take quadratic time.
+  for (let at = starts[row]!; at < stop; at++) {
     hash = Math.imul(hash ^ text[at]!, 0x01000193);
   }
   hash ^= hashPairs(pairs, start, end);

@@ -2,6 +2,7 @@
  * Runs a job once on each tenant's index file in old tables. Completion is recorded after the job;
  * if the record is lost, the job runs again and changes nothing.
  */
+
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
@@ -9,6 +10,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
+import { listKeys } from "../store/objects/list-keys.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { IndexDeps } from "./index-io.ts";
@@ -24,6 +26,8 @@ export interface ColdOptions extends IndexDeps {
   readonly dryRun?: boolean;
   /** A monotonic-clock deadline after which no further index is started. */
   readonly untilMs?: number;
+  /** Tenants that must wait for a later pass, because a delete run tracks their chunks by name. */
+  readonly isBusy?: (tenant: Tenant) => boolean;
 }
 
 export interface ColdJob {
@@ -32,8 +36,8 @@ export interface ColdJob {
   /** The key prefix of the job's records. */
   readonly records: string;
   readonly afterMs: number;
-  /** Returns the tenant's index file after the work, or undefined to be called again in the next pass. */
-  visit(table: Table, tenant: Tenant, file: string): Promise<string | undefined>;
+  /** Returns the tenant's index file after the work. */
+  visit(table: Table, tenant: Tenant, file: string): Promise<string>;
 }
 
 export interface TableFailure {
@@ -46,13 +50,10 @@ export async function visitColdIndexes(
   job: ColdJob,
   options: ColdOptions,
 ): Promise<TableFailure[]> {
-  const { objects, prefix, clock, logger, signal, dryRun, untilMs = Infinity } = options;
+  const { prefix, clock, logger, signal, dryRun, untilMs = Infinity } = options;
   const tables = await listSchemaTables(options);
   const records = job.records + prefix.replaceAll("/", "-");
-  const known = new Set(tables.map(({ name }) => records + name));
-  for await (const { key } of objects.list(records)) {
-    if (!known.has(key) && !dryRun) await objects.delete(key);
-  }
+  if (!dryRun) await deleteObsoleteRecords(records, tables, options);
   const failures: TableFailure[] = [];
   for (const table of tables) {
     if (table.throughMs >= clock.nowMs() - job.afterMs) continue;
@@ -72,6 +73,19 @@ export async function visitColdIndexes(
   return failures;
 }
 
+/** A listing may omit a table, so its record is deleted only if a second listing agrees. */
+async function deleteObsoleteRecords(
+  prefix: string,
+  tables: readonly Table[],
+  options: ColdOptions,
+): Promise<void> {
+  const obsolete = new Set(await listKeys(options.objects, prefix));
+  for (const { name } of tables) obsolete.delete(prefix + name);
+  if (obsolete.size === 0) return;
+  for (const { name } of await listSchemaTables(options)) obsolete.delete(prefix + name);
+  for (const key of obsolete) await options.objects.delete(key);
+}
+
 async function visitTable(
   table: Table,
   recordKey: string,
@@ -85,8 +99,9 @@ async function visitTable(
   const done = await readRecord(objects, recordKey);
   for (const [tenant, files] of own) {
     if (files.length !== 1 || done.get(tenant) === files[0] || clock.ticksMs() >= untilMs) continue;
+    if (options.isBusy?.(tenant)) continue;
     const file = await job.visit(table, tenant, files[0]!);
-    if (dryRun || file === undefined) continue;
+    if (dryRun) continue;
     done.set(tenant, file);
     await objects.put(recordKey, encodeVersionedJson({ files: Object.fromEntries(done) }));
   }

@@ -30,6 +30,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
+import { listKeys } from "../store/objects/list-keys.ts";
 import { createTimestampedKey, DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
 import { formatChunkName } from "./marks.ts";
 
@@ -220,7 +221,7 @@ export class DeleteRun {
    */
   async #carryOverBlocked(outcomes: readonly ChunkOutcome[]): Promise<void> {
     const { store, clock, random } = this.#deps;
-    const old = await listProgressKeys(store);
+    const old = await listKeys(store, DELETE_PROGRESS_PREFIX);
     const kept = outcomes.flatMap((outcome) => {
       const lines = outcome.lines.filter(([id]) => this.#blocked.has(id));
       return lines.length === 0 ? [] : [{ ...outcome, lines }];
@@ -237,7 +238,7 @@ export class DeleteRun {
   /** Returns the latest outcome of each chunk. */
   async #loadOutcomes(): Promise<ChunkOutcome[]> {
     const outcomes = new Map<string, ChunkOutcome>();
-    for (const key of await listProgressKeys(this.#deps.store)) {
+    for (const key of await listKeys(this.#deps.store, DELETE_PROGRESS_PREFIX)) {
       for (const outcome of await readProgress(this.#deps, key))
         outcomes.set(outcome.chunk, outcome);
     }
@@ -377,14 +378,8 @@ function logCorruption(logger: Logger, key: string, error: unknown): void {
 
 /** Deletes the batch object last, because the run resumes as long as it exists. */
 async function clearProgress(store: ObjectStore): Promise<void> {
-  for (const key of await listProgressKeys(store)) await store.delete(key);
+  for (const key of await listKeys(store, DELETE_PROGRESS_PREFIX)) await store.delete(key);
   await store.delete(DELETE_BATCH_KEY);
-}
-
-async function listProgressKeys(store: ObjectStore): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { key } of store.list(DELETE_PROGRESS_PREFIX)) keys.push(key);
-  return keys;
 }
 
 function encodeProgress(outcomes: readonly ChunkOutcome[]): Uint8Array {

@@ -12,8 +12,7 @@ export const MARKS_PREFIX = `${STATE_PREFIX}marks/`;
 
 export const LEASE_PREFIX = `${STATE_PREFIX}lease/`;
 
-/** The last applied retention policy. */
-export const RETENTION_POLICY_KEY = `${STATE_PREFIX}retention.json`;
+export { RETENTION_POLICY_KEY } from "../store/index/replacement-tracker.ts";
 
 /** The delete requests of the current run, and their progress. */
 export const DELETE_BATCH_KEY = `${STATE_PREFIX}delete-run/batch.json`;

@@ -1,13 +1,21 @@
 /** Nothing is deleted because a listing omits an object. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
+import { newScanStats } from "../../model/stats.ts";
 import { literalTenant } from "../../model/tenant.ts";
+import { msToNs } from "../../model/time.ts";
 import type { ListOptions, ObjectInfo } from "../../ports/object-store.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { rebuildIndex } from "../repair/rebuild.ts";
+import { listKeys } from "../store/objects/list-keys.ts";
+import { startInlineBuild } from "../store/segments/build.ts";
+import { SEGMENTS_PREFIX } from "../store/segments/keys.ts";
+import { MERGED_PREFIX } from "./keys.ts";
 import { Lease } from "./lease.ts";
-import { type PassOptions, runPass, runSweep } from "./pass.ts";
+import { type PassOptions, runChunkMerge, runCompaction, runPass, runSweep } from "./pass.ts";
+import { purgeSegments } from "./segments.ts";
 import { withLease } from "./service.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
@@ -15,12 +23,15 @@ const NOW = DAY_0 + 3 * DAY_MS;
 
 class LaggingStore extends MemoryObjectStore {
   omits: (object: ObjectInfo) => boolean = () => false;
+  /** The next listing of each of these folders is empty. */
+  readonly emptyOnce = new Set<string>();
 
   override async *list(prefix: string, options?: ListOptions) {
     for await (const object of super.list(prefix, options)) if (!this.omits(object)) yield object;
   }
 
   override async folders(prefix: string) {
+    if (this.emptyOnce.delete(prefix)) return { folders: [], objects: [] };
     const { folders, objects } = await super.folders(prefix);
     return { folders, objects: objects.filter((object) => !this.omits(object)) };
   }
@@ -145,4 +156,63 @@ test("rebuild --replace keeps an indexed chunk that the listing omits", async ()
     onFinding: ({ what }) => assert.fail(what),
   });
   assert.equal((await env.lines()).length, 3);
+});
+
+for (const folder of ["index/", "index/index_19658/", "index/index_19658/t/"]) {
+  test(`a segment survives one empty listing of ${folder}`, async () => {
+    const { env, objects, options } = await setUp();
+    const writer = env.bucket("writer", { startBuild: () => startInlineBuild(options.codecs) });
+    const lines = [{ timeMs: DAY_0, line: "four" }];
+    await env.store([{ tenant: "t", labels: { app: "b" }, lines }], writer);
+    await runCompaction(options);
+    objects.emptyOnce.add(folder);
+    assert.deepEqual((await purgeSegments(options, new Set(["t"]))).failures, []);
+    assert.equal((await listKeys(objects, SEGMENTS_PREFIX)).length, 1);
+  });
+}
+
+test("a join record survives one listing that omits its table", async () => {
+  const { objects, options, run } = await setUp();
+  await run();
+  objects.emptyOnce.add("index/");
+  await runChunkMerge(options);
+  assert.equal((await listKeys(objects, MERGED_PREFIX)).length, 1);
+});
+
+/** Each call queries one reader, after its cached listings have expired. */
+function createReader(env: CompactorTestEnv) {
+  const source = env.source();
+  return async () => {
+    await env.clock.advance(180_000);
+    const stats = newScanStats();
+    const streams = await source.series({
+      tenant: literalTenant("t"),
+      matchers: [{ name: "app", op: "=", value: "a" }],
+      from: msToNs(DAY_0),
+      through: msToNs(NOW),
+      stats,
+    });
+    return { streams: streams.length, warnings: [...stats.warnings] };
+  };
+}
+
+test("a query warns while the replacement of a compacted file is not listed", async () => {
+  const { env, objects, options } = await setUp();
+  const query = createReader(env);
+  await query();
+  // Without the lease, compaction does not wait for listings. Neither does Loki's compactor.
+  await runCompaction(options);
+  objects.omits = () => true;
+  assert.match((await query()).warnings.join(), /index_19658.*no replacement is listed/);
+  objects.omits = () => false;
+  assert.deepEqual(await query(), { streams: 1, warnings: [] });
+});
+
+test("a query does not warn about files that retention removed", async () => {
+  const { env, run } = await setUp();
+  const query = createReader(env);
+  await query();
+  env.limit("t", { retentionPeriodMs: DAY_MS });
+  await run();
+  assert.deepEqual(await query(), { streams: 0, warnings: [] });
 });

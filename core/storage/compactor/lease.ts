@@ -171,8 +171,7 @@ class GuardedStore implements ObjectStore {
   }
 }
 
-// Reads and writes lease terms, which are immutable objects in the store. See lease.ts for the
-// protocol.
+// Reads and writes lease terms, which are immutable objects in the store.
 
 /** How long a term lasts. */
 export const TERM_MS = 60_000;

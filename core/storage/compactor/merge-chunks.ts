@@ -49,8 +49,6 @@ export interface ChunkMergeOptions extends ColdOptions {
   readonly joining: ChunkMergeSettings;
   /** Reports how many chunks of a tenant and table have been merged so far. */
   readonly onJoined?: (table: string, chunks: number) => void;
-  /** Tenants that must wait for a later pass. */
-  readonly isBusy: (tenant: Tenant) => boolean;
 }
 
 export interface ChunkMergeReport {
@@ -75,9 +73,7 @@ export async function mergeColdChunks(
   report: ChunkMergeReport,
 ): Promise<void> {
   const visit = async (table: Table, tenant: Tenant, file: string) =>
-    options.isBusy(tenant)
-      ? undefined
-      : await new TenantChunkMerger(table, tenant, options).run(file, report);
+    await new TenantChunkMerger(table, tenant, options).run(file, report);
   const job = { verb: "join", records: MERGED_PREFIX, afterMs: options.joining.afterMs, visit };
   report.failures.push(...(await visitColdIndexes(job, options)));
 }

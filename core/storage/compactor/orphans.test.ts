@@ -124,3 +124,14 @@ test("a large bucket is scanned once a day", async () => {
   assert.deepEqual(await passAfter(23), []);
   assert.deepEqual(await passAfter(1), ["one"]);
 });
+
+test("with recovery off, neither retention nor deletes touch an unindexed chunk", async () => {
+  const { env, orphan, request, hasSecret } = setUp();
+  env.limit("t", { retentionPeriodMs: DAY_MS });
+  await orphan("secret", "other");
+  await request();
+  await env.clock.advance(72 * HOUR_MS);
+  await runPass(env.options({}, { ignoresOrphans: true }));
+  assert.equal((await env.orphans()).length, 1);
+  assert.equal(await hasSecret(), true);
+});

@@ -14,6 +14,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import type { TableFailure } from "./cold-indexes.ts";
 import {
   type CompactAllReport,
   compactAll,
@@ -77,7 +78,8 @@ export interface PassOptions extends MaintenanceOptions {
   };
   readonly appliedDeletes?: NonNullable<OrphanOptions["appliedDeletes"]>;
   /**
-   * Set when the schema was inferred, because unindexed chunks may then belong to an unknown index.
+   * Set when unindexed chunks may belong to an unknown index: the schema was inferred, or
+   * `compactor.recover_orphans` is off.
    */
   readonly ignoresOrphans?: boolean;
   readonly search?: ByteSearch;
@@ -220,7 +222,7 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
 
 /** Returns how many orphaned chunks were recovered. A failure is logged and does not end the pass. */
 export async function runOrphanScan(options: PassOptions): Promise<number> {
-  return options.ignoresOrphans ? 0 : (await scanStores(options, recoverOrphans)).count;
+  return (await scanStores(options, recoverOrphans)).count;
 }
 
 async function scanStores(
@@ -229,6 +231,7 @@ async function scanStores(
 ): Promise<{ count: number; errors: unknown[] }> {
   let count = 0;
   const errors: unknown[] = [];
+  if (options.ignoresOrphans) return { count, errors };
   for (const indexes of groupBy(options.sites, ({ objects }) => objects).values()) {
     try {
       count += await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes });
@@ -270,11 +273,14 @@ export async function runRecompression(
   if (packing === undefined || packing.afterMs === 0) return undefined;
   const until = untilMs === undefined ? {} : { untilMs };
   const sum = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
+  const failures: TableFailure[] = [];
+  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, logger: rest.logger });
   for (const site of sites) {
-    const report = await recompressColdChunks({ ...rest, ...site, ...until, packing });
-    for (const name of Object.keys(sum) as (keyof RecompressReport)[]) sum[name] += report[name];
+    const report = await recompressColdChunks({ ...rest, ...site, ...until, packing, isBusy });
+    failures.push(...report.failures);
+    for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += report[name];
   }
-  return sum;
+  return { ...sum, failures };
 }
 
 /**

@@ -143,3 +143,21 @@ test("a crash at any store call loses no lines and leaks no chunks", async () =>
   }
   assert.ok(kills > 20, `only ${kills} kills`);
 });
+
+test("recompression reports a table whose index is damaged", async () => {
+  const { objects, schema } = await setUp();
+  const [file] = await Array.fromAsync(objects.list("index/"));
+  await objects.put(file!.key, Uint8Array.of(1));
+  const { failures } = await recompressColdChunks(createOptions(objects, schema));
+  assert.deepEqual(
+    failures.map(({ table }) => table),
+    [file!.key.split("/")[1]],
+  );
+});
+
+test("recompression postpones tenants with unfinished deletes", async () => {
+  const { objects, schema } = await setUp();
+  const options = createOptions(objects, schema);
+  assert.equal((await recompressColdChunks({ ...options, isBusy: () => true })).packed, 0);
+  assert.ok((await recompressColdChunks(options)).packed > 0);
+});

@@ -21,7 +21,7 @@ import type { StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdOptions, visitColdIndexes } from "./cold-indexes.ts";
+import { type ColdOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
 import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
@@ -45,6 +45,7 @@ export interface RecompressReport {
   readonly packed: number;
   readonly bytesBefore: number;
   readonly bytesAfter: number;
+  readonly failures: readonly TableFailure[];
 }
 
 /** A chunk is replaced only if it shrinks to at most this fraction of its size. */
@@ -56,11 +57,11 @@ const CONCURRENT_UPLOADS = 8;
 export async function recompressColdChunks(options: RecompressOptions): Promise<RecompressReport> {
   const run = new RecompressRun(options);
   const { afterMs } = options.packing;
-  await visitColdIndexes(
+  const failures = await visitColdIndexes(
     { verb: "pack", records: RECOMPRESSED_PREFIX, afterMs, visit: run.tenant.bind(run) },
     options,
   );
-  return run.report;
+  return { ...run.report, failures };
 }
 
 class RecompressRun {
@@ -142,7 +143,9 @@ class RecompressRun {
   async #flush(): Promise<void> {
     const pending = this.#pending;
     const replaced = this.#replaced;
-    [this.#pending, this.#replaced, this.#pendingBytes] = [[], [], 0];
+    this.#pending = [];
+    this.#replaced = [];
+    this.#pendingBytes = 0;
     const names = [...replaced, ...pending].map(({ tenant, fingerprint, ref }) => {
       const { fromMs, throughMs, checksum } = ref;
       return { tenant, fingerprint, fromMs, throughMs, checksum };

@@ -7,6 +7,7 @@
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Table } from "../tsdb/table.ts";
 import { formatChunkName } from "./marks.ts";
@@ -63,13 +64,13 @@ export class RemovalStats {
     const amount = { chunks: whole ? 1 : 0, lines, bytes };
     const day = new Date(ref.fromMs).toISOString().slice(0, 10);
     addAmount(this.#total, amount);
-    addAmount(getOrCreate(this.#tenants, tenant, zeroAmount), amount);
-    addAmount(getOrCreate(this.#days, day, zeroAmount), amount);
+    addAmount(getOrInsert(this.#tenants, tenant, zeroAmount), amount);
+    addAmount(getOrInsert(this.#days, day, zeroAmount), amount);
     const stream = printLabels(labels);
     const key = `${tenant} ${stream}`;
     if (this.#streams.size >= STREAMS_MAX && !this.#streams.has(key)) return;
     addAmount(
-      getOrCreate(this.#streams, key, () => ({ tenant, stream, ...zeroAmount() })),
+      getOrInsert(this.#streams, key, () => ({ tenant, stream, ...zeroAmount() })),
       amount,
     );
   }
@@ -112,10 +113,4 @@ function addAmount(into: Amount, { chunks, lines, bytes }: Amount): void {
   into.chunks += chunks;
   into.lines += lines;
   into.bytes += bytes;
-}
-
-function getOrCreate<T>(map: Map<string, T>, key: string, make: () => T): T {
-  let entry = map.get(key);
-  if (entry === undefined) map.set(key, (entry = make()));
-  return entry;
 }

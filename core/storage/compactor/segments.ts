@@ -181,6 +181,7 @@ export class SegmentMaintenance {
     ]);
     const counts = emptyCounts();
     let isSettled = true;
+    let omitted: Day | undefined;
     for (const name of tenants) {
       const tenant = storedTenant(name);
       if (tenant === undefined || policy.tenants?.has(tenant) === false) continue;
@@ -188,6 +189,15 @@ export class SegmentMaintenance {
       const own = await openFiles(day, (table) => table.own.get(tenant) ?? [], options);
       const invalidate = () => {
         for (const { segments } of options.sites) segments?.invalidate(partition);
+      };
+      const relistIndex = async () => {
+        const countBefore = common.length + own.length;
+        if (omitted === undefined) {
+          omitted = await listOmittedFiles(day, site, options);
+          common.push(...(await openFiles(omitted, (table) => table.common, options)));
+        }
+        own.push(...(await openFiles(omitted, (table) => table.own.get(tenant) ?? [], options)));
+        return common.length + own.length > countBefore;
       };
       const result = await reconcile(partition, {
         ...options,
@@ -198,6 +208,7 @@ export class SegmentMaintenance {
         // The remaining days still count towards the coverage.
         dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
         indexedChunks: () => indexedChunks(partition, { common, own }, options),
+        relistIndex,
         pending: site.segmentWriter?.pending(partition) ?? new Set(),
         onWritten: () => {
           invalidate();
@@ -242,12 +253,35 @@ function addCounts(sum: SegmentCounts, counts: SegmentCounts): void {
 }
 
 /** Includes tables outside the schema, because their chunks are still stored. */
-async function listTables(site: IndexLocation): Promise<ListedTable[]> {
+async function listTables(
+  site: IndexLocation,
+  isWanted: (table: string) => boolean = () => true,
+): Promise<ListedTable[]> {
   const { folders } = await site.store.folders(site.prefix);
-  const names = folders.filter((name) => tableNumber(name) !== undefined);
+  const names = folders.filter((name) => tableNumber(name) !== undefined && isWanted(name));
   return await mapConcurrent(names, CONCURRENT_REQUESTS, async (name) => {
     return { site, name, ...(await listTable(site.store, site.prefix, name, NOOP_LOGGER)) };
   });
+}
+
+/** Lists a day's tables again, and returns the day with only the files that it did not have. */
+async function listOmittedFiles(
+  day: Day,
+  { objects }: IndexLocation,
+  options: MaintenanceOptions,
+): Promise<Day> {
+  const known = new Set(day.tables.flatMap(indexKeys));
+  const isNew = (key: string) => !known.has(key);
+  // Older indexes also have tables of a week.
+  const numbers = [day.number, Math.floor(day.number / 7)];
+  const tables: ListedTable[] = [];
+  for (const site of options.sites.filter((site) => site.objects === objects)) {
+    for (const table of await listTables(site, (name) => numbers.includes(tableNumber(name)!))) {
+      const own = new Map(Array.from(table.own, ([tenant, keys]) => [tenant, keys.filter(isNew)]));
+      tables.push({ ...table, common: table.common.filter(isNew), own });
+    }
+  }
+  return { ...day, tables };
 }
 
 function indexKeys({ common, own }: TableFiles): string[] {

@@ -1,4 +1,4 @@
-/** Counts and checks index segments, and the per-chunk skip files of earlier releases. Reports call both skip files. */
+/** Counts and checks index segments, and the per-chunk skip files of earlier releases. Reports count both together. */
 import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -65,7 +65,7 @@ export async function checkSegments(
     const segment = await inspectSegment(file, storage, true);
     if (segment instanceof SegmentGone) continue;
     if (segment instanceof Corrupt) {
-      const remedy = "queries read its chunks; compact skip-files rebuilds it";
+      const remedy = "queries read its chunks; compact index rebuilds it";
       await onFinding({ kind: "unusual", key, what: `${segment.message}: ${remedy}` });
       continue;
     }

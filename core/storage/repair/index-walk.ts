@@ -3,6 +3,7 @@
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
+import { groupBy } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -79,12 +80,7 @@ export async function listIndex({
 export function groupByTable(
   indexFiles: readonly IndexObject[],
 ): [table: string, places: IndexObject[]][] {
-  const tables = new Map<string, IndexObject[]>();
-  for (const indexFile of indexFiles) {
-    const group = tables.get(indexFile.table);
-    if (group === undefined) tables.set(indexFile.table, [indexFile]);
-    else group.push(indexFile);
-  }
+  const tables = groupBy(indexFiles, ({ table }) => table);
   return [...tables].sort(([, a], [, b]) => a[0]!.day - b[0]!.day);
 }
 

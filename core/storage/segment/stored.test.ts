@@ -3,9 +3,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { entries } from "../../../fixtures/segment/entries.ts";
 import { nsToMsCeil } from "../../model/time.ts";
+import { decodeFooter, readFooterSize } from "./footer.ts";
 import { openSegment } from "./reader.ts";
 import { binaryText, compareFields, hasRow, searchChecker } from "./testing/compare.ts";
-import { access, memorySource } from "./testing/segments.ts";
+import { access, indexChunks, memorySource } from "./testing/segments.ts";
 
 // A changed hash or tokenizer passes every checksum and round trip, but loses matches in stored data.
 test("a stored segment of version 1 gives correct results", async () => {
@@ -25,3 +26,20 @@ test("a stored segment of version 1 gives correct results", async () => {
     await search(binaryText(line).slice(row % 20, 70));
   }
 });
+
+for (const storedName of ["http_method", "http.method"]) {
+  test(`the footer records whether ${storedName}, which has no column, is normalized`, async () => {
+    const names = [...Array.from({ length: 512 }, (_, at) => `name${at}`), storedName];
+    const { built, source, group } = await indexChunks([
+      names.map((name, row) => ({ time: BigInt(row), line: "x", metadata: [[name, "GET"]] })),
+    ]);
+    const stored = built.bytes.subarray(-readFooterSize(built.bytes, source.size));
+    const { footer } = await decodeFooter(stored, source.size, source.codecs);
+    const isNormalized = storedName === "http_method";
+    assert.equal(footer.directory.groups[0]!.hasNormalizedOverflow, isNormalized || undefined);
+    const rows = await group.searchMetadata("http_method", "GET", access);
+    assert.ok(hasRow(rows, 512));
+    // Without the key, as in segments of earlier releases, no row can be ruled out.
+    assert.equal(hasRow(rows, 0), !isNormalized);
+  });
+}

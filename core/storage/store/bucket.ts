@@ -32,6 +32,7 @@ import { ChunkStore, type KeyForm } from "./chunks/chunk-store.ts";
 import { type IndexCacheSettings, IndexFiles } from "./index/index-files.ts";
 import { buildHeadFile, IndexHead } from "./index/index-head.ts";
 import { Indexes } from "./index/index-lookup.ts";
+import { ReplacementTracker } from "./index/replacement-tracker.ts";
 import { encodeStoredIndex } from "./index/stored-index.ts";
 import { counted, meteredSource, meteredStore } from "./metered.ts";
 import { failFastStore } from "./objects/fail-fast.ts";
@@ -129,7 +130,8 @@ export class Bucket implements ChunkSink {
     }
 
     const isWanted = this.ownsTable.bind(this);
-    const indexes = new Indexes({ files, head: this.#head, isWanted, meter });
+    const replacements = new ReplacementTracker(this.objects, clock);
+    const indexes = new Indexes({ files, replacements, head: this.#head, isWanted, meter });
     const source = new StoreSource({ chunks, indexes, segments, codecs, clock, limits, meter });
     this.source = meteredSource(source, common);
     this.span = source.span.bind(source);

@@ -24,6 +24,7 @@ import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
 import type { IndexHead } from "./index-head.ts";
 import type { Lag } from "./listings.ts";
 import type { IndexSelect, OpenIndex } from "./open-index.ts";
+import type { ReplacementTracker } from "./replacement-tracker.ts";
 
 /** How often a table that keeps changing is listed. */
 const LISTINGS_MAX = 4;
@@ -34,6 +35,7 @@ const UNSIZED =
 
 export interface IndexesOptions {
   readonly files: IndexFiles;
+  readonly replacements: ReplacementTracker;
   readonly head: IndexHead;
   /** Whether the bucket owns a table, and it may have chunks in the window. */
   readonly isWanted: (table: string, window: Window) => boolean;
@@ -92,17 +94,32 @@ export class Indexes {
     // The head is read first: what leaves it meanwhile is in the files when they are listed.
     const unflushed = select.uploadedOnly ? [] : this.#options.head.find(exact);
     const found: IndexedSeries[] = [];
-    await this.#visitFiles(select, (file, key) => {
+    const { replacements, isWanted } = this.#options;
+    const findIncomplete = replacements.begin(select.tenant, (table) => isWanted(table, exact));
+    const used = new Set<string>();
+    const listed = await this.#visitFiles(select, (file, key) => {
       const isBolt = purpose !== "chunks" && isBoltKey(key);
       if (isBolt && purpose === "sizes") return addWarning(select.stats, UNSIZED);
       const query = isBolt ? { ...exact, ...wholeDays(exact) } : exact;
+      const countBefore = found.length;
       if (overlaps(file.reader, query)) visit(file, query, found);
+      if (found.length > countBefore) used.add(key);
     });
+    for (const table of await findIncomplete({ listed, used })) {
+      const reason = "files were removed and no replacement is listed yet";
+      addWarning(select.stats, `index table ${table} may be incomplete: ${reason}`);
+    }
     return found.concat(unflushed);
   }
 
-  /** The compactor may replace files meanwhile; their tables are then listed again. */
-  async #visitFiles(select: Select, visit: (file: OpenIndex, key: string) => void): Promise<void> {
+  /**
+   * Returns the last listing of each table. The compactor may replace files meanwhile; their tables
+   * are then listed again.
+   */
+  async #visitFiles(
+    select: Select,
+    visit: (file: OpenIndex, key: string) => void,
+  ): Promise<Map<string, readonly string[]>> {
     const { files, isWanted, meter } = this.#options;
     const { tenant, stats } = select;
     const window = indexWindow(select);
@@ -111,7 +128,12 @@ export class Indexes {
       lagging: (lag: Lag) => lags.push(lag),
       maxAgeMs: select.uploadedOnly ? UPLOADED_ONLY_LISTING_MS : undefined,
     };
-    const list = (table: string) => files.list(table, tenant, freshness);
+    const listings = new Map<string, readonly string[]>();
+    const list = async (table: string) => {
+      const keys = await files.list(table, tenant, freshness);
+      listings.set(table, keys);
+      return keys;
+    };
     const visited = new Set<string>();
     let tables = (await files.tables(freshness)).filter((name) => isWanted(name, window)).reverse();
     for (let round = 0; round < LISTINGS_MAX && tables.length > 0; round++) {
@@ -135,6 +157,7 @@ export class Indexes {
     if (lags.length > 0)
       addWarning(stats, formatLagWarning(lags.reduce((a, b) => (b.ms > a.ms ? b : a))));
     meter.observe("loki_chunk_store_index_lookups_per_query", visited.size);
+    return listings;
   }
 }
 

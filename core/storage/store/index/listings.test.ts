@@ -128,7 +128,7 @@ test("uploaded and previously seen files stay listed while the store's listing l
   assert.equal(await files(), "a b d");
 });
 
-test("a recent file missing from a listing is probed once, and an old one is not probed", async () => {
+test("a known file that is missing from a listing is probed once", async () => {
   const { clock, store, listings, files, takeRequests } = await setUp("index/t_1/a.tsdb");
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   listings.add("index/t_1/b.tsdb");
@@ -139,7 +139,11 @@ test("a recent file missing from a listing is probed once, and an old one is not
   await clock.advance(3 * MINUTE);
   takeRequests();
   assert.equal(await files(), "c");
-  assert.deepEqual(takeRequests(), ["list index/t_1/", "get index/t_1/b.tsdb"]);
+  assert.deepEqual(takeRequests(), [
+    "list index/t_1/",
+    "get index/t_1/a.tsdb",
+    "get index/t_1/b.tsdb",
+  ]);
   await clock.advance(3 * MINUTE);
   assert.equal(await files(), "c");
   assert.deepEqual(takeRequests(), ["list index/t_1/"]);
@@ -154,4 +158,21 @@ test("a file known to be deleted is omitted even during an outage", async () => 
   store.mode = "well";
   await store.delete("index/t_1/a.tsdb");
   assert.equal(await files(), "b");
+});
+
+test("an old file and its folders stay listed when listings omit them, until it is deleted", async () => {
+  const key = "index/t_1/tenant/a.tsdb";
+  const { clock, store, listings } = await setUp(key);
+  const list = async () => {
+    await clock.advance(3 * MINUTE);
+    const { folders } = await listings.of("index/");
+    return [...folders, ...(await listings.withSubfolder("index/t_1/", "tenant"))];
+  };
+  await list();
+  for (const folder of ["index/t_1/tenant/", "index/t_1/", "index/"]) {
+    store.pinListing(folder, { folders: [], objects: [] });
+    assert.deepEqual(await list(), ["t_1", key], folder);
+  }
+  await store.delete(key);
+  assert.deepEqual(await list(), []);
 });

@@ -2,7 +2,7 @@
  * Cached listings of index folders. A listing is valid for a minute, and for another minute it is
  * served while it is refreshed. While the store is unavailable the last one stands in.
  *
- * An eventually consistent store may omit a recent file, even one that it has listed before. Such a
+ * An eventually consistent store may omit a file, even one that it has listed before. A known
  * file stays listed until a request for it finds it gone.
  *
  * The compactor moves series from a table's files to its tenants' folders. A folder's listing is therefore
@@ -10,6 +10,7 @@
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
@@ -21,6 +22,7 @@ export const LISTING_MS = 60_000;
 export const RECENT_MS = 600_000;
 const CACHE_BYTES = 32 << 20;
 const NAME_BYTES = 150;
+const CONCURRENT_PROBES = 16;
 
 /** Both are sorted. */
 export interface Listing {
@@ -191,6 +193,7 @@ export class Listings {
   }
 
   async #list(folder: string): Promise<Listing> {
+    const previous = this.#cache.peek(folder)?.listing ?? { folders: [], keys: [] };
     const { folders, objects } = await this.#options.objects.folders(folder);
     const keys = new Set<string>();
     for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
@@ -199,18 +202,29 @@ export class Listings {
     }
     this.#expireRecent();
     const recent = () => [...this.#recent.keys()].filter((key) => key.startsWith(folder));
-    const omitted = recent().filter((key) => !keys.has(key) && !key.includes("/", folder.length));
-    await Promise.all(omitted.map((key) => this.#probe(key)));
-    return withFiles(folder, { folders, keys: [...keys] }, recent());
+    const known = new Set([...previous.keys, ...recent()]);
+    const omitted = [...known].filter((key) => !keys.has(key) && !key.includes("/", folder.length));
+    await mapConcurrent(omitted, CONCURRENT_PROBES, async (key) => {
+      if (await this.#mayExist(key)) keys.add(key);
+      else this.#recent.delete(key);
+    });
+    const names = new Set(folders);
+    const omittedFolders = previous.folders.filter((name) => !names.has(name));
+    await mapConcurrent(omittedFolders, CONCURRENT_PROBES, async (name) => {
+      const { listing } = await this.#refresh(`${folder}${name}/`);
+      if (listing.folders.length + listing.keys.length > 0) names.add(name);
+    });
+    return withFiles(folder, { folders: [...names], keys: [...keys] }, recent());
   }
 
-  async #probe(key: string): Promise<void> {
+  async #mayExist(key: string): Promise<boolean> {
     try {
       const found = await this.#options.objects.get(key, { range: { offset: 0, size: 0 } });
-      if (found === undefined) this.#recent.delete(key);
+      return found !== undefined;
     } catch (error) {
       // An outage is no proof that the file is gone.
-      if (!(error instanceof Unavailable)) throw error;
+      if (error instanceof Unavailable) return true;
+      throw error;
     }
   }
 

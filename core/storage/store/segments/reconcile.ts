@@ -52,6 +52,8 @@ export interface ReconcileContext
   readonly startBuild: StartBuild | undefined;
   /** The partition's chunks according to the index, possibly with repeats. Iterated twice. */
   readonly indexedChunks: () => AsyncIterable<SourceChunk>;
+  /** Lists the index again. Returns true if that added files to `indexedChunks`. */
+  readonly relistIndex: () => Promise<boolean>;
   /** Ids of chunks that a writer is about to cover. */
   readonly pending: ReadonlySet<string>;
   /** Called after each stored segment; false ends the work. */
@@ -104,6 +106,9 @@ export async function reconcile(
   const invalid = segments.filter(
     ({ isDamaged, strays, file }) => isDamaged || (strays > 0 && hasAged(file.createdMs)),
   );
+  // Chunks also look removed if a listing omitted their index file.
+  if (invalid.some(({ strays }) => strays > 0) && (await context.relistIndex()))
+    return await reconcile(partition, { ...context, relistIndex: async () => false });
   if (context.onlyPurges && invalid.length === 0) return { counts, isSettled: false };
   const valid = segments.filter(({ isDamaged, strays }) => !isDamaged && strays === 0);
   const superseded = valid.filter(({ owned }) => owned.length === 0);

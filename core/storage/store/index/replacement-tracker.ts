@@ -1,0 +1,85 @@
+/**
+ * Detects a compaction whose output is not listed yet. Loki's compactor deletes its inputs without
+ * waiting for the store to list their replacement, so a listing may have neither.
+ *
+ * Only tables with ingesters' files are tracked, because compacting those leaves a file in the
+ * tenant's folder. Other tables routinely vanish through retention.
+ */
+
+import { getOrInsert } from "../../../model/maps.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { ObjectStore } from "../../../ports/object-store.ts";
+import { isBoltKey } from "../../tsdb/table.ts";
+import { unreadable } from "../unreadable.ts";
+import { RECENT_MS } from "./listings.ts";
+
+/** The retention policy that the compactor of lokits applied last. */
+export const RETENTION_POLICY_KEY = "lokits/retention.json";
+
+/** The files of a table in which lookups found series of one tenant. */
+interface UsedFiles {
+  readonly keys: readonly string[];
+  readonly listedMs: number;
+}
+
+export interface CompletedLookup {
+  /** The keys that were listed last, by table. */
+  readonly listed: ReadonlyMap<string, readonly string[]>;
+  /** The keys of the files that had matching series. */
+  readonly used: ReadonlySet<string>;
+}
+
+export class ReplacementTracker {
+  readonly #objects: ObjectStore;
+  readonly #clock: Clock;
+  /** By tenant and table. */
+  readonly #used = new Map<string, Map<string, UsedFiles>>();
+
+  constructor(objects: ObjectStore, clock: Clock) {
+    this.#objects = objects;
+    this.#clock = clock;
+  }
+
+  /**
+   * Must be called before a lookup lists anything, so that it is not compared with newer listings.
+   * The returned function records the lookup and returns the tables that lack a replacement.
+   */
+  begin(
+    tenant: string,
+    isWanted: (table: string) => boolean,
+  ): (lookup: CompletedLookup) => Promise<string[]> {
+    const listedMs = this.#clock.nowMs();
+    const expected = new Map<string, readonly string[]>();
+    const tables = this.#used.get(tenant);
+    for (const [table, files] of tables ?? []) {
+      if (listedMs - files.listedMs >= RECENT_MS) tables?.delete(table);
+      else if (isWanted(table)) expected.set(table, files.keys);
+    }
+    return async ({ listed, used }) => {
+      const incomplete: string[] = [];
+      for (const table of new Set([...expected.keys(), ...listed.keys()])) {
+        const isCompacted = (key: string) => key.includes(`${table}/${tenant}/`);
+        const previous = new Set(expected.get(table));
+        const current = listed.get(table) ?? [];
+        const hasLostFiles = current.filter((key) => previous.has(key)).length < previous.size;
+        if (hasLostFiles && !current.some(isCompacted) && !(await this.#hasOwnRetention())) {
+          incomplete.push(table);
+          continue;
+        }
+        // The compacted files of boltdb-shipper need not be in a tenant's folder.
+        const keys = current.filter(
+          (key) => (used.has(key) || previous.has(key)) && !isBoltKey(key),
+        );
+        if (keys.every(isCompacted)) this.#used.get(tenant)?.delete(table);
+        else getOrInsert(this.#used, tenant, () => new Map()).set(table, { keys, listedMs });
+      }
+      return incomplete;
+    };
+  }
+
+  /** Our compactor waits for listings, so a file that it removed without a replacement has none. */
+  async #hasOwnRetention(): Promise<boolean> {
+    const policy = await this.#objects.get(RETENTION_POLICY_KEY).catch(unreadable);
+    return policy instanceof Uint8Array;
+  }
+}
