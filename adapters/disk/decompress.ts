@@ -49,7 +49,7 @@ function decompressWithTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Re
   source.pipe(child.stdin);
   child.stdout.pipe(output, { end: false });
   child.on("error", (error: NodeJS.ErrnoException) => {
-    const reason = error.code === "ENOENT" ? `there is no ${tool} on this machine` : error.message;
+    const reason = error.code === "ENOENT" ? `${tool} is not installed` : error.message;
     output.destroy(new Error(`${tool} is needed to decompress it, and ${reason}`));
   });
   child.on("close", (code) => {
@@ -60,7 +60,7 @@ function decompressWithTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Re
           stderr
             .trim()
             .split("\n")[0]
-            ?.replace(/^.*?: /, "") || `${tool} left with ${code}`,
+            ?.replace(/^.*?: /, "") || `${tool} exited with ${code}`,
         ),
       );
   });

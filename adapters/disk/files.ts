@@ -108,7 +108,7 @@ export async function wrapDiskErrors<T>(path: string, result: Promise<T>): Promi
     const code = getErrnoCode(error);
     if (code === undefined) throw error;
     const text = error instanceof Error ? error.message : String(error);
-    throw new Unavailable(`disk says ${code} for ${path}: ${text}`, { cause: error });
+    throw new Unavailable(`disk error ${code} for ${path}: ${text}`, { cause: error });
   }
 }
 

@@ -32,7 +32,7 @@ test("a system error becomes Unavailable with its code and path", async () => {
   await (await disk.append("file")).close();
   await assert.rejects(disk.append("file/00000000"), (error: unknown) => {
     assert.ok(error instanceof Unavailable);
-    assert.match(error.message, /^disk says E[A-Z]+ for /);
+    assert.match(error.message, /^disk error E[A-Z]+ for /);
     assert.ok(error.message.includes(join(root, "file/00000000")));
     return true;
   });

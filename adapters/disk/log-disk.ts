@@ -54,7 +54,10 @@ export class DiskLogDisk implements WalDisk {
   }
 
   #path(path: string): string {
-    assert(!path.startsWith("/") && !path.split("/").includes(".."), `path ${path} leaves the log`);
+    assert(
+      !path.startsWith("/") && !path.split("/").includes(".."),
+      `path ${path} is outside the log directory`,
+    );
     return join(this.#root, path);
   }
 }

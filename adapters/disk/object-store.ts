@@ -139,7 +139,7 @@ export class DiskObjectStore implements ObjectStore {
   }
 
   #path(key: string): string {
-    assert(!key.endsWith(PARTIAL), `key ${key} ends as partial writes do`);
+    assert(!key.endsWith(PARTIAL), `key ${key} has the suffix of temporary files`);
     return this.#resolve(key);
   }
 
@@ -147,7 +147,7 @@ export class DiskObjectStore implements ObjectStore {
   #resolve(key: string): string {
     const parts = key.split("/");
     const leaves = parts.some((part) => part === "" || part === "." || part === "..");
-    assert(!leaves && !key.includes("\0"), `key ${key} is no path within the store`);
+    assert(!leaves && !key.includes("\0"), `key ${key} is outside the store`);
     return join(this.#root, key);
   }
 }

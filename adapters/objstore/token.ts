@@ -100,7 +100,7 @@ export async function fetchJson(
 ): Promise<Record<string, unknown>> {
   const json = parse(await fetchText(deps, url, init, transient));
   if (json === undefined)
-    throw credentialFailure(`${new URL(url).host} answered with no JSON`, true);
+    throw credentialFailure(`${new URL(url).host} returned invalid JSON`, true);
   return json;
 }
 
@@ -108,7 +108,7 @@ export async function fetchJson(
 export function parseTokenResponse(json: Record<string, unknown>): IssuedToken {
   const { access_token: token, expires_in: seconds } = json;
   if (typeof token !== "string") {
-    throw credentialFailure("an answer without access_token", true);
+    throw credentialFailure("the response has no access_token", true);
   }
   return { token, lifeMs: 1000 * (Number(seconds) || 3600) };
 }

@@ -47,7 +47,7 @@ export class SqliteDeleteRequests implements DeleteRequestList {
         .from(requests)
         .where(eq(requests.id, id))
         .get();
-      if (existing !== undefined) throw new BadRequest(`delete request ${id} is there already`);
+      if (existing !== undefined) throw new BadRequest(`delete request ${id} already exists`);
       const startTime = Math.min(...requestParts.map(({ startMs }) => startMs));
       const endTime = Math.max(...requestParts.map(({ endMs }) => endMs));
       const totalShards = requestParts.length;

@@ -48,7 +48,7 @@ export function openSqlite(path: string): SqliteFile {
   }
   const nodeSqlite = loadBuiltin("node:sqlite");
   if (nodeSqlite === undefined)
-    throw new Error("this runtime has no SQLite: it takes Bun, Deno or Node 22.15");
+    throw new Error("this runtime has no SQLite: use Bun, Deno or Node 22.15");
   return new NodeSqliteFile(withBunErrors(() => new nodeSqlite.DatabaseSync(path)));
 }
 

@@ -106,7 +106,7 @@ test("an unreadable delete request causes a query warning, or an error in strict
       assert.equal(status, 200);
       assert.match(
         String(warnings),
-        /^lines that were deleted may be here, a request cannot be read: lokits\/deletes/,
+        /^the result may include deleted lines, a request cannot be read: lokits\/deletes/,
       );
       assert.ok(String(warnings).includes(why), String(warnings));
     }

@@ -59,7 +59,7 @@ for (const kind of ["silence", "slowDown"] as const) {
   test(`a ${kind} store fault does not block shutdown, and the WAL keeps every line`, async () => {
     await withStalledFlush(kind, [], async ({ stop, linesAfterwards }) => {
       const { code, log } = await stop();
-      assert.match(log, /level=warn .*msg="calls to the store are ended/);
+      assert.match(log, /level=warn .*msg="aborting store requests for shutdown/);
       assert.match(log, /msg="lokits stopped"/);
       assert.equal(code, 0);
       assert.equal(await linesAfterwards(), "kept\n");
@@ -73,7 +73,7 @@ test("a hanging flush on shutdown times out, is logged and exits with 1", async 
     const { code, log } = await stop();
     assert.match(
       log,
-      /level=error .*msg="lokits stopped, but the shutdown was incomplete .*the store did not answer/,
+      /level=error .*msg="lokits stopped, but the shutdown was incomplete .*the store did not respond/,
     );
     assert.equal(code, 1);
     assert.equal(await linesAfterwards(), "kept\n");

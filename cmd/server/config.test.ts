@@ -97,7 +97,7 @@ test("an unsupported or incomplete store is rejected with the reason", async () 
   };
   await assertRejected(
     ["object_store: filesystem", "object_store: swift"],
-    "not implemented: swift store, whose S3 API is asked as object_store: s3 with storage_config.aws",
+    "not implemented: swift store, use its S3 API through object_store: s3 with storage_config.aws",
   );
   await assertRejected(
     ["object_store: filesystem", "object_store: gcs"],

@@ -53,7 +53,7 @@ async function folderProblem({ folder }: PeriodStore): Promise<string | undefine
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return NO_FOLDER;
-    if (code === "ENOTDIR") return "lies below a file, not in a folder";
+    if (code === "ENOTDIR") return "a parent of this path is a file";
     throw error;
   }
 }

@@ -40,7 +40,7 @@ export async function openBucket(address: BucketAddress): Promise<Bucket> {
   const { stores, schema } = await openStores(address);
   if (stores.length > 1) {
     const names = stores.map(({ name }) => name).join(", ");
-    throw new UsageError(`the configuration has periods in ${names}: say which with --store`);
+    throw new UsageError(`the configuration has periods in ${names}: select one with --store`);
   }
   return createCommandBucket(stores[0]!, schema, address);
 }
@@ -126,7 +126,7 @@ export async function resolveStores({
   readConfig,
 }: Pick<BucketAddress, "store" | "config" | "readConfig">): Promise<Stores> {
   if (config !== undefined) return await openStoresFromConfigFile(config, store, readConfig);
-  if (store === undefined) throw new UsageError("--store or --config.file is wanted");
+  if (store === undefined) throw new UsageError("--store or --config.file is required");
   return { stores: [{ ...(await openStore(store)), indexPrefix: "index/" }] };
 }
 

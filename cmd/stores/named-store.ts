@@ -15,7 +15,7 @@ export function checkStoreName(config: Config, name: string): string | undefined
   const isLocal = name === FOLDER || findNamedStore(config, FOLDER, name) !== undefined;
   if (isLocal || findRemoteType(config, name) !== undefined) return undefined;
   if (OBJECT_STORES.includes(name))
-    return `not implemented: ${name} store, whose S3 API is asked as object_store: s3 with storage_config.aws`;
+    return `not implemented: ${name} store, use its S3 API through object_store: s3 with storage_config.aws`;
   return `Unrecognized storage client ${name}, choose one of: ${OBJECT_STORES.join(", ")}`;
 }
 

@@ -56,7 +56,9 @@ function parseHost(endpoint: string): string {
 export function createS3CompatibleOpener(name: string, translate: Translate): RemoteOpener {
   return {
     byAddress: async () => {
-      throw new UsageError(`--store: ${name} is asked by its S3 API, as s3://bucket?endpoint=…`);
+      throw new UsageError(
+        `--store: ${name} is supported through its S3 API, as s3://bucket?endpoint=…`,
+      );
     },
     bySettings: async (read, telemetry) => {
       const options = translate(read);

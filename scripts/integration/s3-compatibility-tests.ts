@@ -99,7 +99,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
     await store.get("a");
     assert.ok(requests().length > 4);
     assert.deepEqual(logs, [
-      "info the object store takes no checksum headers: InvalidArgument: Unsupported header 'x-amz-checksum-crc32c' received for this API call.",
+      "info the object store does not support checksum headers: InvalidArgument: Unsupported header 'x-amz-checksum-crc32c' received for this API call.",
       "warn the object store has no conditional writes: leases are written, waited for and read back: NotImplemented: Conditional object PUTs are not supported.",
     ]);
     await store.put("b", bytes, { ifAbsent: true });

@@ -251,7 +251,11 @@ function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
 function readCompleteXml({ bytes }: BufferedResponse): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith("</EnumerationResults>")) return xml;
-  throw new RemoteFailure("IncompleteBody", NO_RESPONSE, `${bytes.length} bytes are no listing`);
+  throw new RemoteFailure(
+    "IncompleteBody",
+    NO_RESPONSE,
+    `${bytes.length} bytes are not a valid listing`,
+  );
 }
 
 function parseModified(text: string | undefined): { modifiedMs?: number } {

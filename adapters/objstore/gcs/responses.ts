@@ -50,7 +50,7 @@ export function parseJsonBody({ bytes }: BufferedResponse): object {
   } catch {
     // Reported below.
   }
-  throw new RemoteFailure("IncompleteBody", 0, `${bytes.length} bytes are no JSON`);
+  throw new RemoteFailure("IncompleteBody", 0, `${bytes.length} bytes are not valid JSON`);
 }
 
 export function parseModified(text: string | undefined): { modifiedMs?: number } {

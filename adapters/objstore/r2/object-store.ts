@@ -104,7 +104,7 @@ export class R2ObjectStore implements ObjectStore {
     const result = this.#withRetries(call, signal).catch((error: unknown) => {
       throwIfSubrequestLimit(error);
       const reason = error instanceof Error ? error.message : String(error);
-      throw new Unavailable(`R2 does not answer: ${reason}`, { cause: error });
+      throw new Unavailable(`R2 is unreachable: ${reason}`, { cause: error });
     });
     if (signal === undefined) return await result;
     const { promise: aborted, reject } = Promise.withResolvers<never>();

@@ -115,7 +115,11 @@ export class SdkS3Driver implements StoreDriver {
     );
     // The SDK reads any page with status 200 as an empty listing.
     if ((response.IsTruncated ?? response.Name ?? response.Contents) === undefined)
-      throw new RemoteFailure("IncompleteBody", NO_RESPONSE, "the response is no ListBucketResult");
+      throw new RemoteFailure(
+        "IncompleteBody",
+        NO_RESPONSE,
+        "the response is not a ListBucketResult",
+      );
     const token = response.IsTruncated ? response.NextContinuationToken : undefined;
     return {
       truncated: response.IsTruncated === true,

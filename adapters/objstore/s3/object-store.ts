@@ -185,7 +185,11 @@ function toWriteResult({ headers }: Pick<Reply, "headers">): WriteResult {
 function readCompleteXml({ bytes }: Reply, name: string): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith(`</${name}>`)) return xml;
-  throw new RemoteFailure("IncompleteBody", NO_RESPONSE, `${bytes.length} bytes are no ${name}`);
+  throw new RemoteFailure(
+    "IncompleteBody",
+    NO_RESPONSE,
+    `${bytes.length} bytes are not a valid ${name}`,
+  );
 }
 
 function parseListPage(xml: string): ListPage {

@@ -57,7 +57,7 @@ test("compact rebuild recovers every line after the index is deleted", async () 
       const rebuild = ["compact", "rebuild", "--store", folder, ...names];
       const { stdout, stderr, code } = await lokits(rebuild);
       if (names.length > 0) assert.equal(stderr, "");
-      else assert.match(stderr, /^warning: .* --config.file or --index-prefix says it\n$/);
+      else assert.match(stderr, /^warning: .* set it with --config.file or --index-prefix\n$/);
       assert.equal(code, 0, bucket);
       assert.match(stdout, /index files written/);
       await assertCorpus(bucket, folder);
@@ -180,7 +180,7 @@ test("compact migrate preserves lines while changing encoding, schema and tenant
     for (const inside of [zstd, join(zstd, "deeper"), join(folder, "link")]) {
       await symlink(zstd, join(folder, "link")).catch(() => undefined);
       const rejected = await lokits(["compact", "migrate", "--store", zstd, "--to", inside]);
-      assert.match(rejected.stderr, /--to file:\S+ is the bucket file:\S+ itself, or lies in it/);
+      assert.match(rejected.stderr, /--to file:\S+ is the bucket file:\S+ itself, or is inside it/);
       assert.equal(rejected.code, 2);
     }
     const [chunk] = await listFiles(join(zstd, "new"));
@@ -231,21 +231,21 @@ test("a bucket written by Loki keeps its lines after indexing and packing", asyn
 
 test("compact subcommands reject invalid arguments with exit code 2, and each has its own help", async () => {
   const cases: [string[], RegExp][] = [
-    [["verfy", "--store", "."], /there is no tool "verfy", want one of inspect, verify, /],
+    [["verfy", "--store", "."], /unknown subcommand "verfy", want one of inspect, verify, /],
     [
       ["verify", "--store", ".", "extra", "words"],
-      /^lokits compact verify: "extra" is one word too/,
+      /^lokits compact verify: unexpected argument "extra"/,
     ],
-    [["constructor"], /there is no tool "constructor"/],
-    [["verify"], /--store or --config.file is wanted/],
+    [["constructor"], /unknown subcommand "constructor"/],
+    [["verify"], /--store or --config.file is required/],
     [["stats", "--store", ".", "--top", "-3"], /^lokits compact stats: [^\n]+\n$/],
     [
       ["migrate", "--store", ".", "--to", "x", "--from", "2023-10-02", "--to", "2023-10-01"],
       /--from 2023-10-02 is not before --to 2023-10-01/,
     ],
-    [["verify", "--store", ".", "--sample", "0"], /--sample is "0", want a part such as 1%/],
-    [["inspect"], /a key or a file is wanted/],
-    [["migrate", "--store", "."], /one bucket to write is wanted/],
+    [["verify", "--store", ".", "--sample", "0"], /--sample is "0", want a fraction such as 1%/],
+    [["inspect"], /a key or a file is required/],
+    [["migrate", "--store", "."], /exactly one target bucket is required/],
     [
       ["migrate", "--store", ".", "--to", "x", "--tenant", "=b"],
       /--tenant is "=b", want ID or ID=NEW/,

@@ -53,7 +53,7 @@ export function toolArgs(rawArgs: readonly string[]): string[] {
 export function parseToolFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
   const flags = parseFlags(rawArgs, options);
   const [word] = flags.positionals;
-  if (word !== undefined) throw new UsageError(`"${word}" is one word too many`);
+  if (word !== undefined) throw new UsageError(`unexpected argument "${word}"`);
   return flags;
 }
 
@@ -94,7 +94,7 @@ export async function openBucketFromFlags(flags: Flags, logger: Logger): Promise
   const store = flags.text("store");
   const config = flags.text("config.file");
   if (store === undefined && config === undefined)
-    throw new UsageError("--store or --config.file is wanted");
+    throw new UsageError("--store or --config.file is required");
   return await openBucket({ store, config, logger, mustExist: true });
 }
 
@@ -118,7 +118,7 @@ export async function forEachBucket(
   if (new Set(named.map(({ bucket }) => bucket.objects)).size < named.length)
     throw new UsageError(`the configuration has indexes of one store in several folders: ${names}`);
   if (flags.text("resume") !== undefined)
-    throw new UsageError(`--resume is about one store, not ${names}: say which with --store`);
+    throw new UsageError(`--resume supports one store, not ${names}: select one with --store`);
   let worst = 0;
   for (const { name, bucket } of named) {
     const isJson = flags.text("output") === "jsonl";
@@ -143,7 +143,7 @@ export async function runInterruptible(
   const removeHandlers = onStop(["SIGINT", "SIGTERM"], () => {
     controller.abort();
     setTimeout(() => {
-      console.error("lokits compact: interrupted, while the store did not answer");
+      console.error("lokits compact: interrupted while waiting for the store");
       process.exit(INTERRUPTED);
     }, STOP_TIMEOUT_MS).unref();
   });

@@ -102,7 +102,7 @@ test("compact requires a bucket, and exits with 3 while another compactor holds 
     await writeFile(join(folder, next), JSON.stringify(term));
     const { code, stderr } = await lokits(["compact", "--store", store], { cwd });
     assert.equal(code, 3);
-    assert.match(stderr, /another compactor, someone, is at work until/);
+    assert.match(stderr, /another compactor, someone, holds the lease until/);
   });
 });
 

@@ -33,7 +33,7 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
   if (subcommand !== undefined) {
     const names = Object.keys(tools).join(", ");
     throw new UsageError(
-      `there is no tool "${subcommand}", want one of ${names}, or none for one pass`,
+      `unknown subcommand "${subcommand}", want one of ${names}, or none for one pass`,
     );
   }
   const store = flags.text("store");

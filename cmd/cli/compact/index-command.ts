@@ -20,7 +20,7 @@ const args: ArgsDef = {
   ...BUCKET_ARGS,
   "dry-run": {
     type: "boolean",
-    description: "Say how much would be read, and change nothing",
+    description: "Report how much would be read, and change nothing",
   },
   ...QUIET_ARGS,
 };

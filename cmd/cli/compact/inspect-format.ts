@@ -109,7 +109,7 @@ export function* formatIndex(report: IndexReport): Generator<string> {
     yield `version      ${version}, checksum ${hex32(report.checksum!)}`;
     yield* formatBounds(report.fromMs, report.throughMs);
     yield `size         ${size} bytes, ${report.uncompressedSize} decompressed`;
-    yield `tenants      ${tenants.length > 0 ? tenants.join(", ") : "one, whose folder it lies in"}`;
+    yield `tenants      ${tenants.length > 0 ? tenants.join(", ") : "one, named by its folder"}`;
     yield `series       ${report.series}, ${report.symbols} symbols`;
     yield `chunks       ${report.chunks}, ${report.entries} entries, ${formatByteCount(report.bytes!)}`;
   }

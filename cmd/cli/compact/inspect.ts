@@ -47,7 +47,7 @@ Examples:
 async function inspect(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable: ["key"] });
   const keys = [...flags.list("key"), ...flags.positionals];
-  if (keys.length === 0) throw new UsageError("a key or a file is wanted");
+  if (keys.length === 0) throw new UsageError("a key or a file is required");
   const read = await createReader(flags);
   const printer = new Printer(flags);
   let failed = false;

@@ -45,16 +45,16 @@ const args: ArgsDef = {
     options: ["tsdb"],
     description: "Rewrite the bucket's older index in place instead; chunks stay as they are",
   },
-  "dry-run": { type: "boolean", description: "With --index: say what would be done" },
+  "dry-run": { type: "boolean", description: "With --index: report what would be done" },
   "chunk-encoding": {
     type: "enum",
     options: Object.keys(ENCODINGS),
-    description: "Encoding of chunks in the target; as they are unless given",
+    description: "Encoding of chunks in the target; unchanged by default",
   },
   schema: {
     type: "enum",
     options: ["v11", "v12", "v13"],
-    description: "Schema of the target; its own, or the source's unless given",
+    description: "Schema of the target; by default its own or the source's",
   },
   "index-prefix": {
     type: "string",
@@ -177,7 +177,9 @@ async function assertTargetOutsideSource(flags: Flags, address: string): Promise
   const [target] = (await resolveStores({ store: address, config: undefined })).stores;
   for (const source of (await resolveStores({ store, config })).stores) {
     if (!(await isInsideBucket(target!, source))) continue;
-    throw new UsageError(`--to ${target!.name} is the bucket ${source.name} itself, or lies in it`);
+    throw new UsageError(
+      `--to ${target!.name} is the bucket ${source.name} itself, or is inside it`,
+    );
   }
 }
 
@@ -190,7 +192,9 @@ function parseDestination(flags: Flags): { address: string; end: string | undefi
   );
   const ends = values.filter(isTime);
   if (addresses.length !== 1 || ends.length > 1)
-    throw new UsageError("one bucket to write is wanted, as --to file:///path or --to s3://bucket");
+    throw new UsageError(
+      "exactly one target bucket is required, as --to file:///path or --to s3://bucket",
+    );
   return { address: addresses[0]!, end: ends[0] };
 }
 
@@ -226,7 +230,7 @@ function formatSummary(report: MigrateReport, bytes: number): string {
   const { chunks, linesIn, linesOut, linesNamed, damaged, complete, isWhole } = report;
   const parts = [
     `${chunks} chunks of ${formatByteCount(bytes)}: ${linesIn} lines in, ${linesOut} lines out`,
-    ...(linesIn > linesOut ? [`${linesIn - linesOut} of them came twice in their chunk`] : []),
+    ...(linesIn > linesOut ? [`${linesIn - linesOut} were duplicates within their chunk`] : []),
     ...(isWhole || !complete ? [] : [`the index of the target names ${linesNamed}`]),
     ...(damaged > 0 ? [`${damaged} objects were missing or damaged`] : []),
     ...(complete ? [] : ["interrupted"]),

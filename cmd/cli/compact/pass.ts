@@ -156,7 +156,7 @@ export async function runWithLease<T>(
   if (otherLease !== undefined) {
     const until = new Date(otherLease.endMs).toISOString();
     console.error(
-      `lokits compact: another compactor, ${otherLease.holder}, is at work until ${until}`,
+      `lokits compact: another compactor, ${otherLease.holder}, holds the lease until ${until}`,
     );
   }
   return result;
@@ -169,8 +169,8 @@ export async function loadPassOptions(flags: Flags, logger: Logger): Promise<Lea
   const store = flags.text("store");
   const config = flags.text("config.file");
   if (config !== undefined) return await loadConfiguredOptions(config, store, flags, logger);
-  if (store === undefined) throw new UsageError("--store or --config.file is wanted");
-  if (flags.on("confirm")) throw new UsageError("--confirm is about --config.file");
+  if (store === undefined) throw new UsageError("--store or --config.file is required");
+  if (flags.on("confirm")) throw new UsageError("--confirm requires --config.file");
   const { buckets, schema } = await openWritableBuckets({ store, config, logger });
   return {
     ...runtime,

@@ -43,7 +43,7 @@ const args: ArgsDef = {
   },
   "index-prefix": {
     type: "string",
-    description: `Table name prefix if no table exists, ${TABLE_PREFIX} unless given`,
+    description: `Table name prefix if no table exists, ${TABLE_PREFIX} by default`,
     valueHint: "PREFIX",
   },
   tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
@@ -59,7 +59,7 @@ const args: ArgsDef = {
     type: "boolean",
     description: "Also index lines that match a processed delete request",
   },
-  "dry-run": { type: "boolean", description: "Say what would be written and change nothing" },
+  "dry-run": { type: "boolean", description: "Report what would be written and change nothing" },
   ...RESUME_ARGS,
   ...QUIET_ARGS,
 };
@@ -165,7 +165,7 @@ async function rebuildBucket(
   await emit({ kind: "report", ...report }, formatSummary(report, dryRun));
   if (report.isPrefixGuessed && flags.text("index-prefix") === undefined && report.chunks > 0) {
     console.error(
-      `warning: nothing says what tables are called, so they are ${TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: --config.file or --index-prefix says it`,
+      `warning: the table prefix is unknown, so tables are named ${TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: set it with --config.file or --index-prefix`,
     );
   }
   if (deletedLines > 0) {

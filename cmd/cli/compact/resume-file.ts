@@ -32,7 +32,9 @@ export class ResumeFile<State> {
     const saved = JSON.stringify(work);
     const current = JSON.stringify(this.#work);
     if (saved !== current)
-      throw new UsageError(`--resume ${this.#path} is of other work: ${saved}, not ${current}`);
+      throw new UsageError(
+        `--resume ${this.#path} belongs to another job: ${saved}, not ${current}`,
+      );
     return state as State;
   }
 
@@ -62,5 +64,5 @@ function parse(path: string, text: string): { work: unknown; state: unknown } {
   } catch {
     // The error is thrown below.
   }
-  throw new UsageError(`--resume ${path} is no file of ours`);
+  throw new UsageError(`--resume ${path} is not a resume file`);
 }

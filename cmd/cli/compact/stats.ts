@@ -28,7 +28,7 @@ const args: ArgsDef = {
   tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
   top: {
     type: "string",
-    description: `Rows of each list, ${DEFAULT_TOP} unless given, 0 for all`,
+    description: `Rows of each list, ${DEFAULT_TOP} by default, 0 for all`,
     valueHint: "N",
   },
   ...QUIET_ARGS,

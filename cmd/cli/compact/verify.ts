@@ -39,7 +39,7 @@ const args: ArgsDef = {
   },
   grace: {
     type: "string",
-    description: `Minimum age at which an unindexed chunk is orphaned, ${DEFAULT_GRACE} unless given`,
+    description: `Minimum age at which an unindexed chunk is orphaned, ${DEFAULT_GRACE} by default`,
     valueHint: "1h",
   },
   ...RESUME_ARGS,
@@ -114,7 +114,7 @@ function parseSampleRate(text: string | undefined): number {
   const [, number, percent] = /^(\d+(?:\.\d+)?)(%?)$/.exec(text) ?? [];
   const share = Number(number) / (percent === "%" ? 100 : 1);
   if (!(share > 0 && share <= 1))
-    throw new UsageError(`--sample is "${text}", want a part such as 1% or 0.01`);
+    throw new UsageError(`--sample is "${text}", want a fraction such as 1% or 0.01`);
   return share;
 }
 
@@ -131,7 +131,7 @@ function formatSummary(report: VerifyReport): string {
     ...(strays > 0 ? [`${strays} of chunks that are gone`] : []),
   ];
   const found = Object.entries(findings).filter(([, count]) => count > 0);
-  const okMessage = young > 0 ? "nothing else to tell" : "all is well";
+  const okMessage = young > 0 ? "no other findings" : "all is well";
   const parts = [
     `${read} of ${listed} chunks read, ${formatByteCount(bytes)}, ${lines} lines`,
     `${named} named by ${indexFiles} index files`,

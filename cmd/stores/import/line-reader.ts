@@ -139,14 +139,16 @@ export class LineReader {
     try {
       json = (JSON.parse(text) ?? {}) as JsonLine;
     } catch (error) {
-      throw new Error(`this is no JSON object: ${text.slice(0, 80)}`, { cause: error });
+      throw new Error(`not a JSON object: ${text.slice(0, 80)}`, { cause: error });
     }
     const { time } = this.#options;
     const stamp =
       time?.field === undefined ? (json.timestamp ?? json.ts) : readLineField(text, time.field);
     if (typeof json.line !== "string" || stamp === undefined) {
       const wanted = time?.field ?? "timestamp";
-      throw new Error(`an object with "line" and "${wanted}" is wanted, not ${text.slice(0, 80)}`);
+      throw new Error(
+        `an object with "line" and "${wanted}" is required, not ${text.slice(0, 80)}`,
+      );
     }
     const found =
       time === undefined

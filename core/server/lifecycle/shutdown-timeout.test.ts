@@ -28,7 +28,7 @@ function setUp(canRelyOnWal: boolean) {
   return { clock, store, stop };
 }
 
-const STORE_TIMEOUT_MESSAGE = "the store did not answer before this process had to stop";
+const STORE_TIMEOUT_MESSAGE = "the store did not respond before the shutdown timeout";
 
 test("requests may take all but the last two seconds", async () => {
   const { clock, stop } = setUp(true);

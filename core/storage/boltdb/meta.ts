@@ -44,7 +44,8 @@ export function readMeta(head: Uint8Array): Meta {
   const sizes = first === undefined ? allPageSizes() : [first.pageSize];
   const second = sizes.map((size) => parseMetaPage(head, size)).find((meta) => meta !== undefined);
   const newest = first === undefined || isNewer(second, first) ? second : first;
-  if (newest === undefined) throw new Corrupt("no bolt file: neither of its meta pages is valid");
+  if (newest === undefined)
+    throw new Corrupt("not a bolt file: neither of its meta pages is valid");
   return newest;
 }
 

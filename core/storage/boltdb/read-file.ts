@@ -51,7 +51,7 @@ export async function readBoltFile(
       forEachEntry(page, entry, (isBucket) => void (isBucket || visit(name, entry)));
     },
   });
-  if (remaining > 0) throw new Corrupt(`${remaining} pages run on after the last one`);
+  if (remaining > 0) throw new Corrupt(`${remaining} overflow pages extend past the last page`);
 }
 
 async function readHead(source: ByteSource): Promise<Uint8Array> {
@@ -112,7 +112,7 @@ class Tree {
       forEachEntry(page, entry, (isBucket) => {
         const { bytes, keyAt, valueAt, end } = entry;
         const name = fromUtf8(bytes, keyAt, valueAt);
-        if (!isBucket || end - valueAt < BUCKET_BYTES) throw new Corrupt(`${name} is no bucket`);
+        if (!isBucket || end - valueAt < BUCKET_BYTES) throw new Corrupt(`${name} is not a bucket`);
         const view = new DataView(bytes.buffer, bytes.byteOffset + valueAt, BUCKET_BYTES);
         const root = Number(view.getBigUint64(0, true));
         if (root === 0) {
@@ -133,7 +133,7 @@ class Tree {
     while (stack.length > 0) {
       const number = stack.pop()!;
       if (number < 2 || number >= this.#meta.pages) {
-        throw new Corrupt(`page ${number} is wanted, ${this.#meta.pages} are in use`);
+        throw new Corrupt(`page ${number} is out of range, ${this.#meta.pages} are in use`);
       }
       if (this.#seen.has(number)) throw new Corrupt(`page ${number} is in the tree twice`);
       this.#seen.add(number);

@@ -120,11 +120,11 @@ test("readBoltIndex() names an invalid entry in its error", async () => {
       (error) => error instanceof Corrupt && message.test(error.message),
     );
   };
-  await check("markers", /markers is no entry/);
+  await check("markers", /markers is not an index entry/);
   const id = "8wpNsAX1FtsBxqc3aHVYuxLZchGZBsnjn2Bc9qHE9qo";
   await check(
     `fake:d1:${id}\x00029331e8\0\0fake/nothex:1:2:3\x003\0`,
-    /fake\/nothex:1:2:3 is no chunk/,
+    /fake\/nothex:1:2:3 is not a chunk key/,
   );
   await check(
     `fake:d1:${id}\x00029331e8\0\0fake/1:1:2:3\x003\0`,

@@ -75,7 +75,7 @@ class IndexConverter {
   add(bucket: string, { bytes, keyAt, valueAt, end }: BoltEntry): void {
     const kind = bytes[valueAt - 2];
     if (valueAt - keyAt < 4 || bytes[valueAt - 1] !== 0 || bytes[valueAt - 3] !== 0) {
-      throw new Corrupt(`${fromUtf8(bytes, keyAt, valueAt)} is no entry of an index`);
+      throw new Corrupt(`${fromUtf8(bytes, keyAt, valueAt)} is not an index entry`);
     }
     if (kind === SERIES) return;
     if (kind === NAMES) {
@@ -117,13 +117,13 @@ class IndexConverter {
     const fromMs = key.number();
     const throughMs = key.number();
     const checksum = key.number();
-    if (!key.isValid) throw new Corrupt(`${fromUtf8(bytes, nameAt, at.end)} is no chunk`);
+    if (!key.isValid) throw new Corrupt(`${fromUtf8(bytes, nameAt, at.end)} is not a chunk key`);
     this.#chunks.add(series, high, low, fromMs, throughMs, checksum);
   }
 
   #parseLabelRow(text: string): { tenant: number; name: number } {
     const match = /^(?:(\d+):)?([^:]+):d-?\d+:logs:(.+)$/s.exec(text);
-    if (match === null) throw new Corrupt(`${text} is no row of labels`);
+    if (match === null) throw new Corrupt(`${text} is not a label row`);
     const [, shard, tenant, name] = match;
     if (shard !== undefined) this.#hasShards = true;
     return { tenant: this.#internTenant(tenant!), name: this.#internText(name!) };

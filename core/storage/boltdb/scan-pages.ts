@@ -54,7 +54,7 @@ export async function scanPages(source: ByteSource, visitor: PageVisitor): Promi
     buffered = buffer.length - at;
   }
   if (number < pages) {
-    throw new Corrupt(`bolt file is cut: ${pages} pages are in use, ${number} are there`);
+    throw new Corrupt(`bolt file is truncated: ${pages} pages are in use, ${number} are there`);
   }
 }
 

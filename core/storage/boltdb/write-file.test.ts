@@ -127,7 +127,7 @@ test("a damaged bolt file is read through its other meta page, or rejected with 
   await expectCorrupt((bytes) => void bytes.fill(0, 0, 8192), /neither of its meta pages/);
   await expectCorrupt(
     (bytes) => bytes.subarray(0, 50_000),
-    /file is cut: \d+ pages are in use, 12 are/,
+    /file is truncated: \d+ pages are in use, 12 are/,
   );
   await expectCorrupt(() => utf8("no bolt at all"), /neither of its meta pages/);
   await expectCorrupt(() => new Uint8Array(), /neither of its meta pages/);

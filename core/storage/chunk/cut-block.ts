@@ -82,7 +82,7 @@ export class CutBlock {
 
   packed(): CompressedBlock {
     assert(this.isCompressed, "a block is still being compressed");
-    assert(this.#ownership !== "returned", "a block has left memory");
+    assert(this.#ownership !== "returned", "a block was already released");
     const { rows, minTime, maxTime, uncompressedSize } = this;
     return { rows, minTime, maxTime, uncompressedSize, packed: this.#bytes };
   }
@@ -92,7 +92,7 @@ export class CutBlock {
    * those the block was written with, because reordering a chunk renumbers them.
    */
   handle(symbols: readonly string[], loan?: ReadLease): BlockHandle {
-    assert(this.#ownership !== "returned", "a block has left memory");
+    assert(this.#ownership !== "returned", "a block was already released");
     // Bytes that are still being compressed cannot be leased.
     if (!this.isCompressed || !loan?.add(this.#bytes)) this.#ownership = "given away";
     const { minTime, maxTime, rows, uncompressedSize: bytes } = this;

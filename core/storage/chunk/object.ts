@@ -93,7 +93,7 @@ export function locateChunk(head: Uint8Array): { offset: number; size: number } 
     const chunkSize = cursor.u32();
     if (cursor.u32() === MAGIC) return { offset: end + WORD, size: chunkSize };
   }
-  throw new Corrupt("no chunk begins where its object says");
+  throw new Corrupt("the object has no chunk at the declared offset");
 }
 
 /** Metadata and chunk. The first length counts itself; that of old writers did not. */
@@ -147,9 +147,9 @@ function parseJson(text: string): Record<string, unknown> {
     const json: unknown = JSON.parse(text);
     if (typeof json === "object" && json !== null) return json as Record<string, unknown>;
   } catch (error) {
-    throw new Corrupt(`object metadata is no JSON: ${text.slice(0, 100)}`, { cause: error });
+    throw new Corrupt(`object metadata is not JSON: ${text.slice(0, 100)}`, { cause: error });
   }
-  throw new Corrupt(`object metadata is no JSON object: ${text.slice(0, 100)}`);
+  throw new Corrupt(`object metadata is not a JSON object: ${text.slice(0, 100)}`);
 }
 
 /** Reads the digits directly, because JSON.parse keeps only 53 of the 64 bits. */

@@ -66,6 +66,6 @@ async function recompress(
   const text = await codecs.decompress(table.encoding, bytes, { sizeMax });
   const packed = await codecs.compress(ENCODINGS.zstd, text, HIGH_COMPRESSION);
   const roundTripped = await codecs.decompress(ENCODINGS.zstd, packed, { sizeMax: text.length });
-  assert(bytesEqual(text, roundTripped), "what was compressed is not what comes out");
+  assert(bytesEqual(text, roundTripped), "recompressed data differs from the original");
   return packed;
 }

@@ -269,7 +269,7 @@ class TableMerger {
     const { strays, strayTenants } = this.#merge;
     if (strays.seriesCount === 0) return false;
     const table = this.#table;
-    this.#options.logger.log("warn", "left alone series whose tenant cannot be a folder's name", {
+    this.#options.logger.log("warn", "skipped series whose tenant is not a valid folder name", {
       "table-name": table.name,
       series: strays.seriesCount,
       tenants: strayTenants.slice(0, LOGGED_TENANTS_MAX).join(", "),

@@ -41,7 +41,7 @@ async function setUpReducedRetention(): Promise<CompactorTestEnv> {
   return env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
 }
 
-const NEWER_VERSION = /it is of version 2, this release knows 1: it is left alone/;
+const NEWER_VERSION = /it is of version 2, this release knows 1: retention is paused/;
 
 test("an unreadable policy record suspends retention until confirmed, while deletes continue", async () => {
   const valid = fromUtf8(
@@ -51,7 +51,7 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     ["", /invalid JSON/],
     [valid.slice(0, valid.length / 2), /invalid JSON/],
     ["null", /not an object/],
-    ['{"tenants":[],"sizeBytes":0}', /tenants: \[\] is no object/],
+    ['{"tenants":[],"sizeBytes":0}', /tenants: \[\] is not an object/],
     ['{"tenants":{"t":{"period":5,"streams":[]}},"sizeBytes":0}', /periodMs is undefined/],
     [valid.replace("2592", "1592"), /its checksum is/],
     ['{"version":2,"rules":[{"tenant":"*","keep":"744h"}]}', NEWER_VERSION],

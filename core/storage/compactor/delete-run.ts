@@ -91,7 +91,7 @@ export class DeleteRun {
       const tenantRequests = requests.filter((request) => request.tenant === tenant);
       const filter = new DeleteFilter(tenantRequests, options);
       for (const problem of filter.problems) {
-        deps.logger.log("error", "delete request takes nothing away", { user: tenant, problem });
+        deps.logger.log("error", "delete request cannot be applied", { user: tenant, problem });
       }
       // An invalid request stays pending so that it keeps being reported.
       for (const request of filter.broken) this.#blocked.add(requestKey(request));
@@ -366,14 +366,14 @@ async function readProgress({ store, logger }: ReadDeps, key: string): Promise<C
 
 function parseOutcome({ chunk, outcome, lines }: JsonRecord): ChunkOutcome {
   if (typeof chunk !== "string" || !Array.isArray(lines)) {
-    throw new Corrupt("it does not say what was deleted");
+    throw new Corrupt("it has no record of deleted lines");
   }
   return { chunk, outcome: outcome as Outcome, lines: lines as ChunkOutcome["lines"] };
 }
 
 function logCorruption(logger: Logger, key: string, error: unknown): void {
   if (!(error instanceof Corrupt)) throw error;
-  logger.log("error", "receipts of deletes may be too small", { key, err: error.message });
+  logger.log("error", "counts of deleted lines may be too low", { key, err: error.message });
 }
 
 /** Deletes the batch object last, because the run resumes as long as it exists. */

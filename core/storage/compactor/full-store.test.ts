@@ -33,7 +33,7 @@ class BoundedStore implements ObjectStore {
 
   async put(...args: Parameters<ObjectStore["put"]>): Promise<boolean> {
     if ((await this.count("")) >= this.countMax) {
-      throw new Unavailable(`disk says ENOSPC for ${args[0]}: no space left on device`);
+      throw new Unavailable(`disk error ENOSPC for ${args[0]}: no space left on device`);
     }
     return await this.#store.put(...args);
   }
@@ -73,7 +73,7 @@ test("a due marked chunk is deleted to free space for the lease, and the pass co
   assert.equal((await env.chunkKeys()).length, 2);
   assert.equal((await env.lines()).length, 2);
   assert.equal(await store.count(MARKS_PREFIX), 0);
-  assert.ok(logs.includes("warn store is full: deleted to have room for the lease, then swept"));
+  assert.ok(logs.includes("warn store is full: freed space for the lease, then swept"));
 });
 
 test("obsolete lease terms are deleted before chunks", async () => {
@@ -106,7 +106,10 @@ test("nothing is deleted if no mark is due, the lease is held, or the error is n
   const young = await setUp({ agoMs: HOUR_MS });
   await young.fill();
   await assert.rejects(young.pass(), (error) => {
-    return error instanceof Unavailable && /^store is full, and nothing in it/.test(error.message);
+    return (
+      error instanceof Unavailable &&
+      /^store is full, and no space can be freed/.test(error.message)
+    );
   });
   assert.equal((await young.env.chunkKeys()).length, 3);
 

@@ -36,10 +36,9 @@ export async function acquireLeaseOnFullStore(
       deletions ??= safeDeletions({ ...sweeping, delayMs });
       const next = await deletions.next();
       if (next.done === true) {
-        throw new Unavailable(
-          "store is full, and nothing in it may be deleted before something is written: no marked chunk is due",
-          { cause: error },
-        );
+        throw new Unavailable("store is full, and no space can be freed: no marked chunk is due", {
+          cause: error,
+        });
       }
       await next.value();
     }

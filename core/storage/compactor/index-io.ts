@@ -54,7 +54,8 @@ export async function fetchIndexBytes(key: string, deps: IndexDeps): Promise<Uin
   const tenant = parseIndexKey(prefix, key)?.tenant;
   try {
     const found = await fetchStoredIndex({ key, tenant }, { objects, codecs, signal });
-    if (found === undefined) throw new Unavailable(`index file ${key} went away meanwhile`);
+    if (found === undefined)
+      throw new Unavailable(`index file ${key} was removed after it was listed`);
     const { bytes, stored } = found;
     if (bytes.buffer !== stored.buffer) release(stored);
     return bytes;
@@ -216,7 +217,7 @@ export async function listTable(
 ): Promise<TableFiles> {
   const base = tablePrefix(prefix, table);
   const warn = (key: string) =>
-    logger.log("warn", "left alone what is no index file", { "table-name": table, key });
+    logger.log("warn", "skipped an object that is not an index file", { "table-name": table, key });
   const { folders, objects } = await store.folders(base);
   const tenants = folders.flatMap((folder) => {
     const tenant = storedTenant(folder);

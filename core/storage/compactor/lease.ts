@@ -125,7 +125,7 @@ export class Lease {
         const atMs = clock.nowMs();
         const time = { atMs, endMs: atMs + TERM_MS };
         if (!(await createTermFreeingSpace(this.#deps, this.#term + 1, time))) {
-          this.#lostReason = `term ${this.#term + 1} is another's`;
+          this.#lostReason = `term ${this.#term + 1} belongs to another holder`;
           return;
         }
         this.#term++;
@@ -290,7 +290,7 @@ async function readModifiedMs(store: ObjectStore, key: string): Promise<number> 
   for await (const info of store.list(key)) {
     if (info.key === key && info.modifiedMs !== undefined) return info.modifiedMs;
   }
-  throw new Unavailable(`the store does not say when ${key} was written`);
+  throw new Unavailable(`the store does not report when ${key} was written`);
 }
 
 /** Returns undefined if the term does not exist. Throws Corrupt. */

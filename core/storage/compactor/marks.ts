@@ -54,7 +54,7 @@ export function decodeMarks(bytes: Uint8Array): ChunkName[] {
   }
   return lines.map((line) => {
     const name = parseChunkKey(line);
-    if (name === undefined) throw new Corrupt(`mark ${JSON.stringify(line)} is no chunk`);
+    if (name === undefined) throw new Corrupt(`mark ${JSON.stringify(line)} is not a chunk key`);
     return name;
   });
 }

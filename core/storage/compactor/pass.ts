@@ -358,7 +358,7 @@ async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined
     return await DeleteRun.begin(deps, settings);
   } catch (error) {
     if (!(error instanceof UnknownVersion)) throw error;
-    options.logger.log("error", "deletes wait for the release that began them", {
+    options.logger.log("error", "deletes are paused: a newer release started this run", {
       err: error.message,
     });
     return undefined;

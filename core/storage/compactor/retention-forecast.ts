@@ -84,7 +84,7 @@ export function createRetentionForecast(
       const report = await mutex.run(run, signal);
       const [failure] = report?.failures ?? [];
       if (failure !== undefined) {
-        throw new Unavailable(`table ${failure.table} cannot be read just now`, {
+        throw new Unavailable(`table ${failure.table} is temporarily unreadable`, {
           cause: failure.error,
         });
       }

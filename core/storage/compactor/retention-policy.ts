@@ -96,7 +96,7 @@ export async function planRetention(
   const isNewerVersion = last instanceof UnknownVersion;
   if (isNewerVersion || (last instanceof Corrupt && !configured.confirmed)) {
     // The previous policy is unknown, so everything is retained.
-    const hint = isNewerVersion ? "it is left alone, no retention before it is removed" : "";
+    const hint = isNewerVersion ? "retention is paused until it is removed" : "";
     return {
       of: () => KEEP_ALL,
       withheld: (tenant) => computeCutoffs(rules(tenant), nowMs),
@@ -104,7 +104,7 @@ export async function planRetention(
       withheldSizeBytes: Math.max(0, configured.sizeBytes),
       isFirst: false,
       shrinkages: [
-        `${RETENTION_POLICY_KEY} has the rules before, and ${last.message}${hint && `: ${hint}`}`,
+        `${RETENTION_POLICY_KEY} holds the previous policy, and ${last.message}${hint && `: ${hint}`}`,
       ],
     };
   }
@@ -248,7 +248,7 @@ function expectObject(value: unknown, what: string): JsonRecord {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) {
     return value as JsonRecord;
   }
-  throw new Corrupt(`${what}: ${JSON.stringify(value)} is no object`);
+  throw new Corrupt(`${what}: ${JSON.stringify(value)} is not an object`);
 }
 
 // Enforces `retention_size` by expiring the oldest days of all tenants until the bucket fits. The

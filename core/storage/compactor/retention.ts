@@ -319,7 +319,7 @@ class OldestRetained {
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
         // Retention did not need this file, so the table does not count as failed.
-        deps.logger.log("error", "oldest line is not known", {
+        deps.logger.log("error", "failed to find the oldest line", {
           "table-name": table.name,
           err: error.message,
         });

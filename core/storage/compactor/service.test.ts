@@ -74,7 +74,7 @@ test("only one of two servers compacts, and the other takes over when it stops",
     await env.store([line(20, `kept ${round}`), line(5, `old ${round}`)]);
     await env.clock.advance(10 * MINUTE_MS);
   }
-  const waited = logs.filter((text) => text === "info another compactor is at work").length;
+  const waited = logs.filter((text) => text === "info another compactor holds the lease").length;
   assert.equal(waited, 4);
   assert.equal((await env.lines()).length, 4);
   await a.stop();
@@ -101,7 +101,7 @@ test("after a graceful stop the next server compacts on its first pass", async (
   await env.store([line(5, "old too")]);
   await env.clock.advance(11 * MINUTE_MS);
   assert.equal((await env.lines()).length, 0);
-  assert.ok(!logs.includes("info another compactor is at work"));
+  assert.ok(!logs.includes("info another compactor holds the lease"));
   await b.stop();
 });
 

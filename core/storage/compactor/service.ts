@@ -129,7 +129,7 @@ export class Compactor {
       );
       if (otherHolder === undefined) return;
       meter.gauge(RUNNING, 0);
-      logger.log(sweeps ? "info" : "debug", "another compactor is at work", {
+      logger.log(sweeps ? "info" : "debug", "another compactor holds the lease", {
         holder: otherHolder.holder,
         until: new Date(otherHolder.endMs).toISOString(),
       });
@@ -232,7 +232,7 @@ export async function leaveLeases(
 ): Promise<void> {
   for (const { objects: store } of onePerStore(options.sites)) {
     await Lease.leave({ ...options, store }).catch((err) =>
-      options.logger.log("warn", "others wait some more for the lease", { err }),
+      options.logger.log("warn", "failed to end the lease reservation", { err }),
     );
   }
 }
@@ -244,7 +244,7 @@ function onePerStore(sites: readonly IndexLocation[]): IndexLocation[] {
 /** A store that was too full for the lease is too full for a pass, so it is swept first. */
 async function freeSpace(options: PassOptions, objects: number): Promise<void> {
   const { chunksDeleted } = await runSweep(options);
-  options.logger.log("warn", "store is full: deleted to have room for the lease, then swept", {
+  options.logger.log("warn", "store is full: freed space for the lease, then swept", {
     objects,
     chunksDeleted,
   });

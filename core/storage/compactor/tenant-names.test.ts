@@ -68,7 +68,7 @@ test("compactAll() keeps series whose tenant is not a valid folder name, and mer
   const first = await compact(store);
   assert.deepEqual(first.failures, []);
   assert.equal(first.logs.length, 1);
-  assert.match(first.logs[0]!, /^left alone series whose tenant .*: a\/b, x+$/);
+  assert.match(first.logs[0]!, /^skipped series whose tenant .*: a\/b, x+$/);
   assert.deepEqual(first.files, { victim: ["11", "12"], "": ["11", "12", "a/b", long] });
   // Later files are merged too, and the skipped series are not rewritten on every run.
   const again = await compact(store);

@@ -58,7 +58,7 @@ export async function verifyUnknownTables(
     }
     try {
       await verifyIndexes(keys, deps);
-      logger.log("warn", "left alone a table that the schema does not know", {
+      logger.log("warn", "skipped a table that is not in the schema", {
         "table-name": table,
       });
     } catch (error) {
@@ -68,7 +68,7 @@ export async function verifyUnknownTables(
     }
   }
   if (older.length > 0) {
-    logger.log("info", "left alone tables without an index file that is known here", {
+    logger.log("info", "skipped tables without a supported index file", {
       tables: older.length,
       first: older[0],
       last: older.at(-1),

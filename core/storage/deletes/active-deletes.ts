@@ -191,6 +191,6 @@ export class ActiveDeletes implements DeleteFilters {
 
   #logLoadFailure(error: unknown): void {
     const err = error instanceof Error ? error.message : String(error);
-    this.#deps.logger.log("warn", "delete requests not read, the last list stays", { err });
+    this.#deps.logger.log("warn", "failed to read delete requests, using the cached list", { err });
   }
 }

@@ -83,7 +83,7 @@ export class BucketDeleteRequests implements DeleteRequests {
     const key = formatRequestKey({ tenant, id, name: { kind: "request" } });
     const bytes = encodeRequest(parts, at);
     if (!(await this.#deps.objects.put(key, bytes, { ifAbsent: true }))) {
-      throw new BadRequest(`delete request ${id} is there already`);
+      throw new BadRequest(`delete request ${id} already exists`);
     }
   }
 

@@ -41,7 +41,7 @@ export class FilteredSource implements LogSource {
       for (const problem of await this.#filters.problemsOf(tenant)) {
         addWarning(
           stats,
-          `lines that were deleted may be here, a request cannot be read: ${problem}`,
+          `the result may include deleted lines, a request cannot be read: ${problem}`,
         );
       }
     }

@@ -133,7 +133,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
     } catch (error) {
       // Until the first sync, the local copy may be incomplete.
       if (!this.#hasSynced) throw error;
-      this.#warn("delete requests in the bucket not read, those on disk stay", error);
+      this.#warn("failed to read delete requests from the bucket, using the local copy", error);
     }
     this.#syncedAt = clock.ticksMs();
   }
@@ -151,7 +151,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
     for (const [name, parts] of localRequests) {
       const [{ tenant, id } = NO_REQUEST] = parts;
       if (tenant === undefined || !(await local.cancel(tenant, id))) continue;
-      logger.log("warn", "delete request is not in the bucket and is forgotten", {
+      logger.log("warn", "delete request is not in the bucket, removing the local copy", {
         request: name,
       });
     }

@@ -65,7 +65,7 @@ export class ProviderCapabilities {
       if (this.#checksums) {
         this.#checksums = false;
         const fields = { answer: error.message };
-        this.#logger.log("info", "the object store takes no checksum headers", fields);
+        this.#logger.log("info", "the object store does not support checksum headers", fields);
       }
       return result;
     }

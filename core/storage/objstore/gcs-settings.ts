@@ -52,5 +52,5 @@ export function parseGoogleCredentials(text: string): Readonly<Record<string, un
   } catch {
     // The parse error is dropped because it may quote the key.
   }
-  throw new BadRequest('service_account is no JSON with a "type", as Google\'s key files are');
+  throw new BadRequest('service_account is not JSON with a "type", as Google\'s key files are');
 }

@@ -68,12 +68,12 @@ export class IntegrityChecker {
     const { crc32c } = written;
     if (crc32c !== undefined && crc32c !== part.crc32c) {
       throw checksumError(
-        `the service wrote bytes with CRC-32C ${crc32c}, sent were ${part.crc32c}`,
+        `the service wrote bytes with CRC-32C ${crc32c}, expected ${part.crc32c}`,
       );
     }
     const sent = hexOfBase64(part.md5);
     if (!this.#checkEtag(written, sent)) {
-      throw checksumError(`the service wrote bytes with MD5 ${written.etag}, sent were ${sent}`);
+      throw checksumError(`the service wrote bytes with MD5 ${written.etag}, expected ${sent}`);
     }
   }
 

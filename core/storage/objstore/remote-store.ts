@@ -54,7 +54,7 @@ export class RemoteStore implements ObjectStore {
 
   constructor(options: RemoteStoreOptions) {
     const { driver, retrier, buckets, clock, random, logger, digests, chunkDelimiter } = options;
-    assert(buckets.length > 0, "a store of no buckets");
+    assert(buckets.length > 0, "a store needs at least one bucket");
     this.#driver = driver;
     this.#retrier = retrier;
     this.#buckets = buckets;

@@ -152,7 +152,7 @@ function validateEnums({
   if (version && version !== "v4" && version !== "v2") {
     throw new BadRequest("unsupported signature version");
   }
-  if (version === "v2") throw new BadRequest("signature version v2 is not spoken here, want v4");
+  if (version === "v2") throw new BadRequest("signature version v2 is not supported, want v4");
   if (storageClass && !S3_STORAGE_CLASSES.includes(storageClass)) {
     const known = S3_STORAGE_CLASSES.join(", ");
     throw new BadRequest(

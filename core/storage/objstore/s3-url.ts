@@ -62,6 +62,6 @@ function decodeComponent(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw new BadRequest("the URL of an S3 bucket has a % that escapes nothing");
+    throw new BadRequest("the URL of an S3 bucket has an invalid % escape");
   }
 }

@@ -95,11 +95,11 @@ function findKeyMismatch(chunk: OpenChunk, name: NamedChunk["name"]): string | u
     fromMs !== name.fromMs ||
     throughMs !== name.throughMs
   ) {
-    return `object is of tenant ${tenant}, stream ${stream.toString(16)}, ${fromMs} to ${throughMs}`;
+    return `object belongs to tenant ${tenant}, stream ${stream.toString(16)}, ${fromMs} to ${throughMs}`;
   }
   const computed = fingerprint(labels);
   if (stream !== computed && stream > MAPPED_MAX) {
-    return `labels are of stream ${computed.toString(16)}, not of ${stream.toString(16)}`;
+    return `labels hash to stream ${computed.toString(16)}, not of ${stream.toString(16)}`;
   }
   return undefined;
 }

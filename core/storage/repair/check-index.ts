@@ -47,7 +47,7 @@ export async function checkIndex(
   }
   // The checksum of a gzip stream covers what is in it and not its header.
   if (findings.length === 0 && key.endsWith(GZIP_SUFFIX) && !hasKnownHeader(stored)) {
-    report("unusual", "the gzip header is not one that Loki writes; the content is whole");
+    report("unusual", "the gzip header is not one that Loki writes; the content is intact");
   }
   return findings;
 }

@@ -110,7 +110,7 @@ async function migrateTable(
     ...options,
     onUnread: ({ tenant, ref }, what) => {
       const key = `${table} ${tenant} ${ref.fromMs}`;
-      missing.push({ kind: "missing", key, what: `a chunk is named and cannot be read: ${what}` });
+      missing.push({ kind: "missing", key, what: `an indexed chunk cannot be read: ${what}` });
     },
   });
   for (const finding of missing) await options.onFinding(finding);
@@ -201,7 +201,7 @@ async function write(target: Target, options: MigrateIndexOptions): Promise<void
   await store.put(key, await codecs.compress(ENCODINGS.gzip, bytes));
   const stored = await readIndex({ key, tenant }, options);
   if (stored === undefined || !matchesTarget(stored, target)) {
-    throw new Corrupt(`${key} does not name what the old index names`);
+    throw new Corrupt(`${key} differs from the old index`);
   }
 }
 

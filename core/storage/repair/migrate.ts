@@ -213,7 +213,7 @@ class Migration {
       const chunk = await openChunk(bytes, codecs);
       if (chunk.tenant !== source.tenant || chunk.fingerprint !== source.fingerprint)
         throw new Corrupt(
-          `object is of tenant ${chunk.tenant}, stream ${chunk.fingerprint.toString(16)}`,
+          `object belongs to tenant ${chunk.tenant}, stream ${chunk.fingerprint.toString(16)}`,
         );
       const isSound = chunk.checksum === source.checksum;
       const format = getChunkFormat(periodAt(target.schema, chunk.fromMs));

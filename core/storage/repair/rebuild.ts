@@ -298,7 +298,7 @@ class EntryReader {
         fromMs !== id.fromMs ||
         throughMs !== id.throughMs
       ) {
-        throw new Corrupt(`object is of tenant ${tenant}, stream ${fingerprint.toString(16)}`);
+        throw new Corrupt(`object belongs to tenant ${tenant}, stream ${fingerprint.toString(16)}`);
       }
       const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: id.checksum };
       if (chunk.checksum !== id.checksum) {

@@ -28,7 +28,7 @@ import {
 
 const CONCURRENT_READS = 8;
 const BYTES_MAX = 64 << 20;
-const ORPHANED = "no index file names it, so no query finds its lines; compact rebuild names it";
+const ORPHANED = "no index file names it, so no query finds its lines; compact rebuild indexes it";
 
 export interface VerifyOptions extends IndexFolder, ProgressOptions {
   /** The age at which an unindexed chunk counts as an orphan. */
@@ -155,7 +155,7 @@ class Verification {
 
   async #reportIfForeign(key: string): Promise<void> {
     if (isForeign(key, this.#options.indexPrefix))
-      await this.#report({ kind: "foreign", key, what: "is no chunk and no index file" });
+      await this.#report({ kind: "foreign", key, what: "is neither a chunk nor an index file" });
   }
 
   async #handleUnindexed(chunk: StoredChunkInfo): Promise<void> {

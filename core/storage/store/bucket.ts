@@ -130,7 +130,7 @@ export class Bucket implements ChunkSink {
     }
 
     const isWanted = this.ownsTable.bind(this);
-    const replacements = new ReplacementTracker(this.objects, clock);
+    const replacements = new ReplacementTracker(common.objects, clock);
     const indexes = new Indexes({ files, replacements, head: this.#head, isWanted, meter });
     const source = new StoreSource({ chunks, indexes, segments, codecs, clock, limits, meter });
     this.source = meteredSource(source, common);

@@ -120,7 +120,7 @@ export class Postings {
         !sameBytes(this.#bytes, nameStart, nameEnd, start, start + nameSize)
       ) {
         const name = this.#texts.text(start, start + nameSize);
-        if (this.#names.has(name)) throw new Corrupt(`postings of ${name} stand in two places`);
+        if (this.#names.has(name)) throw new Corrupt(`postings of ${name} are not contiguous`);
         entries = { name, first: entry, end: entry };
         this.#names.set(name, entries);
         nameStart = start;

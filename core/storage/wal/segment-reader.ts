@@ -153,7 +153,7 @@ class PageReader {
     const flags = head & FRAGMENT_FLAGS;
     if (type === FRAGMENT.full || type === FRAGMENT.first) {
       if (this.#parts.length > 0) {
-        this.#reportDamage("corrupt", this.#offset, `record goes on with fragment type ${type}`);
+        this.#reportDamage("corrupt", this.#offset, `record continues with fragment type ${type}`);
         // Either this fragment's type is damaged or the previous record lost its end. Only a
         // fragment in the middle of a page is certainly not a continuation.
         if (offset % PAGE_SIZE === 0) return undefined;

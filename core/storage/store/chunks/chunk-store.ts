@@ -257,6 +257,6 @@ function openAndCheck({ tenant, fingerprint, ref }: ChunkLocation, bytes: Uint8A
     chunk.throughMs === ref.throughMs;
   if (matchesKey) return chunk;
   throw new Corrupt(
-    `object is of tenant ${chunk.tenant}, stream ${chunk.fingerprint}, ${chunk.fromMs} to ${chunk.throughMs}`,
+    `object belongs to tenant ${chunk.tenant}, stream ${chunk.fingerprint}, ${chunk.fromMs} to ${chunk.throughMs}`,
   );
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import {
   cloneStore,
@@ -8,6 +9,7 @@ import {
 } from "../../../../fixtures/repair/small-bucket.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
 import { discoverSchema, NEW_SCHEMA } from "./discover-schema.ts";
 
 async function discover(objects: ObjectStore, form: "filesystem" | "plain" = "plain") {
@@ -50,4 +52,15 @@ test("discoverSchema() skips unreadable tables and gives an empty bucket the new
   const { indexPrefix } = NEW_SCHEMA[0]!;
   for await (const { key } of objects.list("")) await objects.delete(key);
   assert.deepEqual(await discover(objects), [[0, "v13", indexPrefix]]);
+});
+
+test("discoverSchema() starts a period of weekly tables on the first day of its week", async () => {
+  const file = readFileSync(new URL("../../../../fixtures/boltdb/v11.gz", import.meta.url));
+  const objects = new MemoryObjectStore();
+  for (const table of ["old_2807", "new_2808"])
+    await objects.put(`index/${table}/ingester-1698600000000000000-1698600000.gz`, file);
+  assert.deepEqual(await discover(objects), [
+    [0, "v11", "old_"],
+    [7 * 2808, "v11", "new_"],
+  ]);
 });

@@ -52,9 +52,9 @@ export async function discoverSchema(bucket: Bucket): Promise<Schema> {
     const a = await findPeriod(first);
     const b = await findPeriod(last);
     if (a === undefined) return;
-    add(a, periods.length === 0 ? 0 : tables[first]![0] * DAY_MS);
+    add(a, periods.length === 0 ? 0 : tables[first]![0] * a.tableMs);
     if (b === undefined || isSameSchema(a, b)) return;
-    if (last === first + 1) return add(b, tables[last]![0] * DAY_MS);
+    if (last === first + 1) return add(b, tables[last]![0] * b.tableMs);
     const middle = (first + last) >> 1;
     await bisect(first, middle);
     await bisect(middle, last);

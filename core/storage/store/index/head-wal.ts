@@ -52,7 +52,7 @@ function readRecord(cursor: ByteCursor, log: HeadLog): void {
   const tenant = literalTenant(cursor.string());
   if (type === CHUNKS) {
     const series = log.series.get(`${tenant} ${cursor.u64()}`);
-    if (series === undefined) throw new Corrupt("chunks of a series that was not introduced");
+    if (series === undefined) throw new Corrupt("chunks of a series without a series record");
     for (let left = cursor.uvarint(); left > 0; left--) {
       const fromMs = Number(cursor.i64());
       const throughMs = Number(cursor.i64());

@@ -199,7 +199,7 @@ test("a corrupt file is kept, a corrupt record is skipped, and both are logged",
   assert.deepEqual(env.logs, [
     "warn index file of an earlier Loki is left alone",
     "warn index file of an earlier Loki is left alone",
-    "warn damage in a head's log",
+    "warn the WAL of an index head is damaged",
     "info uploading tables",
     "info took over the index that an earlier Loki left",
   ]);

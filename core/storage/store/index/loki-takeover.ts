@@ -94,7 +94,8 @@ async function uploadFiles(
 async function uploadHeads({ folder, buckets, logger }: TakeoverDeps): Promise<number> {
   // Key order is segment order, since their names are numbers of one length.
   const keys = await listKeys(folder, "wal/", WAL_SEGMENT);
-  const warn = (what: string) => logger.log("warn", "damage in a head's log", { what });
+  const warn = (what: string) =>
+    logger.log("warn", "the WAL of an index head is damaged", { what });
   let count = 0;
   for (const segments of groupBy(keys, (key) => key.slice(0, key.lastIndexOf("/"))).values()) {
     const chunks = await readHeadLog(folder, segments, warn);

@@ -5,7 +5,7 @@ import type { ObjectInfo, ObjectStore } from "../../../ports/object-store.ts";
 /** `prefix` is "" or ends in "/". */
 export function prefixedStore(store: ObjectStore, prefix: string): ObjectStore {
   if (prefix === "") return store;
-  assert(prefix.endsWith("/") && !prefix.startsWith("/"), `prefix ${prefix} is no folder`);
+  assert(prefix.endsWith("/") && !prefix.startsWith("/"), `prefix ${prefix} does not end in /`);
   const strip = (info: ObjectInfo) => ({ ...info, key: info.key.slice(prefix.length) });
   return {
     get: (key, options) => store.get(prefix + key, options),

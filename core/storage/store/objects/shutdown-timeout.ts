@@ -67,13 +67,11 @@ export class StoreCalls {
         continue;
       }
       const afterMs = Math.round(nowMs - startMs);
-      this.#logger.log("warn", "calls to the store are ended, for this process is to stop", {
+      this.#logger.log("warn", "aborting store requests for shutdown", {
         calls: this.#inFlight,
         after_ms: afterMs,
       });
-      this.#abort.abort(
-        new Unavailable("the store did not answer before this process had to stop"),
-      );
+      this.#abort.abort(new Unavailable("the store did not respond before the shutdown timeout"));
       return;
     }
   }
