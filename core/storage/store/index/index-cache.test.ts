@@ -235,8 +235,8 @@ test("sync() downloads new files of cached tables and evicts deleted ones", asyn
   await env.remote.put("index/index_10000/x.tsdb.gz", new Uint8Array(9));
   env.remote.indexGets();
   await machine.sync.sync();
-  // The tenant's file and the old table were never queried.
-  assert.deepEqual(env.remote.indexGets(), [newer]);
+  // The tenant's file and the old table were never queried. The deleted file is probed once.
+  assert.deepEqual(env.remote.indexGets(), [newer, keys[0]]);
   const disk = await env.diskKeys();
   assert.equal(disk.length, 2);
   assert.ok(disk.some((key) => key.includes("9-new.tsdb.")));
