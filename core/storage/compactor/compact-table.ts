@@ -25,11 +25,12 @@ import {
   type IndexDeps,
   listTable,
   removeIndex,
+  type TableFiles,
   uploadIndex,
   withFileContext,
 } from "./index-io.ts";
 import { type AddedFile, IndexMerge } from "./merge-index.ts";
-import { unmergedFiles, verifyIndexes } from "./verify-indexes.ts";
+import { verifyIndexes } from "./verify-indexes.ts";
 
 /**
  * An index and its chunk store. Two locations may share an object store and use different prefixes.
@@ -316,14 +317,6 @@ function isAlreadyMerged(file: AddedFile | undefined, all: WrittenIndex, version
 
 // Plans the compaction of a table into one file per tenant.
 
-/** The keys of the index files of a table. */
-export interface TableFiles {
-  /** Files with the series of all tenants. */
-  readonly common: readonly string[];
-  /** Files of one tenant each. */
-  readonly own: ReadonlyMap<Tenant, readonly string[]>;
-}
-
 /** A tenant whose own files are merged with its series from the multi-tenant files. */
 export interface TenantJob {
   readonly tenant: Tenant;
@@ -339,4 +332,10 @@ function planTable(files: TableFiles, tenantsInCommon: Iterable<Tenant>): Tenant
 
 function newestFirst<T extends { readonly number: number }>(tables: readonly T[]): T[] {
   return tables.toSorted((a, b) => b.number - a.number);
+}
+
+/** Returns the files that no job merges. */
+function unmergedFiles(files: TableFiles, jobs: readonly TenantJob[]): string[] {
+  const merged = new Set(jobs.map(({ tenant }) => tenant));
+  return [...files.own].filter(([tenant]) => !merged.has(tenant)).flatMap(([, keys]) => keys);
 }

@@ -28,7 +28,15 @@ import {
   tablePrefix,
 } from "../tsdb/table.ts";
 import { type WrittenIndex, writeIndex } from "../tsdb/write-merged.ts";
-import type { TableFiles } from "./compact-table.ts";
+
+/** The keys of the index files of a table. */
+export interface TableFiles {
+  /** Files with the series of all tenants. */
+  readonly common: readonly string[];
+  /** Files of one tenant each. */
+  readonly own: ReadonlyMap<Tenant, readonly string[]>;
+}
+
 import { IndexMerge } from "./merge-index.ts";
 
 export interface IndexDeps {

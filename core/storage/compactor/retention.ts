@@ -12,15 +12,16 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { type Cutoffs, withMinimumCutoff } from "../deletes/retention-cutoffs.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { parseFileName, type Table, TENANT_LABEL, tenantMatcher } from "../tsdb/table.ts";
-import {
-  type CompactOptions,
-  compactTable,
-  listSchemaTables,
-  type TableFiles,
-} from "./compact-table.ts";
+import { type CompactOptions, compactTable, listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
-import { fetchIndex, type IndexDeps, listTable, readTenantIndex } from "./index-io.ts";
+import {
+  fetchIndex,
+  type IndexDeps,
+  listTable,
+  readTenantIndex,
+  type TableFiles,
+} from "./index-io.ts";
 import { Marker } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { computeSizeCutoff, planRetention } from "./retention-policy.ts";

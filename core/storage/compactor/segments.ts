@@ -26,8 +26,8 @@ import {
   tenantMatcher,
   withoutTenant,
 } from "../tsdb/table.ts";
-import type { IndexLocation, OnTable, TableFiles } from "./compact-table.ts";
-import { fetchIndex, listTable } from "./index-io.ts";
+import type { IndexLocation, OnTable } from "./compact-table.ts";
+import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
 
 export interface MaintenanceOptions {
   /** At least one location, ordered from the oldest schema period. */

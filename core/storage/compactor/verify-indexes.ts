@@ -7,17 +7,10 @@ import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { tableNumber } from "../tsdb/table.ts";
-import type { TableFiles, TenantJob } from "./compact-table.ts";
 import { fetchIndex, type IndexDeps, listTable } from "./index-io.ts";
 
 /** Limits the number of files in memory. */
 const CONCURRENT_FILES = 2;
-
-/** Returns the files that no job merges. */
-export function unmergedFiles(files: TableFiles, jobs: readonly TenantJob[]): string[] {
-  const merged = new Set(jobs.map(({ tenant }) => tenant));
-  return [...files.own].filter(([tenant]) => !merged.has(tenant)).flatMap(([, keys]) => keys);
-}
 
 /** Reads all files, throws Corrupt for the first corrupt one, and logs the others. */
 export async function verifyIndexes(keys: readonly string[], deps: IndexDeps): Promise<void> {
