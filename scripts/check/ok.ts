@@ -1,174 +1,159 @@
 /**
- * The one gate: format and lint, types, layers, all tests on Bun, core's own tests on Node and Deno.
- * `--tests` runs the tests only, `--static` all but the tests. The last line counts every test of every run.
- * With `--no-skips` a skipped test fails the run unless skipped-tests.ts allows it.
+ * Runs the static checks and the tests. The last line totals the tests of all runtimes.
+ *
+ *   bun scripts/check/ok.ts [options] [FILE or FOLDER ...]
+ *
+ *   --static      only the static checks
+ *   --tests       only the tests
+ *   --full        the full suite instead of the quick one
+ *   --skip-quick  only the tests that the quick suite leaves out
+ *   --no-skips    fail if a test is skipped that skipped-tests.ts does not allow
+ *   --coverage    run the tests on Bun and report coverage instead of totals
  */
-import { spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join, relative, sep } from "node:path";
+import { parseArgs } from "node:util";
 import { unexpectedSkips } from "./skipped-tests.ts";
+import { type Batch, findTestFiles, planTests, ROOT } from "./test-plan.ts";
+import {
+  type Counts,
+  findFailedFiles,
+  omitPassingTests,
+  parseSecondsByFile,
+  RUNNERS,
+  runBatch,
+  toolPath,
+} from "./test-runner.ts";
 
-const root = resolve(import.meta.dirname, "../..");
-const bin = (name: string) => join(root, "node_modules/.bin", name);
-const OUTSIDE_CORE = ["./cmd", "./adapters", "./scripts", "./fixtures"];
-/** Costly seeded tests have the same seeds everywhere: Bun tries all their cases, Node and Deno a quarter. `TEST_ROUNDS=1` has all try all. */
-const FEWER_ROUNDS = { TEST_ROUNDS: "0.25" };
-const totals = { passed: 0, failed: 0, skipped: 0 };
-let broken = false;
+/** Test runners are single-threaded and often wait for a server, so three keep two cores busy. */
+const CONCURRENCY = 3;
+const MAX_FAILURE_OUTPUT = 60_000;
 
-if (!process.argv.includes("--tests")) {
-  step("format and lint", bin("biome"), ["check", "--error-on-warnings", "."]);
-  step("types", bin("tsc"), ["-p", "."]);
-  step("types of core, without any runtime", bin("tsc"), ["-p", "core"]);
-  step("layers", bin("bun"), ["scripts/check/layers.ts"]);
+const { values: options, positionals } = parseArgs({
+  options: {
+    static: { type: "boolean" },
+    tests: { type: "boolean" },
+    full: { type: "boolean" },
+    "skip-quick": { type: "boolean" },
+    "no-skips": { type: "boolean" },
+    coverage: { type: "boolean" },
+  },
+  allowPositionals: true,
+});
+
+const totals: Counts = { passed: 0, failed: 0, skipped: 0 };
+const failures: string[] = [];
+const durations: [file: string, seconds: number][] = [];
+
+if (!options.tests) runStaticChecks();
+if (!options.static) {
+  const batches = selectBatches();
+  if (positionals.length === 0) buildProgram();
+  if (options.coverage) reportCoverage(batches);
+  else await runTests(batches);
 }
-if (process.argv.includes("--static")) process.exit(broken ? 1 : 0);
-const core = coreTests();
-// Tests start the program a thousand times: as the bundle that users get it takes a third of the time.
-const bundles = mkdtempSync(join(tmpdir(), "lokits-bundles-"));
-step("bundles", bin("bun"), ["scripts/build/bundles.ts", bundles]);
-process.env["LOKITS_BINARY"] ??= join(bundles, "lokits.js");
-// The longest first, so that all lanes end together.
-await inLanes([
-  () => testsOnBun("the program, 1 of 2,", ["--shard=1/2", ...OUTSIDE_CORE]),
-  () => testsOnBun("the program, 2 of 2,", ["--shard=2/2", ...OUTSIDE_CORE]),
-  testsOnDeno,
-  testsOnNode,
-  () => testsOnBun("core", ["./core"]),
-]);
-rmSync(bundles, { recursive: true });
+printSummary();
+process.exitCode = failures.length > 0 ? 1 : 0;
 
-const { passed, failed, skipped } = totals;
-console.log(`\n${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
-process.exit(failed > 0 || broken ? 1 : 0);
+function runStaticChecks(): void {
+  runStep("format and lint", "biome", ["check", "--error-on-warnings", "."]);
+  runStep("types", "tsc", ["-p", "."]);
+  runStep("types of core, without any runtime", "tsc", ["-p", "core"]);
+  runStep("layers", "bun", ["scripts/check/layers.ts"]);
+  runStep("unused files, exports and dependencies", "bun", ["run", "unused"]);
+}
 
-function step(title: string, command: string, args: string[]): void {
+function runStep(title: string, tool: string, args: string[]): void {
   console.log(`\n== ${title}`);
-  const { status } = spawnSync(command, args, { cwd: root, stdio: "inherit" });
-  if (status !== 0) {
-    broken = true;
-    console.log(`${title}: exit code ${status}`);
-  }
-}
-
-type Run = { command: string; args: string[]; env?: Record<string, string> };
-type Counts = { passed: number; failed: number; skipped: number };
-
-/** A runner is one thread, and those of the program wait much of their time: three keep two cores busy. */
-async function inLanes(runs: (() => Promise<void>)[]): Promise<void> {
-  const lane = async () => {
-    while (runs.length > 0) await runs.shift()!();
-  };
-  await Promise.all([lane(), lane(), lane()]);
-}
-
-function testsOnBun(what: string, args: readonly string[]): Promise<void> {
-  const run = { command: bin("bun"), args: ["test", "--timeout", "120000", ...args] };
-  return tests(`tests of ${what} on Bun`, run, countBun);
-}
-
-async function testsOnNode(): Promise<void> {
-  const runner = ["--test-reporter=spec", "scripts/check/node-tests.ts"];
-  // The simulator of R2 speaks with Node alone.
-  const args = [...runner, ...core, "adapters/objstore/r2/object-store.test.ts"];
-  await tests(
-    "tests of core on Node",
-    { command: bin("node"), args, env: FEWER_ROUNDS },
-    countNode,
-  );
-}
-
-function testsOnDeno(): Promise<void> {
-  const runner = ["test", "-A", "--no-check", "--no-lock", "scripts/check/deno-tests.ts"];
-  const run = { command: bin("deno"), args: [...runner, "--", ...core], env: FEWER_ROUNDS };
-  return tests("tests of core on Deno", run, countDeno);
-}
-
-async function tests(title: string, run: Run, count: (output: string) => Counts): Promise<void> {
-  console.log(`\n== ${title}`);
-  const started = Date.now();
-  const { status, output } = await outputOf(run);
-  const counts = count(output);
-  // A runner that fails without counting a failure (a file that does not load) is a failure.
-  if (status !== 0 && counts.failed === 0) counts.failed = 1;
-  if (counts.passed === 0) counts.failed += 1;
-  if (counts.failed > 0) console.log(withoutPasses(output).slice(-60_000));
-  for (const name of unexpectedSkips(output, counts.skipped)) {
-    const isFailure = process.argv.includes("--no-skips");
-    console.log(`${isFailure ? "must not be skipped" : "skipped"}: ${name}`);
-    if (isFailure) counts.failed += 1;
-  }
-  totals.passed += counts.passed;
-  totals.failed += counts.failed;
-  totals.skipped += counts.skipped;
-  const seconds = ((Date.now() - started) / 1000).toFixed(1);
-  console.log(
-    `${title}: ${counts.passed} pass, ${counts.failed} fail, ${counts.skipped} skip (${seconds} s)`,
-  );
-  printSlowest(output);
-}
-
-/** From Bun's output: where to look when the suite nears its time limit. */
-function printSlowest(output: string): void {
-  const timed = Array.from(output.matchAll(/^\(pass\) (.*) \[([\d.]+)ms\]$/gm), ([, name, ms]) => ({
-    name,
-    seconds: Number(ms) / 1000,
-  }));
-  for (const { name, seconds } of timed.sort((a, b) => b.seconds - a.seconds).slice(0, 10))
-    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`);
-}
-
-/** What there is to read when something failed. */
-function withoutPasses(output: string): string {
-  const isPass = /^\s*(\(pass\)|✔|﹣|.* \.\.\. ok \()/;
-  return output
-    .split("\n")
-    .filter((line) => !isPass.test(line))
-    .join("\n");
-}
-
-/** What a runner writes, both streams as they come, and its exit code. */
-async function outputOf({
-  command,
-  args,
-  env: own,
-}: Run): Promise<{ status: number | null; output: string }> {
-  const env = { ...own, ...process.env, NO_COLOR: "1" };
-  const child = spawn(command, args, { cwd: root, env, stdio: ["ignore", "pipe", "pipe"] });
-  const pieces: Buffer[] = [];
-  child.stdout.on("data", (piece: Buffer) => pieces.push(piece));
-  child.stderr.on("data", (piece: Buffer) => pieces.push(piece));
-  const status = await new Promise<number | null>((done) => child.once("close", done));
-  return { status, output: Buffer.concat(pieces).toString() };
-}
-
-function countBun(output: string): Counts {
-  const number = (word: string) =>
-    Number(output.match(new RegExp(`^\\s*(\\d+) ${word}$`, "m"))?.[1] ?? 0);
-  return { passed: number("pass"), failed: number("fail"), skipped: number("skip") };
-}
-
-function countNode(output: string): Counts {
-  const number = (word: string) =>
-    Number(output.match(new RegExp(`^ℹ ${word} (\\d+)$`, "m"))?.[1] ?? 0);
-  return { passed: number("pass"), failed: number("fail"), skipped: number("skipped") };
-}
-
-function countDeno(output: string): Counts {
-  const line = output.match(/^(?:ok|FAILED) \| (\d+) passed.* \| (\d+) failed/m);
-  const ignored = output.match(/\| (\d+) ignored/)?.[1] ?? 0;
-  return {
-    passed: Number(line?.[1] ?? 0),
-    failed: Number(line?.[2] ?? 0),
-    skipped: Number(ignored),
-  };
-}
-
-function coreTests(folder = "core"): string[] {
-  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((item) => {
-    const path = `${folder}/${item.name}`;
-    if (item.isDirectory()) return coreTests(path);
-    return item.name.endsWith(".test.ts") ? [path] : [];
+  const { status, signal, error } = spawnSync(toolPath(tool), args, {
+    cwd: ROOT,
+    stdio: "inherit",
   });
+  if (status !== 0)
+    failures.push(`${title} (${error?.message ?? signal ?? `exit code ${status}`})`);
+}
+
+function selectBatches(): Batch[] {
+  const suite = options["skip-quick"] ? "slow" : options.full ? "full" : "quick";
+  const files = findTestFiles();
+  const paths = positionals.map((path) => relative(ROOT, path).replaceAll(sep, "/"));
+  for (const path of paths) {
+    if (planTests(files, suite, [path]).length > 0) continue;
+    console.error(
+      planTests(files, "full", [path]).length > 0
+        ? `no ${suite} tests in ${path}; run: npm run test:full -- ${path}`
+        : `no test files in ${path}; give a path from the repository root, such as core/ingest`,
+    );
+    process.exit(2);
+  }
+  return planTests(files, suite, paths);
+}
+
+/** A whole suite starts the program often, and the bundle starts three times as fast as the sources. */
+function buildProgram(): void {
+  const folder = mkdtempSync(join(tmpdir(), "lokits-bundles-"));
+  process.once("exit", () => rmSync(folder, { recursive: true }));
+  runStep("bundles", "bun", ["scripts/build/bundles.ts", folder]);
+  process.env["LOKITS_BINARY"] ??= join(folder, "lokits.js");
+}
+
+/** Uses one process for all files, which gives one report. */
+function reportCoverage(batches: Batch[]): void {
+  const files = batches.filter(({ runtime }) => runtime === "bun").flatMap(({ files }) => files);
+  runStep("coverage", "bun", [
+    ...RUNNERS.bun.args,
+    "--only-failures",
+    "--coverage-reporter=text",
+    "--coverage-reporter=lcov",
+    "--coverage-dir=dist/coverage",
+    ...files.map((file) => `./${file}`),
+  ]);
+}
+
+async function runTests(batches: Batch[]): Promise<void> {
+  console.log("\n== tests");
+  const queue = [...batches];
+  const worker = async () => {
+    while (queue.length > 0) await runAndReport(queue.shift()!);
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
+
+  console.log("\n== slowest files on Bun");
+  for (const [file, seconds] of durations.sort((a, b) => b[1] - a[1]).slice(0, 10))
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${file}`);
+}
+
+async function runAndReport(batch: Batch): Promise<void> {
+  const title = `${batch.title} on ${batch.runtime}`;
+  const startedAt = Date.now();
+  const { passed, failed, skipped, output } = await runBatch(batch);
+  const seconds = ((Date.now() - startedAt) / 1000).toFixed(1);
+  console.log(`${title}: ${passed} pass, ${failed} fail, ${skipped} skip (${seconds} s)`);
+  totals.passed += passed;
+  totals.failed += failed;
+  totals.skipped += skipped;
+  durations.push(...parseSecondsByFile(output));
+
+  for (const name of unexpectedSkips(output, skipped)) {
+    console.log(`  skipped: ${name}`);
+    if (!options["no-skips"]) continue;
+    totals.failed += 1;
+    failures.push(`${title}: must not be skipped: ${name}`);
+  }
+  if (failed > 0) {
+    console.log(omitPassingTests(output).slice(-MAX_FAILURE_OUTPUT));
+    const files = await findFailedFiles(batch, output);
+    for (const file of files) failures.push(`${file} on ${batch.runtime}`);
+    if (files.length === 0) failures.push(`${title} (each file passes when run alone)`);
+  }
+}
+
+function printSummary(): void {
+  console.log();
+  for (const failure of failures) console.log(`FAILED ${failure}`);
+  if (options.static || options.coverage) return;
+  const { passed, failed, skipped } = totals;
+  console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
 }

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, testedRuntime } from "../../cmd/testing/process.ts";
-import { unexpectedSkips } from "./skipped-tests.ts";
+import { ALLOWED, unexpectedSkips } from "./skipped-tests.ts";
+import { findTestFiles, ROOT } from "./test-plan.ts";
 
 const SAMPLE = `import { test } from "node:test";
 test("runs", () => {});
@@ -34,4 +35,12 @@ for (const [runtime, args] of Object.entries({
 
 test("a skip that the runner counted but did not name is reported", () => {
   assert.deepEqual(unexpectedSkips("(skip) R2: it runs on Node\n", 2), ["1 more"]);
+});
+
+test("every allowed skip still names a test", () => {
+  const sources = findTestFiles().map((file) => readFileSync(join(ROOT, file), "utf8"));
+  assert.deepEqual(
+    ALLOWED.filter((name) => !sources.some((source) => source.includes(name))),
+    [],
+  );
 });

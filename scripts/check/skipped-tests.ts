@@ -1,15 +1,15 @@
 /** Finds the skipped tests that CI does not accept. Without this, a missing server would only make a green run shorter. */
 
 /** The beginnings of test names. Nothing that `.ci/run` can install is a reason to be here. */
-const ALLOWED = [
+export const ALLOWED = [
   // It runs in the pass on Node.
   "R2: it runs on Node",
   // They mount a file system, which a container may forbid.
-  "a put on a full disk says so, leaves the old object and nothing else",
+  "a put on a full disk fails, keeps the old object and leaves no partial file",
   "objects can be read and removed on a full disk",
-  "a full disk under the WAL refuses pushes and loses nothing that was answered",
+  "a full WAL disk rejects pushes and loses no acknowledged line",
   "a full disk under the bucket keeps lines in memory until they can be stored",
-  "a full disk: lines go on without the queue",
+  "on a full disk, lines are sent from memory",
   // It needs an address other than loopback.
   "from another address the routes of operators are closed",
 ];

@@ -87,7 +87,7 @@ export class Lokits {
       join(checkout, "cmd/program.mjs")
     );
     if (launcher.program().endsWith(".ts"))
-      Bun.spawnSync(["node", join(checkout, "scripts/build/bundle.mjs")], { stderr: "inherit" });
+      Bun.spawnSync(["npm", "run", "prepare"], { cwd: checkout, stderr: "inherit" });
     const command = [launcher.bun(), ...launcher.BUN_FLAGS, launcher.program()];
     return new Lokits(command, launcher.SERVER_ENGINE);
   }
