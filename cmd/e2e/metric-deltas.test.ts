@@ -15,6 +15,7 @@ const FLAGS = [
   "-validation.allow-structured-metadata=true",
   "-distributor.ingestion-rate-limit-mb=1",
   "-distributor.ingestion-burst-size-mb=1",
+  "-ingester.accept-late-lines=false",
   "-compactor.retention-enabled=true",
   "-compactor.compaction-interval=1h",
 ];

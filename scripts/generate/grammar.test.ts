@@ -11,8 +11,7 @@ import { MessageTable } from "../../core/logql/syntax/message-table.ts";
 import { LOKI_TABLE, OUR_TABLE } from "../../core/logql/syntax/messages.gen.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { findOutdatedFiles } from "./grammar.ts";
-import { makeStates } from "./lalr.ts";
-import { type Grammar, readGrammar } from "./lalr-grammar.ts";
+import { type Grammar, makeStates, readGrammar } from "./lalr.ts";
 
 const SOURCE = readFileSync(
   new URL("../../core/logql/syntax/messages.bnf", import.meta.url),

@@ -28,7 +28,7 @@ test("cpu() sees the function that runs, with its file and line", async () => {
   const frames = stacks.flatMap(({ frames }) => frames);
   const own = frames.find(({ name }) => name === "burnUntil");
   assert.ok(own !== undefined, JSON.stringify(frames));
-  assert.match(own.file, /\/adapters\/bun\/profiler\.test\.ts$/);
+  assert.match(own.file, /\/adapters\/runtime\/bun\/profiler\.test\.ts$/);
   assert.ok(own.line > 0 && own.line < 40, String(own.line));
 });
 

@@ -88,6 +88,11 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
     assert.equal(parseFragment(new URL(link!).hash).query, '{app="pay"} |= "timeout" | app="pay"');
     await eventuallyEquals(() => queryValues(prometheus, 'pay:timeouts{app="pay"}'), ["3"]);
 
+    // A batch in flight would be resent after the restart, and Prometheus would reject the duplicate.
+    await eventuallyEquals(async () => {
+      const metrics = await (await fetch(`${server.url}/metrics`)).text();
+      return metrics.match(/remote_storage_samples_pending\{.*\} (\d+)/)?.[1];
+    }, "0");
     await server.stop("SIGKILL");
     // The other version of the Alertmanager's API.
     server = await startServer([...flags, "-ruler.alertmanager-use-v2=false"], { cwd });

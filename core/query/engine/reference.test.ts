@@ -1,6 +1,6 @@
 /**
  * Compares the engine with the reference implementation on malformed lines.
- * scripts/compare-answers.ts runs more cases.
+ * scripts/stress/compare-answers.ts runs more cases.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

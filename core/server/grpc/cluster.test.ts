@@ -1,6 +1,6 @@
 /**
  * Injects faults into five ingesters, two distributors and two queriers. Acknowledged lines must
- * appear exactly once, and the ring must recover by itself. scripts/cluster-seeds.ts runs more
+ * appear exactly once, and the ring must recover by itself. scripts/stress/cluster-seeds.ts runs more
  * seeds and all injected bugs.
  */
 import assert from "node:assert/strict";

@@ -11,7 +11,7 @@ const PATH = "/loki/api/v1/session";
 
 /** A stub with only the method that the auth middleware calls. */
 const SIGN_IN = {
-  who: async (authorization: string | null) =>
+  authenticate: async (authorization: string | null) =>
     authorization === null
       ? { kind: "unknown", challenge: 'Basic realm="r", charset="UTF-8"' }
       : {
