@@ -1,5 +1,5 @@
 /**
- * Builds the web UI when running from source. scripts/bundles.ts replaces this module with the
+ * Builds the web UI when running from source. scripts/build/bundles.ts replaces this module with the
  * prebuilt files.
  */
 import { execFile } from "node:child_process";

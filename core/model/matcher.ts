@@ -1,4 +1,4 @@
-/** A stream selector's condition on one label. core/labels/matcher.ts compiles it. */
+/** A stream selector's condition on one label. core/lib/labels/matcher.ts compiles it. */
 
 export type MatchOp = "=" | "!=" | "=~" | "!~";
 

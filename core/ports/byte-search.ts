@@ -1,5 +1,5 @@
 /**
- * Substring search in bytes, the inner loop of a line filter. core/bytes/search.ts is the portable
+ * Substring search in bytes, the inner loop of a line filter. core/lib/bytes/search.ts is the portable
  * fallback.
  */
 export interface ByteSearch {

@@ -150,9 +150,7 @@ function printTiming(what: string, startMs: number): void {
   const { userCPUTime, systemCPUTime } = process.resourceUsage();
   const cpu = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
   // On a shared machine, only CPU time is comparable between runs.
-  console.log(
-    `${what} in ${((Date.now() - startMs) / 1000).toFixed(1)} s, ${cpu} s of processor so far`,
-  );
+  console.log(`${what} in ${((Date.now() - startMs) / 1000).toFixed(1)} s, ${cpu} s of CPU so far`);
 }
 
 /** Resident bytes of this process, now and at most, as Linux counts them. */

@@ -76,7 +76,7 @@ const CASES: readonly (readonly [
   ],
 ];
 
-console.log("| search | lokits: wall, CPU, memory | beside it |\n|---|---|---|");
+console.log("| search | lokits: wall, CPU, memory | compared with |\n|---|---|---|");
 for (const [name, ours, peer] of CASES) {
   const path = name.endsWith("gzip") ? compressed! : log!;
   const start = measure(ours(small!));

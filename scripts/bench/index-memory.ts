@@ -1,6 +1,6 @@
 /**
  * Compares the heap usage of an open index file with its estimated size, which `open_files_bytes`
- * limits, after each step that grows it: `bun scripts/index-memory.ts [series]`.
+ * limits, after each step that grows it: `bun scripts/bench/index-memory.ts [series]`.
  */
 import { heapStats } from "bun:jsc";
 import { fingerprint } from "../../core/lib/labels/fingerprint.ts";

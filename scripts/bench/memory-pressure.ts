@@ -47,7 +47,7 @@ await polling;
 const blockedMs = samples.map(({ busyMs }) => busyMs);
 console.log(`memory at most ${before} MB before, ${peakMb()} MB after`);
 console.log(
-  `/ready ${formatPercentiles(latencies)}; loop kept ${formatPercentiles(blockedMs)} of processor time`,
+  `/ready ${formatPercentiles(latencies)}; event loop blocked ${formatPercentiles(blockedMs)} of CPU time`,
 );
 for (const summary of responses) console.log(summary);
 const isAlive = (await fetch(`${url}/ready`)).ok;

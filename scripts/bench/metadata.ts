@@ -42,7 +42,7 @@ let server = await startMonitoredServer(folder, FLAGS);
 try {
   const { pid } = server.child;
   const pushMs = await measureMs(() => Promise.all(Array.from({ length: CONNECTIONS }, push)));
-  const used = `${cpuMs(pid!)} of processor time, ${(peakBytes(pid!) / 1e6).toFixed(0)} MB`;
+  const used = `${cpuMs(pid!)} of CPU time, ${(peakBytes(pid!) / 1e6).toFixed(0)} MB`;
   console.log(`${records} records pushed: ${pushMs.toFixed(0)} ms, ${used}`);
   console.log(`read back after a kill: ${(await measureMs(restart)).toFixed(0)} ms`);
   await fetch(`${server.url}/flush`, { method: "POST" });

@@ -64,7 +64,7 @@ export async function startMonitoredServer(
       const found = log.match(/msg="lokits started" url=(\S+)/);
       if (found !== null) started(found[1]!);
     });
-    child.once("exit", (code) => failed(new Error(`serve left with ${code}: ${log}`)));
+    child.once("exit", (code) => failed(new Error(`serve exited with ${code}: ${log}`)));
   });
   const begin = () => {
     samples.length = 0;
@@ -85,7 +85,7 @@ export async function startIdle(): Promise<Pick<MonitoredServer, "url" | "child"
   });
   const url = await new Promise<string>((started, failed) => {
     child.once("message", started);
-    child.once("exit", (code) => failed(new Error(`the idle server left with ${code}`)));
+    child.once("exit", (code) => failed(new Error(`the idle server exited with ${code}`)));
   });
   return { url, child };
 }
@@ -131,7 +131,7 @@ export function reportMemoryGrowth(samples: readonly Sample[], warmSeconds: numb
     `timers late: ${formatPercentiles(warm.map(({ lateMs }) => lateMs))} of the worst each second`,
   );
   console.log(
-    `loop kept: ${formatPercentiles(warm.map(({ busyMs }) => busyMs))} of processor time`,
+    `event loop blocked: ${formatPercentiles(warm.map(({ busyMs }) => busyMs))} of CPU time`,
   );
   return resident;
 }

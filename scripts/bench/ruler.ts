@@ -95,7 +95,7 @@ async function waitForRules(server: RunningServer): Promise<void> {
 async function measureIdle(name: string, { child }: RunningServer): Promise<void> {
   await sleep(15_000);
   console.log(
-    `${name}: ${cpuMs(child.pid!)} ms of processor since the start, ${formatMemory(child.pid!)}`,
+    `${name}: ${cpuMs(child.pid!)} ms of CPU since the start, ${formatMemory(child.pid!)}`,
   );
 }
 
@@ -113,7 +113,7 @@ async function measureRounds(server: RunningServer): Promise<void> {
       );
     const counts = `${sum("rule_evaluations")} evaluations, ${sum("evaluation_failures")} failed, ${sum("iterations_missed")} missed`;
     console.log(
-      `minute ${round}: ${cpuMs(pid) - beforeMs} ms of processor, ${formatMemory(pid)}; so far ${counts}`,
+      `minute ${round}: ${cpuMs(pid) - beforeMs} ms of CPU, ${formatMemory(pid)}; so far ${counts}`,
     );
   }
 }

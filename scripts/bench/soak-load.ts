@@ -85,7 +85,7 @@ for (let passed = 0; passed < seconds; ) {
   const rss = mean(recent.map(({ rss }) => rss));
   const late = recent.map(({ busyMs }) => busyMs);
   console.log(
-    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
+    `${passed} s: resident ${rss.toFixed(0)} MB, event loop blocked ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
   );
 }
 stop.abort();

@@ -1,6 +1,6 @@
 /**
  * Measures the memory of a small stream, including labels and indexes. It uses the real push path,
- * to expose strings that retain a whole request: `bun scripts/stream-memory.ts [streams] [lines]`.
+ * to expose strings that retain a whole request: `bun scripts/bench/stream-memory.ts [streams] [lines]`.
  */
 import { heapStats } from "bun:jsc";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
@@ -67,7 +67,7 @@ async function streamMemory(): Promise<number> {
   await push(WARM_UP, WARM_UP + streams);
   const bytes = (await measureAllocated()) - before;
   const { streamCount } = ingester.instance(SINGLE_TENANT);
-  if (streamCount !== WARM_UP + streams) throw new Error(`${streamCount} streams are there`);
+  if (streamCount !== WARM_UP + streams) throw new Error(`${streamCount} streams exist`);
   return bytes / streams;
 }
 

@@ -203,7 +203,7 @@ async function measure(name: string, sources: readonly LogSource[]): Promise<voi
         .toFixed(0)
         .padStart(5);
     console.log(
-      `${ms(wall)} ms (${ms(cpu)} of processor) ${decodeURIComponent(path)} ${(size / 1024).toFixed(0)} KiB`,
+      `${ms(wall)} ms (${ms(cpu)} of CPU) ${decodeURIComponent(path)} ${(size / 1024).toFixed(0)} KiB`,
     );
   }
 }

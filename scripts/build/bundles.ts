@@ -1,5 +1,5 @@
 /**
- * Builds every distributed bundle, with the web UI embedded. `bun scripts/bundles.ts FOLDER` writes
+ * Builds every distributed bundle, with the web UI embedded. `bun scripts/build/bundles.ts FOLDER` writes
  * those of the npm package.
  */
 import { join, relative, resolve } from "node:path";

@@ -59,11 +59,11 @@ function parseOptions(): PackageOptions | undefined {
   if (values.help) return undefined;
   const platforms = values.platform.includes("all") ? PLATFORMS : (values.platform as Platform[]);
   for (const name of platforms)
-    if (!PLATFORMS.includes(name)) throw new Error(`"${name}" is no platform`);
+    if (!PLATFORMS.includes(name)) throw new Error(`"${name}" is not a platform`);
   for (const kind of positionals) {
-    if (![...KINDS, "local"].includes(kind)) throw new Error(`"${kind}" is no kind of package`);
+    if (![...KINDS, "local"].includes(kind)) throw new Error(`"${kind}" is not a package type`);
     if (["deb", "container"].includes(kind) && !platforms.some(isGlibcLinux))
-      throw new Error(`${kind} wants --platform linux-x64 or linux-arm64`);
+      throw new Error(`${kind} requires --platform linux-x64 or linux-arm64`);
   }
   return {
     kinds: positionals.length > 0 ? positionals : KINDS,

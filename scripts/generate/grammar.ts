@@ -1,13 +1,12 @@
 /**
- * Compiles the LogQL grammars into the modules loaded at run time. `bun scripts/grammar.ts`
+ * Compiles the LogQL grammars into the modules loaded at run time. `bun scripts/generate/grammar.ts`
  * regenerates them, and `--check` reports whether they are up to date.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { grammar } from "ohm-js";
 import { encodeTokenKind, tokenKind } from "../../core/logql/syntax/tokens.ts";
-import { makeStates } from "./lalr.ts";
-import { type Grammar, readGrammar } from "./lalr-grammar.ts";
+import { type Grammar, makeStates, readGrammar } from "./lalr.ts";
 
 const FOLDER = resolve(import.meta.dirname, "../../core/logql/syntax");
 

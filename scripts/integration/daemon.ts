@@ -25,7 +25,7 @@ export async function startDaemon(
     const socket = connect(Number(port), host!);
     await once(socket, "connect").finally(() => socket.destroy());
     if (path !== undefined && !(await fetch(`http://${address}${path}`)).ok)
-      throw new Error(`${program} does not answer at ${path}`);
+      throw new Error(`${program} did not respond at ${path}`);
   }, 400);
   const stop = async () => {
     process.off("exit", kill);

@@ -41,7 +41,7 @@ export async function startEmulator(
   while (!(await isResponding())) {
     if (Date.now() - startMs > START_MS_MAX || child.exitCode !== null) {
       kill();
-      throw new Error(`${program} does not answer at ${endpoint}`);
+      throw new Error(`${program} did not respond at ${endpoint}`);
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }

@@ -11,7 +11,7 @@ import { INSTALLED, startEmulator } from "./emulator.ts";
 import { freePort } from "./free-port.ts";
 import type { S3Service } from "./s3-service.ts";
 
-export const WITHOUT_MINIO = "MinIO is not installed (.ci/run does it)";
+export const WITHOUT_MINIO = "MinIO is not installed (.ci/run installs it)";
 
 const ROOT = { accessKeyId: "rootuser", secretAccessKey: "rootsecret" };
 const USER = { accessKeyId: "loki", secretAccessKey: "lokisecret" };
@@ -72,7 +72,7 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
       timeMs: Date.now(),
     });
     const { status } = await fetch(request.url, { method: "PUT", headers });
-    if (status !== 200) throw new Error(`MinIO made no bucket ${name}: status ${status}`);
+    if (status !== 200) throw new Error(`MinIO failed to create bucket ${name}: status ${status}`);
   };
   return { name: "MinIO", endpoint, keys: USER, makeBucket, close };
 }

@@ -47,7 +47,7 @@ export async function startMoto(): Promise<S3Service | undefined> {
     if (ended) return undefined;
     if (Date.now() - startMs > START_MS_MAX) {
       kill();
-      throw new Error(`moto does not answer after ${START_MS_MAX} ms`);
+      throw new Error(`moto did not respond after ${START_MS_MAX} ms`);
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
@@ -56,7 +56,7 @@ export async function startMoto(): Promise<S3Service | undefined> {
     endpoint,
     makeBucket: async (name) => {
       const { status } = await fetch(`${endpoint}/${name}`, { method: "PUT" });
-      if (status !== 200) throw new Error(`moto made no bucket ${name}: status ${status}`);
+      if (status !== 200) throw new Error(`moto failed to create bucket ${name}: status ${status}`);
     },
     close: async () => {
       process.off("exit", kill);

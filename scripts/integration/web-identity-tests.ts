@@ -30,7 +30,7 @@ export function webIdentityTests(
 ): void {
   test(`${name}: all operations work with a role, a token file and four permissions`, async (t) => {
     const moto = await startMoto();
-    if (moto === undefined) return t.skip("moto is not installed (.ci/run does it)");
+    if (moto === undefined) return t.skip("moto is not installed (.ci/run installs it)");
     const sts = await startStsProxy(moto);
     try {
       await moto.makeBucket("my-logs");

@@ -2,7 +2,7 @@
  * Checks that the agent neither loses nor duplicates lines while files rotate and the agent and
  * server are killed.
  *
- * bun scripts/agent-ledger.ts --seconds 600 --seed 7
+ * bun scripts/stress/agent-ledger.ts --seconds 600 --seed 7
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

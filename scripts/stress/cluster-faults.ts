@@ -3,7 +3,7 @@
  * pushed and counted while members are killed, paused and partitioned. It then verifies every
  * acknowledged line and replays the requests recorded from Loki.
  *
- * bun scripts/cluster-faults.ts --minutes 10 [--cut-seconds 90] [--without query-scheduler]
+ * bun scripts/stress/cluster-faults.ts --minutes 10 [--cut-seconds 90] [--without query-scheduler]
  *
  * Needs Linux with ip, unshare, nginx and memcached. Exits with 1 on a lost or duplicate line or a
  * wrong response.

@@ -2,8 +2,8 @@
  * Runs the cluster fault simulation once per seed and prints the failures. `--mistakes` checks that
  * it detects deliberately injected bugs.
  *
- * bun scripts/cluster-seeds.ts --from 1 --count 2000
- * bun scripts/cluster-seeds.ts --mistakes
+ * bun scripts/stress/cluster-seeds.ts --from 1 --count 2000
+ * bun scripts/stress/cluster-seeds.ts --mistakes
  */
 import { parseArgs } from "node:util";
 import { runCluster } from "../../core/server/grpc/testing/cluster-run.ts";

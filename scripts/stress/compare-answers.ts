@@ -1,6 +1,6 @@
 /**
  * Compares the engine with the reference implementation on random queries over malformed lines:
- * `bun scripts/compare-answers.ts --count 100000 --seed 1`. The seed and index determine each
+ * `bun scripts/stress/compare-answers.ts --count 100000 --seed 1`. The seed and index determine each
  * query, so `--first 4711 --count 1` reproduces one.
  */
 import { parseArgs } from "node:util";
@@ -28,5 +28,5 @@ for (let index = first; index < first + count; index++) {
   different++;
   console.log(`--seed ${seed} --first ${index} --count 1: ${difference}\n`);
 }
-console.log(`${count} questions, ${different} answered otherwise than by the reference`, outcomes);
+console.log(`${count} queries, ${different} differ from the reference`, outcomes);
 process.exit(different > 0 ? 1 : 0);

@@ -1,5 +1,5 @@
 /**
- * Fuzzes the query language for crashes and hangs: `bun scripts/fuzz.ts --count 1000000 --seed 1`.
+ * Fuzzes the query language for crashes and hangs: `bun scripts/stress/fuzz.ts --count 1000000 --seed 1`.
  * The seed and index determine each input, so `--first 4711 --count 1` reproduces one.
  *
  * An input that takes over a second of CPU time counts as a hang; wall time is unreliable on a
@@ -164,7 +164,7 @@ async function main(): Promise<void> {
   const { outcomes, crashes, hangs } = await fuzz(options);
   console.log(outcomes);
   console.log(
-    `${count} inputs, ${crashes.length} crashes, ${hangs.length} hangs over ${HANG_MS} ms of processor time`,
+    `${count} inputs, ${crashes.length} crashes, ${hangs.length} hangs over ${HANG_MS} ms of CPU time`,
   );
   process.exit(crashes.length + hangs.length > 0 ? 1 : 0);
 }

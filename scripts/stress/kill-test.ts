@@ -1,7 +1,7 @@
 /**
  * Kills and restarts the server at random times during pushes. It then checks that every
  * acknowledged line is present and that none is duplicated or was never sent: `bun
- * scripts/kill-test.ts --rounds 100 --seed 1`.
+ * scripts/stress/kill-test.ts --rounds 100 --seed 1`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -60,6 +60,6 @@ Section: admin
 Priority: optional
 Description: log database and command line, compatible with Grafana Loki
  lokits reads and writes Loki's buckets, speaks its protocols and takes its
- configuration. Its command line asks a server, a bucket or plain log files.
+ configuration. Its command line queries a server, a bucket or plain log files.
 `;
 }

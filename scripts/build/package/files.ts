@@ -43,9 +43,9 @@ export function runTool([name = "", ...args]: readonly string[], cwd = ROOT): st
     maxBuffer: 64 << 20,
   });
   if (error !== undefined)
-    throw new Error(`${name} is needed, and does not start: ${error.message}`);
+    throw new Error(`${name} is required but failed to start: ${error.message}`);
   if (status !== 0)
-    throw new Error(`${name} ${args.join(" ")} left with ${status}:\n${stdout}${stderr}`);
+    throw new Error(`${name} ${args.join(" ")} exited with ${status}:\n${stdout}${stderr}`);
   return stdout;
 }
 

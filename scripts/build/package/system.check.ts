@@ -104,7 +104,7 @@ test("the image's files are all that the Dockerfile's commands need", { skip }, 
     'mount -t proc proc "$0/proc" && mount --bind /dev/urandom "$0/dev/urandom" && exec "$@"';
   const mounted = ["--mount", "sh", "-c", mounts, root.path];
   if (spawnSync("unshare", [...mounted, "true"]).status !== 0)
-    return t.skip("this machine allows no mounts");
+    return t.skip("mounting is not permitted");
   const inside = [
     "unshare",
     ...mounted,

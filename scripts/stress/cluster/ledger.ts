@@ -57,7 +57,7 @@ export class Ledger {
       if (body === undefined || body.warnings !== undefined) continue;
       const count = Number(body.data.result[0]?.value[1] ?? 0);
       if (count < least || count > this.#sent)
-        this.wrong.push(`${count} in place of ${least} to ${this.#sent}`);
+        this.wrong.push(`${count}, expected ${least} to ${this.#sent}`);
     }
   }
 
