@@ -171,7 +171,7 @@ test("credentials come from flags or the URL and never appear on stderr", async 
   );
   assert.match(
     await expectUsageError("--bearer-token", "s3cret\n"),
-    /header Authorization is to say/,
+    /header Authorization contains invalid characters/,
   );
   assert.match(
     await expectUsageError("--proxy-url", "user:s3cret@host"),

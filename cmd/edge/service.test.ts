@@ -28,7 +28,7 @@ schema_config:
       for (const config of [SETTINGS.LOKITS_CONFIG, 'compatibility: "3"', undefined]) {
         const edge = await open({ LOKITS_CONFIG: config });
         const response = await push(edge, { trace_id: "a1" });
-        assert.equal(response.status, status, config);
+        assert.equal(response.status, status, config ?? "no configuration");
         if (status === 400) assert.match(await response.text(), /structured metadata/);
         assert.equal((await push(edge, {})).status, 204);
       }
