@@ -80,7 +80,8 @@ test("nullable or expensive patterns have no byte pattern", () => {
   assert.ok(bytePattern("user=[0-9]+ .* 50[03]")!.lineBytesMax > 100);
 });
 
-test("a pattern with an ambiguous loop is reduced to a required part without one", () => {
-  assert.equal(bytePattern("error.*timeout")?.source, "timeout");
-  assert.equal(bytePattern(".*refused|panic.*go")?.source, "refused|panic");
+test("a pattern with several ambiguous loops is reduced to a part with at most one", () => {
+  assert.equal(bytePattern("a.*b.*timeout")?.source, "timeout");
+  assert.equal(bytePattern(".*refused|panic")?.source, "refused|panic");
+  assert.match(bytePattern(".*error.*timeout.*x")!.source, /^error\[[^\]]+\]\*timeout$/);
 });

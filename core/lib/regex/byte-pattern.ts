@@ -33,18 +33,40 @@ export function bytePattern(pattern: string): BytePattern | undefined {
 
 interface Part extends Pick<BacktrackingCost, "factor" | "loops"> {
   readonly source: string;
+  /** The literal characters in a match, as an estimate of selectivity. */
+  readonly literals: number;
 }
 
-/** A non-empty part of every match that has no ambiguous loop: `timeout` for `error.*timeout`. */
+/** A non-empty part of every match that takes linear time from each start: `a.*b` for `.*a.*b.*c`. */
 function findCheapPart(node: Node): Part | undefined {
   const cost = estimateBacktrackingCost(node);
   if (cost === undefined || isNullable(node)) return undefined;
-  if (cost.degree === 1 && cost.factor <= CHOICES_MAX) return { ...cost, source: translate(node) };
+  if (cost.degree === 1 && cost.factor <= CHOICES_MAX) return toPart(node, cost);
   if (node.kind === "capture") return findCheapPart(node.sub);
   if (node.kind === "alternate") return joinAlternatives(node.subs.map(findCheapPart));
   if (node.kind !== "concat") return undefined;
   const parts = splitAtLoops(node).flatMap((section) => findCheapPart(section) ?? []);
-  return parts.sort((a, b) => b.source.length - a.source.length)[0];
+  const singleLoop = findSingleLoopPart(node);
+  if (singleLoop !== undefined) parts.push(singleLoop);
+  return parts.sort((a, b) => b.literals - a.literals)[0];
+}
+
+/**
+ * The part from the first literal to the second loop. A single loop is linear even if it is
+ * ambiguous, and the literal keeps it from being tried at every byte.
+ */
+function findSingleLoopPart(node: Extract<Node, { subs: unknown }>): Part | undefined {
+  const start = node.subs.findIndex(({ kind }) => kind === "literal");
+  if (start < 0) return undefined;
+  const rest = node.subs.slice(start);
+  const loops = rest.flatMap((sub, at) =>
+    estimateBacktrackingCost(sub)?.loops === false ? [] : at,
+  );
+  const loop = rest[loops[0] ?? 0]!;
+  if (!("sub" in loop && isChar(loop.sub))) return undefined;
+  const part = { ...node, subs: rest.slice(0, loops[1]) };
+  const cost = estimateBacktrackingCost(part);
+  return cost && cost.factor <= CHOICES_MAX ? toPart(part, cost) : undefined;
 }
 
 function joinAlternatives(parts: readonly (Part | undefined)[]): Part | undefined {
@@ -52,11 +74,23 @@ function joinAlternatives(parts: readonly (Part | undefined)[]): Part | undefine
   const factor = parts.reduce((sum, part) => sum + part.factor, 0);
   if (factor > CHOICES_MAX) return undefined;
   const source = parts.map((part) => part.source).join("|");
-  return { source, factor, loops: parts.some((part) => part.loops) };
+  const literals = Math.min(...parts.map((part) => part.literals));
+  return { source, literals, factor, loops: parts.some((part) => part.loops) };
+}
+
+function toPart(node: Node, { factor, loops }: BacktrackingCost): Part {
+  return { source: translate(node), factor, loops, literals: countLiterals(node) };
+}
+
+function countLiterals(node: Node): number {
+  if (node.kind === "literal") return node.runes.length;
+  if (node.kind === "capture") return countLiterals(node.sub);
+  if (node.kind === "alternate") return Math.min(...node.subs.map(countLiterals));
+  return node.kind === "concat" ? node.subs.reduce((sum, sub) => sum + countLiterals(sub), 0) : 0;
 }
 
 /** The sections between the loops of a concatenation, or its single elements if it has no loop. */
-function splitAtLoops(node: Node & { kind: "concat" }): readonly Node[] {
+function splitAtLoops(node: Extract<Node, { subs: unknown }>): readonly Node[] {
   const sections: Node[][] = [[]];
   for (const sub of node.subs) {
     if (sub.kind === "star" || sub.kind === "plus") sections.push([]);
