@@ -7,9 +7,10 @@ import { printExpr } from "../../logql/syntax/print.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL } from "../../model/levels.ts";
+import type { Limits } from "../../model/limits.ts";
 import { LEVEL_LABELS, lineLevel, normalizeLevel } from "../../model/line-level.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsToMs } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type {
   CountRequest,
   CountSeries,
@@ -38,6 +39,10 @@ import { lastStep } from "./plan/steps.ts";
 export interface CountContext {
   readonly service: QueryService;
   readonly tenants: readonly Tenant[];
+  /** The merged limits of the tenants. */
+  readonly limits: Limits;
+  /** Unix nanoseconds. */
+  readonly now: bigint;
   readonly warn: Warn;
   readonly signal: AbortSignal;
 }
@@ -60,7 +65,8 @@ export async function runCount(request: CountRequest, context: CountContext): Pr
     return await service.forwardCount(tenants, request, { warn, signal });
   try {
     if (aggregation?.kind === "top_values") return await aggregateValues(aggregation, context);
-    if (aggregation?.kind === "line_counts") return await aggregateLevels(aggregation, context);
+    if (aggregation?.kind === "line_counts" && !mayShiftSteps(request, context))
+      return await aggregateLevels(aggregation, context);
   } catch (error) {
     if (!(error instanceof BadRequest && METRIC_LIMIT.test(error.message))) throw error;
   }
@@ -78,6 +84,16 @@ export async function runCount(request: CountRequest, context: CountContext): Pr
 }
 
 // ---- By metric queries ----
+
+/**
+ * Without splitting, the steps of a metric query are not aligned, so they shift if the lookback cuts
+ * its range. The lookback moves on while the queries run.
+ */
+function mayShiftSteps({ start }: CountRequest, { limits, now }: CountContext): boolean {
+  const { splitQueriesByIntervalMs, maxQueryLookbackMs, queryTimeoutMs } = limits;
+  if (splitQueriesByIntervalMs > 0 || maxQueryLookbackMs <= 0) return false;
+  return start < now + msToNs(queryTimeoutMs) - msToNs(maxQueryLookbackMs);
+}
 
 async function aggregateValues(
   { field, query }: TopValuesPlan,

@@ -165,3 +165,19 @@ test("bad parameters are rejected", async () => {
     assert.equal(response.status, 400, await response.text());
   }
 });
+
+test("line_counts keeps its steps when splitting is off and the lookback cuts the range", async () => {
+  const limits = { splitQueriesByIntervalMs: 0, maxQueryLookbackMs: 47_000 };
+  const server = await new InMemoryServer({ limits }).start();
+  await server.push(
+    { app: "x" },
+    Array.from({ length: 100 }, (_, at): TestLine => [at - 100, "INFO line"]),
+  );
+  const range = { start: String(START - 100_000_000_000n), end: String(START), step: "20" };
+  const response = await server.get("line_counts", { query: '{app="x"}', ...range });
+  const series: CountSeries[] = JSON.parse(await response.text()).data.series;
+  assert.deepEqual(
+    series[0]!.counts.map(([, lines]) => lines),
+    [7, 20, 20],
+  );
+});

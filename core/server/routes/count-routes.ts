@@ -3,6 +3,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { CountKind } from "../../ports/counts.ts";
 import { FIELDS_MAX, runCount } from "../../query/engine/counts.ts";
+import { mergeTenantLimits } from "../../query/engine/multi-tenant.ts";
 import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
@@ -26,11 +27,12 @@ export function countRoutes(deps: ReadRouteDeps): Route[] {
     return async (call) => {
       const readRequest = await parseReadRequest(deps, call);
       const { form, now, tenants } = readRequest;
+      const limits = mergeTenantLimits(tenants.map((tenant) => deps.services.limits.of(tenant)));
       const request = { query: form.get("query"), ...parseBounds(form, now) };
       const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
         runCount(
           { ...request, ...readKind(readRequest) },
-          { service: deps.query, tenants, warn, signal },
+          { service: deps.query, tenants, limits, now, warn, signal },
         ),
       );
       const body = { status: "success", data: found, ...(warnings.length > 0 && { warnings }) };
