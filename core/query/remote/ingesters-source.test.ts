@@ -147,6 +147,7 @@ test("byStream puts each stream into one slice, which can be opened repeatedly",
   const found = await ingesters.source.streams({ ...ALL, byStream: true });
   const spans = found.flatMap((stream) => stream.spans);
   assert.equal(spans.length, found.length);
+  assert.ok(spans.every((span) => span.kind === "remote"));
   assert.ok(new Set(spans.map(({ slice }) => slice)).size > 1);
   const [first] = await spans[0]!.open();
   const [again] = await spans[0]!.open();

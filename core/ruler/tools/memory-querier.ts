@@ -52,5 +52,8 @@ function toStreamSpans(lines: InputLine[]): StreamSpans {
   const block = blockOf(lines.sort((a, b) => Number(a.time - b.time)));
   const bounds = { minTime: lines[0]!.time, maxTime: lines.at(-1)!.time, bytes: block.text.length };
   const open = async () => [{ ...bounds, rows: block.rows, read: () => block }];
-  return { stream: { labels, fingerprint: fingerprint(labels) }, spans: [{ ...bounds, open }] };
+  return {
+    stream: { labels, fingerprint: fingerprint(labels) },
+    spans: [{ kind: "memory", ...bounds, open }],
+  };
 }

@@ -180,9 +180,10 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
 async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<Run[]> {
   const runs: Run[] = [];
   for (const chunk of chunks) {
+    const data = chunk.kind === "memory" ? await chunk.data?.() : undefined;
+    if (chunk.kind !== "memory" || data?.kind !== "held")
+      throw new Unavailable("these lines are not in memory");
     const { storedAs } = chunk;
-    const data = await chunk.data?.();
-    if (data?.kind !== "held") throw new Unavailable("these lines are not in memory");
     for (const block of data.blocks) {
       const digests = await blockDigests(block, snapshot);
       if (digests === undefined) continue;
