@@ -51,7 +51,7 @@ export interface Server {
   /** Handles HTTP carried over gRPC. */
   readonly handleRpc: (request: Request, call: ServerCallContext) => Response | Promise<Response>;
   /** Handles requests from the query queue, bypassing the local frontend. */
-  readonly answerQueued: Fetch;
+  readonly handleQueued: Fetch;
   /** Stops accepting requests and waits up to `waitMs` for those in flight. It is idempotent. */
   stop(waitMs: number): Promise<void>;
 }
@@ -118,12 +118,12 @@ export async function openServer(
     settings.http.pathPrefix,
   );
   const { connections } = listening;
-  registerServerGauges(metrics, { memory: ingester, connections, isShared: sharesRings(config) });
+  registerServerGauges(metrics, { local: ingester, connections, isShared: sharesRings(config) });
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,
     handleRpc: (request, call) => inner.fetch(request, identify(request, call)),
-    answerQueued: (request) => queued.fetch(request, QUERY_QUEUE),
+    handleQueued: (request) => queued.fetch(request, QUERY_QUEUE),
     stop: (waitMs) => {
       stopped ??= listening.stop(waitMs);
       return stopped;

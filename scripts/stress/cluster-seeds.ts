@@ -42,17 +42,17 @@ process.exit(failed > 0 ? 1 : 0);
 /** Prints the first seed that detects each injected bug, and returns whether all were detected. */
 async function detectsAllBugs(): Promise<boolean> {
   let all = true;
-  for (const mistake of INJECTED_BUGS) {
-    const found = await findDetectingSeed(mistake);
+  for (const bug of INJECTED_BUGS) {
+    const found = await findDetectingSeed(bug);
     all &&= found !== undefined;
-    console.log(`${mistake}: ${found === undefined ? "NOT FOUND" : `found by seed ${found}`}`);
+    console.log(`${bug}: ${found === undefined ? "NOT FOUND" : `found by seed ${found}`}`);
   }
   return all;
 }
 
-async function findDetectingSeed(mistake: InjectedBug): Promise<number | undefined> {
+async function findDetectingSeed(bug: InjectedBug): Promise<number | undefined> {
   for (let seed = from; seed < from + Math.min(count, SEEDS_PER_BUG); seed++) {
-    const isFound = await runCluster(seed, { mistake }).then(
+    const isFound = await runCluster(seed, { bug }).then(
       () => false,
       () => true,
     );

@@ -24,10 +24,10 @@ import type { CheckedSettings } from "../config.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 
 export function localFlush({
-  life: lifecycle,
+  lifecycle,
   patterns,
   logger,
-}: Pick<LocalIngester, "life" | "patterns" | "logger">): FlushForDeletes {
+}: Pick<LocalIngester, "lifecycle" | "patterns" | "logger">): FlushForDeletes {
   return async (requests) => {
     const filters = filtersByTenant(requests);
     for (const [tenant, filter] of filters) patterns?.forget(tenant, filter);

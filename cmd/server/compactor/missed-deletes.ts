@@ -22,7 +22,7 @@ const RETRY_MS = 10_000;
 const START_WAIT_MS = 3000;
 
 export interface MissedDeletesOptions {
-  readonly life: IngesterLifecycle;
+  readonly lifecycle: IngesterLifecycle;
   readonly ingester: Ingester;
   readonly openRequests: () => Promise<DeleteRequests>;
   /** When the previous process last wrote to the WAL. */
@@ -35,13 +35,13 @@ export interface MissedDeletesOptions {
 /** Replays the WAL and starts the ingester. */
 export async function startWithMissedDeletes(
   settings: AppSettings,
-  { life: lifecycle, ingester }: Pick<MissedDeletesOptions, "life" | "ingester">,
+  { lifecycle, ingester }: Pick<MissedDeletesOptions, "lifecycle" | "ingester">,
   signal: AbortSignal,
 ): Promise<void> {
   const { config } = settings.loaded;
   if (!config.bool("compactor.retention_enabled")) return await lifecycle.start();
   await startAndRepeatDeletes({
-    life: lifecycle,
+    lifecycle,
     ingester,
     signal,
     openRequests: () => openBucketRequests(settings, ingester.deps.logger),
@@ -52,7 +52,7 @@ export async function startWithMissedDeletes(
 }
 
 export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
-  const { life: lifecycle, ingester, signal } = options;
+  const { lifecycle, ingester, signal } = options;
   const { clock, logger } = ingester.deps;
   await lifecycle.start();
   const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {

@@ -48,7 +48,7 @@ const STATES: Readonly<Partial<Record<IngesterPhase["name"], ServiceState["state
 
 export interface LocalIngester {
   readonly ingester: Ingester;
-  readonly life: IngesterLifecycle;
+  readonly lifecycle: IngesterLifecycle;
   /** Reads in-memory lines once the WAL is replayed. */
   readonly source: LogSource;
   readonly uploaded: UploadedChunks;
@@ -105,7 +105,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
   const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
   return {
     ingester,
-    life: lifecycle,
+    lifecycle,
     source,
     uploaded,
     patterns,
@@ -128,7 +128,7 @@ async function stopAndLeaveRing(
   const logRingError = (err: unknown) =>
     local.logger.log("warn", "failed to update the ring", { err });
   await lifecycler.changeState("LEAVING").catch(logRingError);
-  await stopIngester(local.life, { ...local, flush });
+  await stopIngester(local.lifecycle, { ...local, flush });
   await lifecycler.leave({ keepsTokens }).catch(logRingError);
 }
 
@@ -138,7 +138,7 @@ export function createIngesterModule(
   local: LocalIngester,
   { rings, needs }: { readonly rings: () => Rings; readonly needs: readonly string[] },
 ): Module {
-  const { life: lifecycle } = local;
+  const { lifecycle } = local;
   const { config, isSet } = settings.loaded;
   // Loki delays readiness so that the ring can propagate. A standalone process waits only if
   // configured to.
@@ -211,7 +211,7 @@ export async function isCoveredByWal(
 ): Promise<boolean> {
   if (!settings.ingester.wal.enabled) return false;
   // A shutdown request that is in progress also expects the lines to reach the store.
-  return local.life.phase.name === "running" && !(await flushesAtStop(settings, local));
+  return local.lifecycle.phase.name === "running" && !(await flushesAtStop(settings, local));
 }
 
 async function flushesAtStop(
@@ -223,7 +223,7 @@ async function flushesAtStop(
 
 /** Implements the admin routes. `requestStop` ends the process. */
 export function ingesterAdmin(local: LocalIngester, requestStop: () => void): IngesterAdmin {
-  const { life: lifecycle, marker } = local;
+  const { lifecycle, marker } = local;
   return {
     ...(marker === undefined ? {} : { shutdownMarker: marker }),
     flush: () => lifecycle.flush(FLUSH_WAIT_MS),

@@ -146,7 +146,7 @@ export function createWorkerModule(
   config: Config,
   deps: {
     readonly cluster: () => Cluster;
-    readonly server: () => { readonly answerQueued: Fetch };
+    readonly server: () => { readonly handleQueued: Fetch };
     readonly deletes: () => Deletes;
     readonly logger: Logger;
   },
@@ -156,7 +156,7 @@ export function createWorkerModule(
     name: "querier-worker",
     needs: ["server", "querier", "grpc"],
     start: async (signal) => {
-      const handler = adaptForLokiFrontends(deps.server().answerQueued);
+      const handler = adaptForLokiFrontends(deps.server().handleQueued);
       const { generation } = deps.deletes();
       const fetch = generation === undefined ? handler : withGeneration(handler, generation);
       const workerDeps = { logger: deps.logger, signal, fetch };

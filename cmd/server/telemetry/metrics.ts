@@ -47,20 +47,22 @@ export function openMetrics(config: Config): Metrics {
 export function registerServerGauges(
   metrics: Metrics,
   {
-    memory,
+    local,
     connections,
     isShared,
   }: {
-    readonly memory: { readonly ingester: Ingester; readonly life: IngesterLifecycle } | undefined;
+    readonly local:
+      | { readonly ingester: Ingester; readonly lifecycle: IngesterLifecycle }
+      | undefined;
     readonly connections: () => number;
     /** A shared ring reports its own metrics. */
     readonly isShared: boolean;
   },
 ): void {
   metrics.onPrint((meter) => {
-    if (memory !== undefined) {
-      gaugeMemory(meter, memory.ingester.instances());
-      if (!isShared) gaugeMembers(meter, memory.life);
+    if (local !== undefined) {
+      gaugeMemory(meter, local.ingester.instances());
+      if (!isShared) gaugeMembers(meter, local.lifecycle);
     }
     meter.gauge("loki_tcp_connections", connections(), { protocol: "http" });
   });

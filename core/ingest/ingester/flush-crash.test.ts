@@ -13,7 +13,7 @@ const STREAMS = 10;
  * point.
  */
 async function setup(): Promise<{ machine: Machine; lines: string[] }> {
-  const machine = await new Machine({}, 1, { flushPortion: 3, concurrentFlushes: 1 }).boot();
+  const machine = await new Machine({}, 1, { flushBatchStreams: 3, concurrentFlushes: 1 }).boot();
   const lines: string[] = [];
   for (let stream = 0; stream < STREAMS; stream++) {
     const line = `line of ${stream}`;
@@ -24,7 +24,7 @@ async function setup(): Promise<{ machine: Machine; lines: string[] }> {
 }
 
 async function flushUntilKilled({ process }: Machine): Promise<void> {
-  await process.life.flusher.sweep({ force: true }).catch(() => {});
+  await process.lifecycle.flusher.sweep({ force: true }).catch(() => {});
 }
 
 async function assertLines(
@@ -33,7 +33,7 @@ async function assertLines(
   when: string,
 ): Promise<void> {
   assert.deepEqual(await machine.lines('{app="a"}'), lines, when);
-  await machine.process.life.flusher.sweep({ force: true });
+  await machine.process.lifecycle.flusher.sweep({ force: true });
   assert.deepEqual(await machine.lines('{app="a"}'), lines, `${when}, and stored`);
   assert.equal(machine.process.ingester.instance("fake" as never).streamCount, 0, when);
 }

@@ -116,7 +116,7 @@ export class Flusher {
 
   async #sweep({ force = false, keepStreams = false, signal }: FlushOptions): Promise<void> {
     const { instances, earlyFlush, onIndexed, clock, logger, settings } = this.#deps;
-    const { flushPortion: size, indexUploadBytes: bytes } = settings;
+    const { flushBatchStreams: size, indexUploadBytes: bytes } = settings;
     const pacer = new Pacer(clock, undefined, "ingest");
     earlyFlush.clear();
     const empty = keepStreams ? () => {} : (stream: DueStream) => this.#remove(stream);
@@ -207,8 +207,8 @@ export class Flusher {
   }
 
   #indexIsLarge(): boolean {
-    const { indexUploadBytes, flushPortion } = this.#deps.settings;
-    return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushPortion;
+    const { indexUploadBytes, flushBatchStreams } = this.#deps.settings;
+    return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushBatchStreams;
   }
 
   /** Whether there was anything to upload. */

@@ -80,7 +80,7 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
     );
   };
   const count = () => ingester.find(SINGLE_TENANT)?.streamCount ?? 0;
-  return { life: lifecycle, push, count };
+  return { lifecycle, push, count };
 }
 
 const numbers = (from: number, end: number) =>
@@ -94,7 +94,7 @@ test("a flush runs in batches, uploading the index and freeing memory after each
     put: async () => void stored++,
     uploadIndex: async () => void events.push(`${stored} stored, ${count()} in memory`),
   };
-  const { life: lifecycle, push, count } = await setup(clock, sink);
+  const { lifecycle, push, count } = await setup(clock, sink);
   await push(numbers(0, STREAMS));
   assert.equal(await lifecycle.flush(1), "done");
   assert.deepEqual(events, [
@@ -112,7 +112,7 @@ test("the least recently updated stream is flushed first", async () => {
     put: async ({ labels }) => void stored.push(labelValue(labels, "number")),
     uploadIndex: async () => {},
   };
-  const { life: lifecycle, push } = await setup(clock, sink);
+  const { lifecycle, push } = await setup(clock, sink);
   await push([1, 2, 3]);
   await clock.advance(1000);
   await push([1]);
@@ -133,7 +133,7 @@ test("a slow flush reports its progress and continues", async () => {
     put: async () => (++puts > 60 ? await blocked : undefined),
     uploadIndex: async () => {},
   };
-  const { life: lifecycle, push, count } = await setup(clock, sink);
+  const { lifecycle, push, count } = await setup(clock, sink);
   await push(numbers(0, 100));
   const progress = lifecycle.flush(10_000);
   await clock.advance(10_000);
@@ -149,7 +149,7 @@ test("checkpoints and flushes yield every few milliseconds", async () => {
   for (const work of ["checkpoint", "flush"]) {
     const clock = new BusyClock();
     const disk = new SimDisk({ seed: 1 });
-    const { life: lifecycle, push } = await setup(
+    const { lifecycle, push } = await setup(
       clock,
       { put: async () => {}, uploadIndex: async () => {} },
       disk,

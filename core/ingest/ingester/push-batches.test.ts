@@ -59,7 +59,7 @@ async function startIngester(disk: SimDisk, limits: Partial<Limits> = {}) {
   return {
     clock,
     ingester,
-    life: lifecycle,
+    lifecycle,
     push: (one: PushStream) => ingester.push(SINGLE_TENANT, [one]),
   };
 }
@@ -127,7 +127,7 @@ test("a replay has every line once after a checkpoint between batches", async ()
 
 test("a stream removed by a flush between batches is recreated for the remaining rows", async () => {
   const disk = new SimDisk({ seed: 1 });
-  const { clock, ingester, life: lifecycle, push } = await startIngester(disk);
+  const { clock, ingester, lifecycle, push } = await startIngester(disk);
   const pushed = createStream();
   let stored = 0;
   clock.onYield = async () => {

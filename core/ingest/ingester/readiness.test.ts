@@ -9,7 +9,7 @@ function setup(waitMs: number, first: IngesterPhase = { name: "running" }) {
   const lifecycle = { phase: first };
   return {
     clock,
-    life: lifecycle,
+    lifecycle,
     reason: createReadinessCheck({ phase: () => lifecycle.phase, clock, waitMs }),
   };
 }
@@ -17,18 +17,14 @@ function setup(waitMs: number, first: IngesterPhase = { name: "running" }) {
 const WAIT = "Ingester not ready: waiting for 15s after being ready";
 
 test("without a minimum wait, an ingester is ready until it stops", () => {
-  const { life: lifecycle, reason } = setup(0);
+  const { lifecycle, reason } = setup(0);
   assert.equal(reason(), undefined);
   lifecycle.phase = { name: "stopping" };
   assert.equal(reason(), "Ingester not ready: stopping");
 });
 
 test("the minimum wait starts at the first successful check", async () => {
-  const {
-    clock,
-    life: lifecycle,
-    reason,
-  } = setup(15_000, { name: "replaying", done: 1, total: 3 });
+  const { clock, lifecycle, reason } = setup(15_000, { name: "replaying", done: 1, total: 3 });
   assert.equal(reason(), "Ingester not ready: replaying the WAL, 33% of 3 bytes");
   lifecycle.phase = { name: "running" };
   await clock.advance(60_000);

@@ -15,7 +15,7 @@ export interface IngesterSettings {
   /**
    * lokits only: the streams per flush batch, after which the index is uploaded and memory freed.
    */
-  readonly flushPortion: number;
+  readonly flushBatchStreams: number;
   /** The number of rejected entries that a stream's error lists. */
   readonly maxReturnedStreamErrors: number;
   readonly maxDroppedStreams: number;
@@ -55,7 +55,7 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   flushCheckPeriodMs: 30_000,
   concurrentFlushes: 32,
   // Indexing this many streams takes tens of milliseconds.
-  flushPortion: 2000,
+  flushBatchStreams: 2000,
   maxReturnedStreamErrors: 10,
   maxDroppedStreams: 10,
   wal: {

@@ -41,7 +41,7 @@ async function boot({ disk, objects, clock }: Deps) {
   const ingester = new Ingester({ ...common, settings: DEFAULT_INGESTER, meter: NOOP_METER });
   const lifecycle = new IngesterLifecycle(ingester, bucket, disk);
   await lifecycle.start();
-  return { ingester, life: lifecycle, sources: [new IngesterSource(ingester), bucket.source] };
+  return { ingester, lifecycle, sources: [new IngesterSource(ingester), bucket.source] };
 }
 
 type Booted = Awaited<ReturnType<typeof boot>>;
@@ -87,7 +87,7 @@ async function assertStableAcrossCrash(run: (deps: Deps) => Promise<Booted>): Pr
   const after = await boot(deps);
   assert.deepEqual(await countVolume(after), expected);
   // Nor is it stored a second time.
-  await after.life.flusher.sweep({ force: true });
+  await after.lifecycle.flusher.sweep({ force: true });
   assert.deepEqual(await countVolume(after), expected);
 }
 
@@ -95,7 +95,7 @@ test("entries count once after a manual flush and a crash", async () => {
   await assertStableAcrossCrash(async (deps) => {
     const server = await boot(deps);
     await push(server, 1);
-    await server.life.flusher.sweep({ force: true });
+    await server.lifecycle.flusher.sweep({ force: true });
     assert.deepEqual(await countVolume(server), [1, 1]);
     return server;
   });
@@ -105,7 +105,7 @@ test("entries count once after a manual flush, more pushes and a crash", async (
   await assertStableAcrossCrash(async (deps) => {
     const server = await boot(deps);
     await push(server, 1);
-    await server.life.flusher.sweep({ force: true });
+    await server.lifecycle.flusher.sweep({ force: true });
     await push(server, 2);
     await push(server, 3);
     assert.deepEqual(await countVolume(server), [3, 2]);
@@ -119,7 +119,7 @@ test("entries count once after an idle flush, an index upload and a crash", asyn
     await push(server, 1);
     await deps.clock.advance(DEFAULT_INGESTER.chunkIdlePeriodMs + 60_000);
     // Sweeps are serialized, so this waits for the running one.
-    await server.life.flusher.sweep();
+    await server.lifecycle.flusher.sweep();
     const index = await Array.fromAsync(deps.objects.list("index/"));
     assert.equal(index.length, 1);
     assert.deepEqual(await countVolume(server), [1, 1]);
@@ -132,9 +132,9 @@ test("entries count once after a shutdown that uploaded the index", async () => 
     const server = await boot(deps);
     await push(server, 1);
     await deps.clock.advance(DEFAULT_INGESTER.chunkIdlePeriodMs + 60_000);
-    await server.life.flusher.sweep();
+    await server.lifecycle.flusher.sweep();
     await push(server, 2_000);
-    await server.life.stop({ flush: false });
+    await server.lifecycle.stop({ flush: false });
     assert.deepEqual(await countVolume(server), [2, 2]);
     return server;
   });

@@ -58,13 +58,13 @@ async function boot() {
   const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
   const lifecycle = new IngesterLifecycle(ingester, bucket, undefined);
   await lifecycle.start();
-  return { ingester, life: lifecycle, bucket, clock, source: new IngesterSource(ingester) };
+  return { ingester, lifecycle, bucket, clock, source: new IngesterSource(ingester) };
 }
 
 type Server = Awaited<ReturnType<typeof boot>>;
 
 async function applyStep(
-  { ingester, life: lifecycle, bucket, clock }: Server,
+  { ingester, lifecycle, bucket, clock }: Server,
   step: Step,
 ): Promise<void> {
   if (step === "flush") {

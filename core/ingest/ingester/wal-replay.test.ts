@@ -42,12 +42,12 @@ function boot(disk: SimDisk, ceiling: number, meter: Meter) {
     meter,
   });
   const sink = { put: async () => {}, uploadIndex: async () => {} };
-  return { ingester, life: new IngesterLifecycle(ingester, sink, disk) };
+  return { ingester, lifecycle: new IngesterLifecycle(ingester, sink, disk) };
 }
 
 async function replayGauges(ceiling: number): Promise<(readonly [string, number])[]> {
   const disk = new SimDisk({ seed: 1 });
-  const { ingester, life: lifecycle } = boot(disk, 0, NOOP_METER);
+  const { ingester, lifecycle } = boot(disk, 0, NOOP_METER);
   await lifecycle.start();
   const labels = createLabels({ app: "x" });
   for (let push = 0; push < PUSHES; push++) {
@@ -70,7 +70,7 @@ async function replayGauges(ceiling: number): Promise<(readonly [string, number]
       }
     },
   };
-  await boot(disk, ceiling, meter).life.start();
+  await boot(disk, ceiling, meter).lifecycle.start();
   return gauges;
 }
 

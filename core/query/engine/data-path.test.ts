@@ -15,7 +15,7 @@ test("an acknowledged line is queryable before and after its flush", async () =>
   await machine.push({ app: "a" }, lines);
   await machine.push({ app: "b" }, [[5, "other"]]);
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
-  await machine.process.life.flusher.sweep({ force: true });
+  await machine.process.lifecycle.flusher.sweep({ force: true });
   assert.equal([...machine.process.ingester.instances()][0]!.streamCount, 0);
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
   assert.deepEqual(await machine.lines('{app=~".+"} |= "other"'), ["other"]);
@@ -27,8 +27,8 @@ test("acknowledged lines survive a crash, whether flushed or not", async () => {
       const machine = await new Machine().boot();
       const lines = createNumberedLines(0, 120);
       await machine.push({ app: "a" }, lines.slice(0, 60));
-      if (flush === "all") await machine.process.life.flusher.sweep({ force: true });
-      if (flush === "some") await machine.process.life.flusher.sweep();
+      if (flush === "all") await machine.process.lifecycle.flusher.sweep({ force: true });
+      if (flush === "some") await machine.process.lifecycle.flusher.sweep();
       await machine.push({ app: "a" }, lines.slice(60));
       await machine.crash(kind);
       assert.deepEqual(
@@ -37,7 +37,7 @@ test("acknowledged lines survive a crash, whether flushed or not", async () => {
         `${kind}, flushed ${flush}`,
       );
       await machine.crash(kind);
-      await machine.process.life.flusher.sweep({ force: true });
+      await machine.process.lifecycle.flusher.sweep({ force: true });
       assert.deepEqual(
         await machine.lines('{app="a"}'),
         getSortedLines(lines),
@@ -51,7 +51,7 @@ test("a stream that leaves memory and comes back survives a crash", async () => 
   const machine = await new Machine().boot();
   const lines = createNumberedLines(0, 40);
   await machine.push({ app: "a" }, lines.slice(0, 30));
-  await machine.process.life.flusher.sweep({ force: true });
+  await machine.process.lifecycle.flusher.sweep({ force: true });
   // The entry counter must not restart, or replay would skip these lines as duplicates.
   await machine.push({ app: "a" }, lines.slice(30));
   await machine.crash("power");
@@ -78,9 +78,9 @@ test("lines stay in memory after a failed flush and are stored by the next one",
   const lines = createNumberedLines(0, 100);
   await machine.push({ app: "a" }, lines);
   machine.objects.faults.add({ op: "put", path: "index/*", nth: 1 });
-  await assert.rejects(machine.process.life.flusher.sweep({ force: true }), Unavailable);
+  await assert.rejects(machine.process.lifecycle.flusher.sweep({ force: true }), Unavailable);
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
-  await machine.process.life.flusher.sweep({ force: true });
+  await machine.process.lifecycle.flusher.sweep({ force: true });
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
   assert.equal([...machine.process.ingester.instances()][0]!.streamCount, 0);
 });
@@ -120,7 +120,7 @@ test("a repeated line counts once, in one push, in two, and after a flush betwee
     [2, "two"],
     [1, "one"],
   ]);
-  await machine.process.life.flusher.sweep({ force: true });
+  await machine.process.lifecycle.flusher.sweep({ force: true });
   await machine.push({ app: "a" }, [
     [1, "one"],
     [2, "two"],
@@ -141,7 +141,7 @@ test("a push that was sent twice counts once, wherever blocks end", async () => 
       getSortedLines(lines),
       `${first}, in memory`,
     );
-    await machine.process.life.flusher.sweep({ force: true });
+    await machine.process.lifecycle.flusher.sweep({ force: true });
     assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines), `${first}, stored`);
   }
 });
@@ -150,7 +150,7 @@ test("corrupt, truncated and missing objects lose only their own lines and are n
   const machine = await new Machine().boot();
   for (const app of ["whole", "flipped", "cut", "empty", "gone"])
     await machine.push({ app }, [[1, app]]);
-  await machine.process.life.flusher.sweep({ force: true });
+  await machine.process.lifecycle.flusher.sweep({ force: true });
   const { objects } = machine;
   const keys: Record<string, string> = {};
   for await (const { key } of objects.list("fake/")) {

@@ -32,6 +32,6 @@ test("the simulation detects injected bugs", async () => {
       /sees the ring as|fails after all faults have ended|lines missing/,
     ],
   ] as const;
-  for (const [mistake, seed, problem] of found)
-    await assert.rejects(runCluster(seed, { mistake }), problem, mistake);
+  for (const [bug, seed, problem] of found)
+    await assert.rejects(runCluster(seed, { bug }), problem, bug);
 });

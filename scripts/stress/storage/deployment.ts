@@ -104,7 +104,7 @@ interface Running {
   readonly process: SimProcess;
   readonly requests: BucketDeleteRequests;
   readonly ingester: Ingester | undefined;
-  readonly life: IngesterLifecycle | undefined;
+  readonly lifecycle: IngesterLifecycle | undefined;
   readonly querier: Querier;
 }
 
@@ -252,7 +252,13 @@ export class Deployment {
       ...context,
       sources: sources.map((source) => new FilteredSource(source, active)),
     });
-    server.running = { process, requests, querier, ingester: local?.ingester, life: local?.life };
+    server.running = {
+      process,
+      requests,
+      querier,
+      ingester: local?.ingester,
+      lifecycle: local?.lifecycle,
+    };
     this.onReady();
   }
 
@@ -275,12 +281,12 @@ export class Deployment {
     const uploaded = new UploadedChunks(buckets, context);
     const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
     const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
-    const flush = localFlush({ life: lifecycle, logger, patterns: undefined });
+    const flush = localFlush({ lifecycle, logger, patterns: undefined });
     await recallCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
       this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(logger));
     await startAndRepeatDeletes({
-      life: lifecycle,
+      lifecycle,
       ingester,
       openRequests: async () => requests,
       writtenMs: server.walWrittenMs,
@@ -295,7 +301,7 @@ export class Deployment {
         ...serveFlush(flush),
       });
     }
-    return { ingester, life: lifecycle, source, flush };
+    return { ingester, lifecycle, source, flush };
   }
 
   #remoteSources({ clock, schema, buckets }: Context, peers: PeerPool): LogSource[] {

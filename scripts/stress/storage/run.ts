@@ -113,7 +113,7 @@ class StorageRun {
     this.#schedule(3, () =>
       random
         .pick(servers)
-        .running?.life?.flusher.flush()
+        .running?.lifecycle?.flusher.flush()
         .catch(() => {}),
     );
     if (this.#setup.kill > 0) this.#schedule(2, () => random.pick(servers).running?.process.kill());

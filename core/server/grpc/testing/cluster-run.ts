@@ -36,7 +36,7 @@ export interface RunOptions {
   /** The faults to choose from; all by default. */
   readonly faults?: readonly ClusterFault[];
   /** An injected bug that the run must detect. */
-  readonly mistake?: InjectedBug | undefined;
+  readonly bug?: InjectedBug | undefined;
 }
 
 /** Throws an error with the seed if an invariant is violated. */
@@ -55,7 +55,7 @@ class ClusterRun {
   readonly #seed: number;
   readonly #seconds: number;
   readonly #kinds: readonly ClusterFault[];
-  readonly #mistake: InjectedBug | undefined;
+  readonly #bug: InjectedBug | undefined;
   readonly #cluster: SimCluster;
   readonly #acknowledged = new Set<string>();
   readonly #pushed = new Set<string>();
@@ -65,10 +65,10 @@ class ClusterRun {
   #wasDiskLost = false;
   #isHealed = false;
 
-  constructor(seed: number, { seconds = 20, faults = FAULTS, mistake }: RunOptions) {
+  constructor(seed: number, { seconds = 20, faults = FAULTS, bug }: RunOptions) {
     [this.#seed, this.#seconds, this.#kinds] = [seed, seconds, faults];
-    this.#mistake = mistake;
-    this.#cluster = new SimCluster(seed, COUNTS, mistake);
+    this.#bug = bug;
+    this.#cluster = new SimCluster(seed, COUNTS, bug);
   }
 
   async run(): Promise<ClusterReport> {
@@ -115,7 +115,7 @@ class ClusterRun {
     const streams = fresh.map(({ stream }) => stream);
     for (let tries = 0, member = first; tries < TRIES; tries++) {
       const pusher = member.running?.pusher;
-      const isNew = this.#mistake === "a retry gets new timestamps";
+      const isNew = this.#bug === "a retry gets new timestamps";
       try {
         await pusher?.push(
           SINGLE_TENANT,

@@ -94,13 +94,13 @@ export class SimCluster {
   readonly clock = new SimClock(undefined, TURNS);
   readonly random: Random;
   readonly members: readonly SimMember[];
-  readonly #mistake: InjectedBug | undefined;
+  readonly #bug: InjectedBug | undefined;
   readonly #byAddress = new Map<string, SimMember>();
   readonly #rpc: SimRpc;
   readonly #gossip: SimGossip;
 
-  constructor(seed: number, counts: Readonly<Record<SimRole, number>>, mistake?: InjectedBug) {
-    this.#mistake = mistake;
+  constructor(seed: number, counts: Readonly<Record<SimRole, number>>, bug?: InjectedBug) {
+    this.#bug = bug;
     this.random = new Random(seed);
     const roles = Object.entries(counts) as [SimRole, number][];
     this.members = roles
@@ -144,8 +144,8 @@ export class SimCluster {
     const ending = new AbortController();
     const rpcAddress = `${host}:9095`;
     const address = `${host}:7946`;
-    const mistake = this.#mistake;
-    const codec = withCodecBug(ringCodec(clock, 300_000), mistake);
+    const bug = this.#bug;
+    const codec = withCodecBug(ringCodec(clock, 300_000), bug);
     const store = new KeyValueStore([codec], NOOP_LOGGER);
     const deps = { clock, random: this.random, logger: NOOP_LOGGER, meter: NOOP_METER };
     const gossip = new GossipMember({
@@ -168,7 +168,7 @@ export class SimCluster {
       find: async () => SEEDS.filter((to) => to !== address),
       join: (addresses: readonly string[]) => gossip.join(addresses),
       isMember: (to: string) =>
-        mistake === "lost members are never rejoined" || gossip.hasAliveMember(to),
+        bug === "lost members are never rejoined" || gossip.hasAliveMember(to),
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
       clock,
       logger: NOOP_LOGGER,
@@ -182,7 +182,7 @@ export class SimCluster {
     const rings = new GossipRingStore(store, codec, clock);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: HEARTBEAT_TIMEOUT_MS };
     const ring = new StoredRing({ store: rings, key: KEY, clock, settings });
-    const lookupRing = withRingBug(ring, mistake);
+    const lookupRing = withRingBug(ring, bug);
     const peers = new PeerPool({ dialer: this.#rpc.dialer(rpcAddress), clock, ...POOL_CHECKS });
     void peers.run(ending.signal);
     const limits = { of: () => SIM_LIMITS };
@@ -193,7 +193,7 @@ export class SimCluster {
       retryMs: PUSH_TIMEOUT_MS,
       pusherAt: (instance) => {
         const client = remotePusher(peers.at(instance.address), PUSH_TIMEOUT_MS);
-        return withPusherBug(client, mistake, this.members.indexOf(this.#at(instance.address)));
+        return withPusherBug(client, bug, this.members.indexOf(this.#at(instance.address)));
       },
     });
     const createQuerier = (over: Ring) => {
@@ -221,7 +221,7 @@ export class SimCluster {
     });
     const lifecycle = new IngesterLifecycle(
       ...([ingester, NO_STORE] as const),
-      mistake === "the WAL is disabled" ? undefined : member.disk,
+      bug === "the WAL is disabled" ? undefined : member.disk,
     );
     const source = new IngesterSource(ingester);
     this.#rpc.listen(rpcAddress, {
@@ -239,7 +239,7 @@ export class SimCluster {
       settings: {
         ...DEFAULT_LIFECYCLER,
         tokenCount: 16,
-        heartbeatPeriodMs: mistake === "there are no heartbeats" ? 0 : 5000,
+        heartbeatPeriodMs: bug === "there are no heartbeats" ? 0 : 5000,
       },
     });
     await lifecycler.join();
