@@ -1,6 +1,7 @@
 /** Timeouts on the Clock port. `withTimeout` cancels late work; `waitAtMost` lets it continue. */
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { deferred } from "./deferred.ts";
 import { unlessAborted } from "./unless-aborted.ts";
 
 export interface Timeout {
@@ -23,8 +24,12 @@ export async function withTimeout<T>(
   const { signal } = timeout;
   signal?.throwIfAborted();
   const controller = new AbortController();
-  const working = work(controller.signal).then((value) => ({ value }));
-  const result = await waitAtMost(timeout, working);
+  // The timer starts first, so that the synchronous part of the work counts too.
+  const outcome = deferred<{ value: T }>();
+  const waiting = waitAtMost(timeout, outcome.promise);
+  const run = async () => ({ value: await work(controller.signal) });
+  run().then(outcome.resolve, outcome.reject);
+  const result = await waiting;
   if (result !== undefined) return result.value;
   controller.abort(signal?.aborted ? signal.reason : createError());
   throw controller.signal.reason;
