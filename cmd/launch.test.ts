@@ -140,7 +140,7 @@ function createTree(newerFiles: readonly string[]) {
     write(name);
   write("package-lock.json");
   mkdirSync(join(root, dirname(BUNDLE)), { recursive: true });
-  mkdirSync(join(root, "scripts"));
+  mkdirSync(join(root, "scripts/build"), { recursive: true });
   for (const name of ["cmd/program.mjs", "cmd/launch.mjs", "scripts/build/bundle.mjs"])
     copyFileSync(join(here, "..", name), join(root, name));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);

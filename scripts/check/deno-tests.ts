@@ -1,9 +1,15 @@
 /**
- * Runs test files on Deno, all in one isolate: with one a file, each loads and compiles the engine anew.
+ * Runs test files on Deno, all in one isolate: with one per file, each would compile the engine again.
  *
  *   deno test -A --no-check --no-lock scripts/check/deno-tests.ts -- FILE …
  */
 import { resolve } from "node:path";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
-for (const file of process.argv.slice(2)) await import(pathToFileURL(resolve(file)).href);
+for (const file of process.argv.slice(2)) {
+  // Once any test is registered, Deno swallows an uncaught import error and reports success.
+  await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
+    void test(`${file} loads`, () => Promise.reject(error));
+  });
+}

@@ -1,24 +1,24 @@
 /**
- * Runs test files on Node, all in one process: one a file spends as long on starting and compiling as on the tests.
+ * Runs test files on Node in one process. With one per file, start-up takes as long as the tests.
  *
  *   node --test-reporter=spec scripts/check/node-tests.ts FILE …
  *
- * `node --test` follows every promise, to know the test that a stray error is of. Simulated time makes very many, and following
- * them takes two fifths of its time. Here a stray error fails the run without the name of its test, and tests cannot be nested
- * in `describe`; `node --test FILE` tells the name.
+ * `node --test` tracks every promise to attribute uncaught errors to tests. Simulated time creates
+ * so many that tracking takes 40% of the run, so it is disabled here. As a result, tests cannot be
+ * nested in `describe`, and an uncaught error does not name its test; `node --test FILE` does.
  */
 import { createHook } from "node:async_hooks";
 import { resolve } from "node:path";
 import { before } from "node:test";
 import { pathToFileURL } from "node:url";
 
-// The runner has no option for it, and makes its hook with the first test.
+// The runner has no option to disable tracking, and creates its hook with the first test.
 Object.getPrototypeOf(createHook({})).enable = function (this: unknown) {
   return this;
 };
 
 const { promise: loaded, resolve: allLoaded } = Promise.withResolvers<void>();
-// No test shares its thread with the loading of others.
+// Tests start only after all files have loaded.
 before(() => loaded);
 try {
   for (const file of process.argv.slice(2)) await import(pathToFileURL(resolve(file)).href);
