@@ -94,7 +94,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     indexPrefix: "index/",
     uploader: `worker-${clock.now()}`,
     memory,
-    segments: { enabled: config.bool("storage_config.skip_files"), cacheBytes: CACHE_BYTES },
+    segments: { enabled: config.bool("storage_config.index_segments"), cacheBytes: CACHE_BYTES },
     cacheBytes: CACHE_BYTES,
     keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
   });

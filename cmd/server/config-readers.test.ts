@@ -92,7 +92,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.named_stores": "aws filesystem",
     storage_config: "object_prefix",
   },
-  "cmd/stores/segments.ts": { storage_config: "skip_files skip_cache_bytes" },
+  "cmd/stores/segments.ts": { storage_config: "index_segments index_segment_cache_bytes" },
   "core/server/settings/otlp-config.ts": {
     "distributor.otlp_config": "default_resource_attributes_as_index_labels",
   },
@@ -268,6 +268,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     storage_config: "index_cache_validity",
   },
   "core/config/legacy-aliases.ts": {
+    storage_config: "skip_files skip_cache_bytes",
     chunk_store_config: "max_look_back_period",
     "querier.engine": "timeout",
   },

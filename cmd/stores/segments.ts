@@ -13,10 +13,10 @@ export function commandSegments(enabled = true): SegmentSettings {
 /** Divides the cache budget among `stores` buckets. */
 export function serverSegments(config: Config, stores: number): SegmentSettings {
   const cacheBytes =
-    config.bytes("storage_config.skip_cache_bytes") ||
+    config.bytes("storage_config.index_segment_cache_bytes") ||
     Math.min(DEFAULT_CACHE_BYTES_MAX, memoryLimit() / 12);
   return {
-    enabled: config.bool("storage_config.skip_files"),
+    enabled: config.bool("storage_config.index_segments"),
     cacheBytes: cacheBytes / stores,
     startBuild: startSegmentBuild,
     inBackground: true,

@@ -73,7 +73,7 @@ export async function openStoresFromConfigFile(
     readFile: read,
     env: process.env,
   });
-  const usesSegments = config.bool("storage_config.skip_files");
+  const usesSegments = config.bool("storage_config.index_segments");
   if (store === undefined) return { ...(await openConfigured(config)), usesSegments };
   const schema = readSchemaConfig(config);
   const indexPrefix = resolveIndexPrefix(config, config.items("schema_config.configs").at(-1));

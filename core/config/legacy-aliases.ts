@@ -2,12 +2,35 @@
 import { printGoDuration } from "../lib/go/duration.ts";
 import { readCompatibilityRelease } from "./compatibility.ts";
 import type { Config } from "./config.ts";
+import { KEYS } from "./keys.ts";
 import { objectStoreLayer } from "./thanos-objstore.ts";
 import type { Layer, Value } from "./value.ts";
 
 const TIMEOUT = "limits_config.query_timeout";
 const ENGINE_TIMEOUT = "querier.engine.timeout";
 const LOOK_BACK = "chunk_store_config.max_look_back_period";
+
+const RENAMED_KEYS = [
+  { current: "storage_config.index_segments", former: "storage_config.skip_files" },
+  {
+    current: "storage_config.index_segment_cache_bytes",
+    former: "storage_config.skip_cache_bytes",
+  },
+];
+
+/**
+ * Gives both names of a renamed key the same value within one layer, so that flags override the file
+ * under either name. A printed configuration has both names, so a default yields to an edited value.
+ */
+export function unifyRenamedKeys(layer: Layer): Layer {
+  const unified = new Map(layer);
+  for (const { current, former } of RENAMED_KEYS) {
+    const values = [layer.get(current), layer.get(former)].filter((value) => value !== undefined);
+    const chosen = values.find((value) => value !== KEYS.get(current)?.initial) ?? values[0];
+    if (chosen !== undefined) unified.set(current, chosen).set(former, chosen);
+  }
+  return unified;
+}
 
 export function resolveLegacyAliases(config: Config): {
   layer: Layer;

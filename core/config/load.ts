@@ -18,7 +18,7 @@ import { type Environment, EXPAND_HINT, expandEnvironment, unexpandedWarnings } 
 import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
 import { noteWarnings } from "./ignored.ts";
-import { resolveLegacyAliases } from "./legacy-aliases.ts";
+import { resolveLegacyAliases, unifyRenamedKeys } from "./legacy-aliases.ts";
 import { type PrintMode, printConfig } from "./print.ts";
 import { ineffectiveRetentionWarnings } from "./retention-warnings.ts";
 import { withShortcuts } from "./shortcuts.ts";
@@ -113,7 +113,11 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     name === undefined || text === undefined || expand ? [] : unexpandedWarnings(name, text);
 
   const check = (layer: Layer) =>
-    resolveLayers([...overrideLayers, layer, defaults.layer], inferred.layer, options);
+    resolveLayers(
+      [...overrideLayers, layer, defaults.layer].map(unifyRenamedKeys),
+      inferred.layer,
+      options,
+    );
   const { config, set, layers, warnings, problems } = check(file.layer);
   // Validation problems may be consequences of parse errors, so only -verify-config reports both.
   if (file.problems.length > 0 && (!verify || file.broken))

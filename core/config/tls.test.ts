@@ -6,7 +6,7 @@ import { suiteNames, tlsCiphers, tlsVersionMin } from "./tls.ts";
 test("tlsVersionMin() accepts only TLS 1.2 and 1.3", () => {
   assert.equal(tlsVersionMin("VersionTLS12"), "TLSv1.2");
   assert.equal(tlsVersionMin("VersionTLS13"), "TLSv1.3");
-  for (const name of ["VersionTLS10", "VersionTLS11", "TLSv1.2", ""])
+  for (const name of ["VersionTLS10", "VersionTLS11", "TLSv1.2", "", "constructor"])
     assert.equal(tlsVersionMin(name), undefined);
 });
 

@@ -32,7 +32,7 @@ export const TLS_SUITES = Object.keys(SUITES);
 
 /** Returns undefined for an empty or unknown name. */
 export function tlsVersionMin(name: string): "TLSv1.2" | "TLSv1.3" | undefined {
-  return VERSIONS[name];
+  return Object.hasOwn(VERSIONS, name) ? VERSIONS[name] : undefined;
 }
 
 /**

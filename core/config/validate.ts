@@ -199,7 +199,11 @@ function generalProblems(config: Config): string[] {
   if (targets.includes("backend") && config.bool("legacy_read_target")) {
     problems.push("invalid target, cannot run backend target with legacy read mode");
   }
-  if (targets.includes("overrides-exporter") && config.text("runtime_config.file") === "") {
+  if (
+    targets.includes("overrides-exporter") &&
+    config.text("runtime_config.file") === "" &&
+    config.text("limits_config.per_tenant_override_config") === ""
+  ) {
     problems.push(
       "overrides-exporter has been enabled, but no runtime configuration file was configured",
     );

@@ -202,7 +202,7 @@ async function loadConfiguredOptions(
   await settings.limits.reload();
   const storage = await openStoresFromConfigFile(file, store);
   const { limits, schema } = settings;
-  const segments = commandSegments(loaded.config.bool("storage_config.skip_files"));
+  const segments = commandSegments(loaded.config.bool("storage_config.index_segments"));
   const buckets = createBuckets(storage, { limits, logger, uploader: leaseHolder(), segments });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;

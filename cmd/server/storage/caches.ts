@@ -25,7 +25,11 @@ const EXPIRATION_MAX = 30 * 86_400;
 const LOOKUP_RETRY_MS = 5000;
 
 const DEFAULT_BUDGET_MAX = 512 << 20;
-const REGION_SIZES = ["chunk_cache_bytes", "skip_cache_bytes", "tsdb_shipper.open_files_bytes"];
+const REGION_SIZES = [
+  "chunk_cache_bytes",
+  "index_segment_cache_bytes",
+  "tsdb_shipper.open_files_bytes",
+];
 const RESULTS_CACHES = [
   "results_cache",
   "index_stats_results_cache",

@@ -106,14 +106,23 @@ export const STORAGE: readonly KeyDefinition[] = [
       "Size of the cache of compressed chunks. Unless set, at most 1/16 of the memory limit, and 8MB on a local disk",
     lokitsOnly: true,
   }),
-  setting("skip_cache_bytes", "size", "0", "store.skip-cache-bytes", {
+  setting("index_segment_cache_bytes", "size", "0", "store.index-segment-cache-bytes", {
     description:
       "Decoded sections of index segments that stay in memory; 0 is a twelfth of what the process may use, 64MB at most",
     lokitsOnly: true,
   }),
-  setting("skip_files", "bool", "true", "store.skip-files", {
+  setting("index_segments", "bool", "true", "store.index-segments", {
     description:
       "Write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
+    lokitsOnly: true,
+  }),
+  setting("skip_cache_bytes", "size", "0", "store.skip-cache-bytes", {
+    description:
+      "Older name of `index_segment_cache_bytes`, which wins if both differ from the default",
+    lokitsOnly: true,
+  }),
+  setting("skip_files", "bool", "true", "store.skip-files", {
+    description: "Older name of `index_segments`",
     lokitsOnly: true,
   }),
   setting("congestion_control.enabled", "bool", "false", "store.congestion-control.enabled", {

@@ -74,7 +74,7 @@ export function findRingBackend(config: Config, name: RingName): RingBackend | u
   if (!config.isDefaultBelow(`${block}.consul`)) return { store, block };
   if (name !== "ingester") return findRingBackend(config, "ingester");
   // A local Consul is Loki's default, so it appears in many configurations that do not run one.
-  return isSelfContained(rolesOf(config.text("target").split(","))) ? undefined : { store, block };
+  return isSelfContained(rolesOf(splitList(config.text("target")))) ? undefined : { store, block };
 }
 
 /** Returns the ring's key in its store, including the prefix. */
@@ -146,7 +146,7 @@ function ingesterRing(config: Config): RingConfig {
       replicationFactor: config.number(keyPath("ring.replication_factor")),
       heartbeatTimeoutMs: timeoutMs,
       zoneAware: config.bool(keyPath("ring.zone_awareness_enabled")),
-      excludedZones: parseZones(config.text(keyPath("ring.excluded_zones"))),
+      excludedZones: splitList(config.text(keyPath("ring.excluded_zones"))),
     },
     life: {
       tokenCount: config.number(keyPath("num_tokens")),
@@ -214,9 +214,9 @@ function readTokenCount(config: Config, name: RingName): number {
   return name === "index-gateway" ? 128 : 1;
 }
 
-function parseZones(text: string): readonly string[] {
+function splitList(text: string): readonly string[] {
   return text
     .split(",")
-    .map((zone) => zone.trim())
-    .filter((zone) => zone !== "");
+    .map((item) => item.trim())
+    .filter((item) => item !== "");
 }
