@@ -140,7 +140,7 @@ async function withExercisedServer(
     });
     const now = BigInt(Date.now()) * 1_000_000n;
     await pushLines(server.url, { app: "a" }, [
-      [now, "one"],
+      [now, "oé"],
       [now + 1n, "x".repeat(200)],
     ]);
     await pushLines(server.url, { a: "1", b: "2", c: "3" }, [[now, "refused"]]).catch(() => {});

@@ -29,7 +29,7 @@ export class Config {
   /** Returns "" for an unset key without a default. */
   text(path: string): string {
     const value = this.value(path) ?? "";
-    assert(typeof value === "string", `${path} is ${value}, no text`);
+    assert(typeof value === "string", `${path} is ${value}, not a string`);
     return value;
   }
 
@@ -41,7 +41,7 @@ export class Config {
 
   number(path: string): number {
     const value = this.value(path) ?? 0;
-    assert(typeof value === "number", `${path} is ${value}, no number`);
+    assert(typeof value === "number", `${path} is ${value}, not a number`);
     return value;
   }
 
@@ -52,7 +52,7 @@ export class Config {
   /** A duration in milliseconds. */
   ms(path: string): number {
     const value = this.value(path) ?? 0n;
-    assert(typeof value === "bigint", `${path} is ${value}, no duration`);
+    assert(typeof value === "bigint", `${path} is ${value}, not a duration`);
     return Number(value) / NS_PER_MS;
   }
 
@@ -67,7 +67,7 @@ export class Config {
 
   #array(path: string): readonly Value[] {
     const value = this.value(path) ?? [];
-    assert(Array.isArray(value), `${path} is no list`);
+    assert(Array.isArray(value), `${path} is not a list`);
     return value;
   }
 

@@ -35,12 +35,12 @@ export function buildKeyTree(definitions: readonly KeyDefinition[], path = ""): 
         (block.children as Map<string, Key | BlockKeys>).set(name, child);
       }
       if (child.kind === "key")
-        throw new Bug(`${definition[0]} stands below the key ${child.path}`);
+        throw new Bug(`${definition[0]} is nested under the key ${child.path}`);
       block = child;
     }
     const name = names.at(-1)!;
     const key = createKey(definition, joinPath(block.path, name));
-    if (block.children.has(name)) throw new Bug(`${key.path} has two rows`);
+    if (block.children.has(name)) throw new Bug(`${key.path} is defined twice`);
     (block.children as Map<string, Key | BlockKeys>).set(name, key);
   }
   return root;
@@ -67,7 +67,7 @@ function parseDefault(type: KeyType, initial: KeyDefinition[2]): Value | undefin
   if (initial === undefined) return undefined;
   if (typeof initial !== "string") return initial;
   if (isScalar(type)) return parseScalarDefault(type, initial);
-  throw new Bug(`the default ${initial} stands in a key that has no text`);
+  throw new Bug(`the default ${initial} belongs to a non-scalar key`);
 }
 
 /** Hundreds of keys share the same default text. */

@@ -434,7 +434,7 @@ test("a file that Loki would have found by itself is pointed out", async () => {
     return (await loadConfig({ args, readFile, env: {} })).warnings;
   };
   assert.deepEqual(await loadWarnings({ "config/config.yaml": SCHEMA }), [
-    "config/config.yaml is here and not read: it takes -config.file=config/config.yaml",
+    "config/config.yaml was found but not loaded; use -config.file=config/config.yaml",
   ]);
   assert.deepEqual(await loadWarnings({ "config.yaml": "name: another program's\n" }), []);
   const named = await loadWarnings({ "config.yaml": SCHEMA, x: SCHEMA }, "-config.file=x");

@@ -170,7 +170,7 @@ async function ignoredFileWarnings(readFile: LoadOptions["readFile"]): Promise<r
   for (const name of ["config.yaml", "config/config.yaml"]) {
     const text = await readFile(name).catch(() => undefined);
     if (text === undefined || !/^schema_config:/m.test(text)) continue;
-    return [`${name} is here and not read: it takes -config.file=${name}`];
+    return [`${name} was found but not loaded; use -config.file=${name}`];
   }
   return [];
 }

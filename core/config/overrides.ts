@@ -27,7 +27,7 @@ const SWITCHES_BLOCK = buildKeyTree([
 /** Keys of `limits_config` that cannot be overridden per tenant. */
 const GLOBAL_ONLY_KEYS: ReadonlyMap<string, string> = new Map([
   ["limits_config.ingestion_rate_strategy", "all tenants share their rates in the same way"],
-  ["limits_config.per_tenant_override_config", "the file of overrides names no other one"],
+  ["limits_config.per_tenant_override_config", "an overrides file cannot name another one"],
   ["limits_config.per_tenant_override_period", "the file of overrides is read for all tenants"],
 ]);
 

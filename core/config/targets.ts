@@ -118,7 +118,7 @@ export function targetProblem(targets: readonly string[]): string | undefined {
   );
   if (missing.length === 0) {
     if (!targets.includes("gateway") || targets.length === 1) return undefined;
-    return "-target=gateway is a process by itself: start the others beside it";
+    return "-target=gateway cannot be combined with other targets";
   }
   return `not implemented yet: -target=${missing.join(",")}, only ${SUPPORTED_TARGETS.join(", ")}`;
 }

@@ -118,10 +118,10 @@ function userProblems(users: readonly Item[]): string[] {
     if (name === "" || String(name).includes(":")) {
       problems.push(`${path}.name is ${quote(String(name))}, want a text without a colon`);
     }
-    if (names.has(name)) problems.push(`${path}.name ${quote(String(name))} is there twice`);
+    if (names.has(name)) problems.push(`${path}.name ${quote(String(name))} is duplicated`);
     names.add(name);
     if (hash !== "" && !isPasswordHash(String(hash))) {
-      problems.push(`${path}.password_hash is no bcrypt or argon2 hash; a password is not taken`);
+      problems.push(`${path}.password_hash must be a bcrypt or argon2 hash, not a password`);
     }
     return problems;
   });
@@ -136,7 +136,7 @@ function tokenProblems(tokens: readonly Item[]): string[] {
     const path = `tokens[${index}]`;
     const problems = itemProblems(token, path, ["sha256", "token_file"]);
     if (token["sha256"] !== "" && !SHA256.test(String(token["sha256"]))) {
-      problems.push(`${path}.sha256 has not 64 hex digits`);
+      problems.push(`${path}.sha256 must have 64 hex digits`);
     }
     return problems;
   });
@@ -154,7 +154,7 @@ function certificateProblems(certificates: readonly Item[]): string[] {
       );
     }
     if (digest !== "" && !SHA256.test(normalizeDigest(digest))) {
-      problems.push(`${path}.sha256 has not 64 hex digits`);
+      problems.push(`${path}.sha256 must have 64 hex digits`);
     }
     return problems;
   });
@@ -165,11 +165,11 @@ function itemProblems(item: Item, path: string, sources: readonly string[]): str
   const problems: string[] = [];
   const configured = sources.filter((source) => item[source] !== "");
   if (configured.length !== 1) {
-    problems.push(`${path} has ${configured.length} of ${sources.join(" and ")}, want one`);
+    problems.push(`${path}: set either ${sources.join(" or ")}`);
   }
   const lists = GRANTS.map((key) => item[key] as readonly string[]);
   if (lists.every((list) => list.length === 0)) {
-    problems.push(`${path} may do nothing: set read, write or admin`);
+    problems.push(`${path} has no permissions: set read, write or admin`);
   }
   return problems;
 }
@@ -186,7 +186,7 @@ function jwtProblems(config: Config): string[] {
   if (text("issuer") === "")
     problems.push("jwt.issuer is empty: tokens of any issuer would be accepted");
   if (config.list("auth.jwt.audience").length === 0) {
-    problems.push("jwt.audience is empty: tokens made for other programs would do");
+    problems.push("jwt.audience is empty: tokens for any audience would be accepted");
   }
   for (const key of ["issuer", "jwks_url"] as const) {
     const url = text(key);

@@ -232,7 +232,7 @@ testRejects("an address with a port", `${SCHEMA}server: {http_listen_address: "1
   'server.http_listen_address is "127.0.0.1:3100", want an address without a port',
 ]);
 testRejects("a collector of traces without a URL", `${SCHEMA}tracing: {otlp_endpoint: "a:4318"}`, [
-  "tracing.otlp_endpoint is no URL, want one such as http://collector:4318/v1/traces",
+  "tracing.otlp_endpoint is not a URL, want one such as http://collector:4318/v1/traces",
 ]);
 test("IPv6 listen addresses are accepted", async () => {
   for (const address of ["::", "::1", "fe80::1"]) {

@@ -153,7 +153,7 @@ function addressProblems(config: Config): string[] {
   const traces = config.text("tracing.otlp_endpoint");
   if (config.bool("tracing.enabled") && traces !== "" && !/^https?:\/\/[^/]/.test(traces)) {
     problems.push(
-      "tracing.otlp_endpoint is no URL, want one such as http://collector:4318/v1/traces",
+      "tracing.otlp_endpoint is not a URL, want one such as http://collector:4318/v1/traces",
     );
   }
   return problems;

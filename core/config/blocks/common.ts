@@ -146,7 +146,7 @@ export const COMMON: readonly KeyDefinition[] = [
     added: true,
   }),
   setting("scratch_path", "string", "", "common.scratch-path", {
-    ignored: "no part of lokits needs one",
+    ignored: "lokits needs no scratch directory",
     added: true,
   }),
 ];

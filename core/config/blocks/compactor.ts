@@ -105,7 +105,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     hidden: true,
   }),
   // A deprecated field that appears in every configuration that Loki prints.
-  setting("_", "bool", "false", "", { hidden: true, ignored: "it has none in Loki either" }),
+  setting("_", "bool", "false", "", { hidden: true, ignored: "Loki ignores it too" }),
   setting("tables_to_compact", "int", "0", "compactor.tables-to-compact", {
     description: "Limit on tables per pass, newest first; 0 for all",
   }),

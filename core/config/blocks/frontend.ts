@@ -3,7 +3,7 @@ import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition
 import { grpcClient, tls } from "./grpc-client.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
 
-const UNUSED_BY_FRONTEND = "a frontend has no such setting here";
+const UNUSED_BY_FRONTEND = "the query frontend does not use it";
 
 export const FRONTEND: readonly KeyDefinition[] = [
   setting("log_queries_longer_than", "duration", "0s", "frontend.log-queries-longer-than", {

@@ -3,12 +3,11 @@ import { ignored, type KeyDefinition, setting, under } from "../key-definition.t
 import { kvstore } from "./kvstore.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
 
-const UNUSED_BY_INGESTER = "an ingester has no such setting here";
-const SINGLE_INDEX = "streams in memory are in one index, and handed to no other ingester";
+const UNUSED_BY_INGESTER = "the ingester does not use it";
+const SINGLE_INDEX = "in-memory streams share one index and are never transferred";
 const FLUSH_RETRIED =
   "a chunk that cannot be stored stays in memory and in the WAL, and is tried again with the next check";
-const NO_DELEGATION =
-  "the querier asks the store itself (ingesters read it only for Loki's queriers), and limits are the distributor's and ingester's of one process";
+const NO_DELEGATION = "queriers read the store directly, and stream limits are enforced locally";
 
 export const INGESTER: readonly KeyDefinition[] = [
   ...under("lifecycler.ring.kvstore", kvstore("ring.", "collectors/", "")),
@@ -188,7 +187,7 @@ export const INGESTER: readonly KeyDefinition[] = [
     ignored: FLUSH_RETRIED,
     added: true,
   }),
-  ignored("kafka_ingestion", "lokits reads from no Kafka", { added: true, hidden: true }),
+  ignored("kafka_ingestion", "Kafka is not supported", { added: true, hidden: true }),
   setting("wal.disk_full_threshold", "float", "0.9", "ingester.wal-disk-full-threshold", {
     description:
       "Used fraction of the WAL's disk at which pushes are rejected; 0 disables the check",

@@ -8,7 +8,7 @@ const NO_SPLITTING = "lokits does not split these queries";
 const ONE_ENGINE = "lokits has one engine";
 const ONE_QUEUE = "samples are queued on disk and sent in order";
 const WHOLE_LINES = "patterns are detected in the whole line, also in JSON";
-const NO_PATTERN_STORE = "patterns are found when they are asked for, and not stored";
+const NO_PATTERN_STORE = "patterns are not persisted";
 const STORE_WIDE_ENCRYPTION = "encryption is set for the whole store, in storage_config";
 
 const RETENTION_RULE: readonly KeyDefinition[] = [
@@ -548,7 +548,7 @@ const ADDED_LIMITS: readonly KeyDefinition[] = [
     "int",
     "0",
     "limits.ingestion-partition-tenant-shard-size",
-    { ignored: "lokits writes to no Kafka", added: true },
+    { ignored: "Kafka is not supported", added: true },
   ),
   setting("shard_aggregations", "strings", [], "", {
     description: "List `approx_topk` here to allow that function",
@@ -595,7 +595,7 @@ const ADDED_LIMITS: readonly KeyDefinition[] = [
     added: true,
   }),
   setting("policy_override_limits", "free", undefined, "", {
-    ignored: "limits are those of a tenant, whatever the policy of a stream",
+    ignored: "limits apply per tenant, not per policy",
     added: true,
     hidden: true,
   }),

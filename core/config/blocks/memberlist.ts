@@ -1,7 +1,7 @@
 /** `memberlist`: gossip between members. */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
-const UNUSED_BY_MEMBERLIST = "members need no such setting here";
+const UNUSED_BY_MEMBERLIST = "memberlist does not use it";
 
 export const MEMBERLIST: readonly KeyDefinition[] = [
   setting("node_name", "string", "", "memberlist.nodename", {

@@ -2,7 +2,7 @@
 import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { cache } from "./cache.ts";
 
-const UNUSED_BY_FRONTEND = "a frontend needs no such setting here";
+const UNUSED_BY_FRONTEND = "the query frontend does not use it";
 
 export const QUERY_RANGE: readonly KeyDefinition[] = [
   setting("split_queries_by_interval", "duration", undefined, "", {

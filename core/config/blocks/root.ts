@@ -171,8 +171,7 @@ function internalServer(): readonly KeyDefinition[] {
     if (key === "http_listen_port") {
       return setting(key, type, "3101", "", { description: "Port of the internal listener" });
     }
-    if (/^(http_listen_|log_source_ips_enabled|log_request_headers|proxy_)/.test(key))
-      return setting(key, type, initial, "", note);
+
     const isTls = key.startsWith("tls_") || key.startsWith("http_tls_config.");
     return setting(key, type, initial, "", isTls ? note : { ...note, ignored: reason });
   });

@@ -8,7 +8,7 @@ import { hiddenMember, kvstore } from "./kvstore.ts";
 
 import { s3 } from "./s3.ts";
 
-const UNUSED_BY_RULER = "the ruler needs no such setting here";
+const UNUSED_BY_RULER = "the ruler does not use it";
 
 const NO_CLIENT = "rules are read from a folder, S3, GCS or Azure";
 
@@ -33,7 +33,7 @@ export const RULER: readonly KeyDefinition[] = [
   ...under("storage.azure", azure("ruler.storage.")),
   ignored("storage.alibabacloud", NO_CLIENT),
   ...under("storage.gcs", gcs("ruler.storage.")),
-  ...under("storage.s3", s3("ruler.storage.", UNUSED_BY_RULER)),
+  ...under("storage.s3", s3("ruler.storage.")),
   ignored("storage.bos", NO_CLIENT),
   ignored("storage.swift", NO_CLIENT),
   ignored("storage.cos", NO_CLIENT),

@@ -1,10 +1,7 @@
 /** An S3 bucket: `storage_config.aws`, `common.storage.s3`, `ruler.storage.s3`. */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
-export function s3(
-  flagPrefix: string,
-  dualstackReason = "the addresses of a bucket are those that its endpoint has",
-): readonly KeyDefinition[] {
+export function s3(flagPrefix: string): readonly KeyDefinition[] {
   return [
     setting("s3", "url", undefined, `${flagPrefix}s3.url`, {
       description:
@@ -116,7 +113,7 @@ export function s3(
       added: true,
     }),
     setting("disable_dualstack", "bool", "false", `${flagPrefix}s3.disable-dualstack`, {
-      ignored: dualstackReason,
+      ignored: "the endpoint determines the IP version",
       added: true,
     }),
   ];

@@ -2,7 +2,7 @@
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const GRPC_DEFAULTS = "gRPC connections use the library's defaults";
-const NO_REQUEST_DETAILS = "log and traces have neither headers nor addresses of requests";
+const NO_REQUEST_DETAILS = "request headers and addresses are not logged or traced";
 const NO_CLUSTER_LABEL = "requests carry no cluster label; use auth and cluster_auth";
 
 export const SERVER: readonly KeyDefinition[] = [
@@ -155,7 +155,7 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: NO_REQUEST_DETAILS,
   }),
   setting("log_request_headers", "bool", "false", "server.log-request-headers", {
-    ignored: "the log has no headers of requests",
+    ignored: "request headers are not logged",
   }),
   setting(
     "log_request_at_info_level_enabled",

@@ -6,7 +6,7 @@ import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
 
-const UNUSED_BY_SHIPPER = "tables have one writer and its process reads them";
+const UNUSED_BY_SHIPPER = "the index shipper does not use it";
 
 export const SHIPPERS: readonly KeyDefinition[] = [
   setting(

@@ -88,7 +88,7 @@ test("a partial change keeps the old state, is logged once, and is applied when 
   await poll();
   assert.equal(used(), "1");
   assert.deepEqual(lines, [
-    "warn files not reloaded, what was there stays tls Error: they do not fit",
+    "warn files not reloaded, keeping the previous version tls Error: they do not fit",
   ]);
   assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [0, 1000]);
   files.set("key", "2");

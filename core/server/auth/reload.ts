@@ -72,7 +72,10 @@ export class FileReloader {
       logger.log("info", "files reloaded", fields);
     } catch (error) {
       this.#recordResult(false);
-      logger.log("warn", "files not reloaded, what was there stays", { ...fields, err: error });
+      logger.log("warn", "files not reloaded, keeping the previous version", {
+        ...fields,
+        err: error,
+      });
     }
   }
 

@@ -42,7 +42,7 @@ function renderRoute(route: Route): string {
   const lines = [`\n### \`${title}\`\n`, `${summary} (${notes.join("; ")})\n`];
   if (parameters.length > 0) {
     lines.push(
-      "| parameter | what | default |",
+      "| parameter | description | default |",
       "|---|---|---|",
       ...parameters.map(renderParameter),
       "",

@@ -43,7 +43,7 @@ export function buildOpenApi(
     paths,
     components: {
       parameters: {
-        tenant: tenantParameter("The tenant. Not looked at without `auth_enabled`."),
+        tenant: tenantParameter("The tenant. Ignored unless `auth_enabled` is true."),
         tenants: tenantParameter(
           "The tenant; with `querier.multi_tenant_queries_enabled` several as `a|b`.",
         ),
@@ -112,7 +112,7 @@ function requestBody(form: readonly ParameterDoc[], body: RouteDoc["body"]): Jso
   const schema = { type: "object", properties };
   return {
     requestBody: {
-      description: "The parameters, before those of the URL.",
+      description: "Form parameters, which override those in the URL.",
       content: { "application/x-www-form-urlencoded": { schema } },
     },
   };
@@ -126,14 +126,15 @@ function buildResponses(
   const all: Record<string, Json> = {};
   for (const [status, doc] of Object.entries(responses)) all[status] = buildResponse(doc);
   if (tenants !== "none") {
-    all["401"] ??= buildResponse({ text: "No tenant is named.", type: "text/plain" });
+    all["401"] ??= buildResponse({ text: "The tenant is missing.", type: "text/plain" });
     all["400"] ??= buildResponse({
-      text: "The tenant or a parameter is none.",
+      text: "Invalid tenant or parameter.",
       type: "text/plain",
     });
   }
   if (access === "operate") {
-    const text = "Asked from another machine, and `server.admin_routes` does not open the route.";
+    const text =
+      "The request came from another machine, and `server.admin_routes` does not open the route.";
     all["403"] ??= buildResponse({ text, type: "text/plain" });
   }
   return all;
@@ -195,5 +196,5 @@ function literalDefault({ type, defaultValue, allowedValues }: ParameterDoc): Js
 function describeParameter(parameter: ParameterDoc): string {
   const { text, defaultValue } = parameter;
   if (defaultValue === undefined || literalDefault(parameter) !== undefined) return text;
-  return `${text} Without it: ${defaultValue}.`;
+  return `${text} Default: ${defaultValue}.`;
 }

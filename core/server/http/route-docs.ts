@@ -17,7 +17,7 @@ export const DELETE_GROUP: Group = {
   access: { reading: "read", changing: "admin" },
 };
 /** Legacy read paths. */
-export const LEGACY_GROUP: Group = { group: "Old paths", tenants: "many", access: "read" };
+export const LEGACY_GROUP: Group = { group: "Legacy routes", tenants: "many", access: "read" };
 /** Status pages. */
 export const STATUS_GROUP: Group = {
   group: "Operating",
@@ -41,19 +41,19 @@ const TIME_FORMATS = "nanoseconds, seconds (up to 10 digits, or with a fraction)
 
 export const QUERY = parameter("query", "A LogQL query.", { required: true });
 export const SELECTOR = parameter("query", 'A stream selector, `{app="x"}`.', { required: true });
-export const OPTIONAL_SELECTOR = parameter("query", "Narrows the streams that are looked at.", {
+export const OPTIONAL_SELECTOR = parameter("query", "Restricts the result to matching streams.", {
   defaultValue: "every stream",
 });
 export const START = parameter("start", `Begin: ${TIME_FORMATS}.`, {
   defaultValue: "`since` before `end`",
 });
-const END = parameter("end", `End, likewise.`, { defaultValue: "now" });
-const SINCE = parameter("since", "How long before `end` it begins, `1h`.", {
+const END = parameter("end", "End time, in the same formats as `start`.", { defaultValue: "now" });
+const SINCE = parameter("since", "Start time relative to `end`, such as `1h`.", {
   defaultValue: "1h",
 });
 export const BOUNDS: readonly ParameterDoc[] = [START, END, SINCE];
 export const TIME = parameter("time", `Timestamp: ${TIME_FORMATS}.`, { defaultValue: "now" });
-export const LIMIT = parameter("limit", "Most lines in the answer.", {
+export const LIMIT = parameter("limit", "Maximum number of lines to return.", {
   type: "integer",
   defaultValue: "100",
 });
@@ -61,10 +61,10 @@ export const DIRECTION = parameter("direction", "Order of the lines in time.", {
   defaultValue: "backward",
   allowedValues: ["forward", "backward"],
 });
-export const STEP = parameter("step", "Between two points: seconds or a duration.", {
-  defaultValue: "1/250 of the time asked for",
+export const STEP = parameter("step", "Interval between points, in seconds or as a duration.", {
+  defaultValue: "1/250 of the time range",
 });
-export const INTERVAL = parameter("interval", "Least time between two lines.", {
+export const INTERVAL = parameter("interval", "Minimum interval between returned lines.", {
   defaultValue: "0",
 });
 export const STRICT = parameter("strict", "`true`: an incomplete result is an error.", {
@@ -76,7 +76,7 @@ export const AROUND: readonly ParameterDoc[] = [
   parameter("after", "Lines of the same stream after each line.", { type: "integer" }),
 ];
 export const NAME = parameter("name", "The name of a label or a field.", { required: true });
-export const REGEXP = parameter("regexp", "Lines must match it.");
+export const REGEXP = parameter("regexp", "A regular expression that lines must match.");
 /** The parameters of a range query. */
 export const RANGE: readonly ParameterDoc[] = [QUERY, ...BOUNDS, LIMIT, DIRECTION, STEP, INTERVAL];
 

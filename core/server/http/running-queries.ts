@@ -103,7 +103,7 @@ export function runningQueryRoutes(
       summary: "Running queries, oldest first.",
       responses: {
         200: jsonResponseDoc(
-          "Those of the tenants.",
+          "The tenants' running queries.",
           '{"status":"success","data":[{"id":"a-0","tenant":"fake","query":"{app=\\"x\\"}","type":"limited","range":"range","started":"2023-11-01T03:00:00.000Z","running_ms":12,"tags":""}]}',
         ),
       },

@@ -18,7 +18,7 @@ import type { Admin, HttpSettings, Services } from "../http/services.ts";
 import { metricsContentType, negotiateFormat } from "../telemetry/exposition.ts";
 import { parseLogLevel } from "../telemetry/logger.ts";
 
-const CONFIG_MODE = parameter("mode", "All, what differs from the defaults, or these.", {
+const CONFIG_MODE = parameter("mode", "Shows all values, only the changed ones, or the defaults.", {
   defaultValue: "all",
   allowedValues: ["all", "diff", "defaults"],
 });
@@ -28,12 +28,12 @@ const LOG_LEVEL = parameter("log_level", "The new level.", {
 
 const LOG_LEVEL_DOC: RouteDoc = {
   ...STATUS_GROUP,
-  summary: "The level of the log: read (GET), change (POST).",
+  summary: "Reads (GET) or changes (POST) the log level.",
   parameters: [LOG_LEVEL],
   responses: {
     200: jsonResponseDoc("The level.", '{"message":"Current log level is info"}'),
     400: jsonResponseDoc(
-      "There is no such level.",
+      "Unknown log level.",
       '{"status":"failed","message":"unrecognized log level"}',
     ),
   },
@@ -71,7 +71,10 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
     route(["GET"], "/ready", ready, {
       ...STATUS_GROUP,
       summary: "Readiness check.",
-      responses: { 200: textResponseDoc("Yes.", "ready"), 503: textResponseDoc("No, and why.") },
+      responses: {
+        200: textResponseDoc("The server is ready.", "ready"),
+        503: textResponseDoc("The server is not ready; the body gives the reason."),
+      },
     }),
     withGzip(
       route(["GET"], "/metrics", metricsPage, {
@@ -93,7 +96,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
     route(["GET"], "/services", services, {
       ...STATUS_GROUP,
       summary: "The state of each component.",
-      responses: { 200: textResponseDoc("A line each.", "querier => Running") },
+      responses: { 200: textResponseDoc("One line per component.", "querier => Running") },
     }),
     route(
       ["GET"],
@@ -101,8 +104,8 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       () => textResponse(200, "This instance doesn't report usage statistics.\n"),
       {
         ...STATUS_GROUP,
-        summary: "Usage statistics, of which none are reported.",
-        responses: { 200: textResponseDoc("That there are none.") },
+        summary: "Usage reporting status; lokits sends no reports.",
+        responses: { 200: textResponseDoc("A notice that the feature is not used.") },
       },
     ),
     route(
@@ -111,8 +114,8 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       () => textResponse(200, "This instance doesn't use a partition ring.\n"),
       {
         ...MEMBERSHIP_GROUP,
-        summary: "Partitions of Kafka, which is not used.",
-        responses: { 200: textResponseDoc("That there are none.") },
+        summary: "Kafka partition ring status; lokits does not use Kafka.",
+        responses: { 200: textResponseDoc("A notice that the feature is not used.") },
       },
     ),
     route(
@@ -122,7 +125,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       {
         ...STATUS_GROUP,
         summary: "Version and build.",
-        responses: { 200: jsonResponseDoc("The build.", '{"version":"2.9.1"}') },
+        responses: { 200: jsonResponseDoc("Build information.", '{"version":"2.9.1"}') },
       },
     ),
     {

@@ -26,10 +26,13 @@ import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 const PARAMETERS: readonly ParameterDoc[] = [
   parameter("query", "What is deleted: a selector and line filters. For POST and PUT."),
   parameter("start", "Unix seconds or RFC 3339. For POST and PUT."),
-  parameter("end", "Likewise.", { defaultValue: "now" }),
+  parameter("end", "End time, in the same formats as `start`.", { defaultValue: "now" }),
   parameter("max_interval", "Longest time range of each part of the request."),
   parameter("request_id", "The request to cancel. For DELETE."),
-  parameter("force", "`true`: cancel what has begun.", { type: "boolean", defaultValue: "false" }),
+  parameter("force", "`true`: cancel a partially processed request.", {
+    type: "boolean",
+    defaultValue: "false",
+  }),
 ];
 
 export interface DeleteRouteDeps {
@@ -58,9 +61,9 @@ const DELETE_DOC: RouteDoc = {
   urlOnly: true,
   responses: {
     200: jsonResponseDoc(
-      "The requests. Until `cancel_until` one can be cancelled for certain; `receipt` tells what one has removed.",
+      "The delete requests. Cancellation is guaranteed until `cancel_until`; `receipt` reports what was removed.",
     ),
-    204: { text: "Taken, or cancelled." },
+    204: { text: "The request was accepted or cancelled." },
     403: textResponseDoc("The tenant may not delete."),
     404: textResponseDoc("There is no such request."),
   },
@@ -180,8 +183,8 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     },
     route(["GET"], "/loki/api/v1/cache/generation_numbers", generation, {
       ...DELETE_GROUP,
-      summary: "A number that changes when deletes change what queries answer.",
-      responses: { 200: jsonResponseDoc("As text.", '"1795415754868622120"') },
+      summary: "The cache generation number, which changes when deletes affect query results.",
+      responses: { 200: jsonResponseDoc("The number as a JSON string.", '"1795415754868622120"') },
     }),
   ];
 }

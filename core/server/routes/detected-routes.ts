@@ -31,11 +31,11 @@ import {
 import { warningHeaders } from "../http/warnings.ts";
 import { withStrictCheck } from "./query-routes.ts";
 
-const LINE_LIMIT = parameter("line_limit", "Lines that are looked at, the newest.", {
+const LINE_LIMIT = parameter("line_limit", "Number of most recent lines to sample.", {
   type: "integer",
   defaultValue: "100",
 });
-const FIELD_LIMIT = parameter("limit", "Most items in the answer; also `field_limit`.", {
+const FIELD_LIMIT = parameter("limit", "Maximum number of results; also `field_limit`.", {
   type: "integer",
   defaultValue: "1000",
 });
@@ -110,7 +110,10 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       summary: "Labels and how many values each has.",
       parameters: [OPTIONAL_SELECTOR, ...BOUNDS],
       responses: {
-        200: jsonResponseDoc("Sorted.", '{"detectedLabels":[{"label":"app","cardinality":2}]}'),
+        200: jsonResponseDoc(
+          "A sorted list.",
+          '{"detectedLabels":[{"label":"app","cardinality":2}]}',
+        ),
       },
     }),
     route(methods, "/loki/api/v1/detected_fields", fields, {
@@ -132,7 +135,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       summary: "Values of a field, from the newest lines of a query.",
       parameters: [NAME, QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],
       responses: {
-        200: jsonResponseDoc("Sorted.", '{"values":["12ms"],"limit":1000}'),
+        200: jsonResponseDoc("A sorted list.", '{"values":["12ms"],"limit":1000}'),
         ...QUERY_ERROR_DOCS,
       },
     }),

@@ -26,7 +26,9 @@ const ANALYZE = parameter(
     defaultValue: "false",
   },
 );
-const FORMAT = parameter("format", "`json`, or text for people.", { defaultValue: "text" });
+const FORMAT = parameter("format", "Output format: JSON or readable text.", {
+  defaultValue: "text",
+});
 
 export function explainRoutes(deps: ReadRouteDeps): Route[] {
   async function explain(call: RouteCall): Promise<Response> {
@@ -49,7 +51,7 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...READ_GROUP,
       ours: true,
-      summary: "What a query would do; with `time` as /query, else as /query_range.",
+      summary: "Explains a query: an instant query if `time` is set, otherwise a range query.",
       parameters: [...RANGE, TIME, ANALYZE, FORMAT],
       responses: { 200: textResponseDoc("The plan and its estimates."), ...QUERY_ERROR_DOCS },
     }),

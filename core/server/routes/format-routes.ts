@@ -30,8 +30,11 @@ export function formatRoutes(bodyDeps: BodyReadDeps): Route[] {
       summary: "Formats a query.",
       parameters: [QUERY],
       responses: {
-        200: jsonResponseDoc("The query.", '{"status":"success","data":"{app=\\"x\\"}"}'),
-        400: jsonResponseDoc("What is wrong.", '{"status":"invalid-query","error":"parse error"}'),
+        200: jsonResponseDoc("The formatted query.", '{"status":"success","data":"{app=\\"x\\"}"}'),
+        400: jsonResponseDoc(
+          "The query is invalid.",
+          '{"status":"invalid-query","error":"parse error"}',
+        ),
       },
     }),
   ];

@@ -55,7 +55,7 @@ export function histogramRoutes(deps: ReadRouteDeps): Route[] {
       parameters: [QUERY, ...BOUNDS, STEP],
       responses: {
         200: {
-          text: "JSON lines, one for each step that has lines; `time` is its beginning in nanoseconds. What fails later ends them with `error`.",
+          text: "JSON lines, one for each step that has lines; `time` is its beginning in nanoseconds. A later failure ends the stream with `error`.",
           type: NDJSON_TYPE,
           example: '{"time":"1700000000000000000","levels":{"info":12,"error":1}}',
         },

@@ -21,11 +21,14 @@ import { warningHeaders } from "../http/warnings.ts";
 import { createQueryResponse, withStrictCheck } from "./query-routes.ts";
 
 const VOLUME: readonly ParameterDoc[] = [
-  parameter("limit", "Most series in the answer.", { type: "integer", defaultValue: "100" }),
-  parameter("targetLabels", "Labels to group by, with commas between.", {
-    defaultValue: "those of the query",
+  parameter("limit", "Maximum number of series to return.", {
+    type: "integer",
+    defaultValue: "100",
   }),
-  parameter("aggregateBy", "What is counted.", {
+  parameter("targetLabels", "Comma-separated labels to group by.", {
+    defaultValue: "the selector's labels",
+  }),
+  parameter("aggregateBy", "How volumes are aggregated.", {
     defaultValue: "series",
     allowedValues: ["series", "labels"],
   }),
@@ -74,16 +77,19 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
       summary: "Index statistics for a selector.",
       parameters: [SELECTOR, ...BOUNDS, STRICT],
       responses: {
-        200: jsonResponseDoc("Sums.", '{"streams":1,"chunks":2,"bytes":3000,"entries":4}'),
+        200: jsonResponseDoc(
+          "Totals of streams, chunks, bytes and entries.",
+          '{"streams":1,"chunks":2,"bytes":3000,"entries":4}',
+        ),
       },
     }),
     route(methods, "/loki/api/v1/index/volume", (call) => volume(call, false), {
       newline: false,
       ...METADATA_GROUP,
-      summary: "Bytes by labels, the most first.",
+      summary: "Log volume in bytes by label, largest first.",
       parameters: [SELECTOR, ...BOUNDS, ...VOLUME, STRICT],
       responses: {
-        200: jsonResponseDoc("A vector at the end."),
+        200: jsonResponseDoc("A vector at the end time."),
         404: textResponseDoc("`volume_enabled` is false."),
       },
     }),

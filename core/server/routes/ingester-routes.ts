@@ -29,8 +29,8 @@ const MARKER_DOC: RouteDoc = {
   summary: "A marker that makes the next stop flush: read (GET), set (POST), clear (DELETE).",
   responses: {
     200: textResponseDoc("`set` or `unset`."),
-    204: { text: "Done." },
-    500: { text: "No path for it is configured." },
+    204: { text: "The marker was set or cleared." },
+    500: { text: "No marker path is configured." },
   },
 };
 
@@ -65,9 +65,9 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
     route(["GET", "POST"], "/flush", flush, {
       hasSideEffects: true,
       ...OPERATOR_GROUP,
-      summary: "Writes everything in memory to the store, and answers when it is there.",
+      summary: "Flushes all in-memory chunks and waits for completion.",
       responses: {
-        204: { text: "Done." },
+        204: { text: "The marker was set or cleared." },
         202: textResponseDoc("Still running after ten seconds; the body shows progress."),
       },
     }),

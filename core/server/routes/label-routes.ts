@@ -28,7 +28,7 @@ import {
 } from "../http/route-docs.ts";
 import { warningHeaders, warningsMember } from "../http/warnings.ts";
 
-const MATCH = parameter("match[]", "Stream selectors; `match` will do, too.", {
+const MATCH = parameter("match[]", "Stream selectors; `match` is an alias.", {
   type: "list",
   defaultValue: "every stream",
 });
@@ -120,7 +120,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       summary: "Label sets of streams.",
       parameters: [MATCH, ...BOUNDS, STRICT],
       responses: {
-        200: jsonResponseDoc("In any order.", '{"status":"success","data":[{"app":"x"}]}'),
+        200: jsonResponseDoc("Label sets, unordered.", '{"status":"success","data":[{"app":"x"}]}'),
       },
     }),
     route(methods, "/api/prom/label", handleLegacyNames, {
@@ -144,7 +144,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       ...LEGACY_GROUP,
       summary: "Label sets of streams.",
       parameters: [MATCH, ...BOUNDS],
-      responses: { 200: jsonResponseDoc("In any order.") },
+      responses: { 200: jsonResponseDoc("Label sets, unordered.") },
       deprecated: "use /loki/api/v1/series",
     }),
   ];

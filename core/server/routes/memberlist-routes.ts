@@ -34,8 +34,10 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
     route(["GET"], "/memberlist", page, {
       anyMethod: true,
       ...MEMBERSHIP_GROUP,
-      summary: "Members that gossip found.",
-      responses: { 200: textResponseDoc("A page, or that there is no gossip.") },
+      summary: "Memberlist status.",
+      responses: {
+        200: textResponseDoc("The status page, or a notice that memberlist is not used."),
+      },
     }),
   ];
 }

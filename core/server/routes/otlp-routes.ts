@@ -42,14 +42,14 @@ export function otlpRoutes(
   return [
     route(["POST"], "/otlp/v1/logs", push, {
       ...WRITE_GROUP,
-      summary: "Stores logs of OpenTelemetry.",
+      summary: "Ingests OpenTelemetry logs.",
       body: {
         types: ["application/x-protobuf", "application/json"],
-        text: "ExportLogsServiceRequest, as it is or compressed.",
+        text: "ExportLogsServiceRequest, optionally compressed.",
       },
       responses: {
         200: {
-          text: "Some records were refused, the others are stored: `partial_success` says how many and why.",
+          text: "Some records were rejected; the others are stored: `partial_success` says how many and why.",
           type: "application/x-protobuf",
         },
         204: { text: "Stored." },

@@ -38,7 +38,7 @@ export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | unde
     route(["GET", "POST"], "/loki/api/v1/patterns", patterns, {
       newline: false,
       ...READ_GROUP,
-      summary: "Patterns of lines, with how many there were at each step.",
+      summary: "Log patterns and their counts at each step.",
       parameters: [SELECTOR, ...BOUNDS, STEP],
       responses: {
         200: jsonResponseDoc(

@@ -15,7 +15,7 @@ import type { Services } from "../http/services.ts";
 import { encodePprof, type Profile } from "../telemetry/pprof.ts";
 
 const PROFILE_PARAMETERS = [
-  parameter("seconds", "`profile`: how long, at most 600.", {
+  parameter("seconds", "`profile`: duration in seconds, at most 600.", {
     type: "integer",
     defaultValue: "30",
   }),
@@ -31,18 +31,18 @@ const SECONDS_MAX = 600;
 const PROFILES = {
   cmdline: "The command line of this process, secrets masked; words end with a zero byte.",
   heap: "Objects in memory by their kind. gc=1 collects garbage first, debug=1 gives text.",
-  profile: "What runs, for seconds=30. Read it with: go tool pprof URL",
+  profile: "CPU profile, for seconds=30. Read it with: go tool pprof URL",
 } as const;
 
 /** Unsupported Go profiles and the reasons. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
-  allocs: "this runtime does not count what was allocated and is gone; heap tells what is there",
-  block: "one thread of JavaScript waits for nobody",
+  allocs: "this runtime does not track past allocations; use heap",
+  block: "this runtime does not track blocking",
   goroutine: "this runtime has no goroutines, and what waits has no stack",
   mutex: "one thread of JavaScript has no mutexes",
   symbol: "profiles of this process name their functions themselves",
-  threadcreate: "this runtime does not record what made its threads",
-  trace: "this runtime has no execution tracer; tracing over OTLP tells of requests",
+  threadcreate: "this runtime does not record thread creation",
+  trace: "this runtime has no execution tracer; use OTLP tracing",
 };
 
 export function profileRoutes(profiler: Profiler, services: Services): Route[] {
@@ -131,15 +131,15 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
     route(["GET"], "/debug/pprof/", index, {
       ...OPERATOR_GROUP,
       summary: "Lists the available profiles.",
-      responses: { 200: { text: "A page.", type: "text/html" } },
+      responses: { 200: { text: "An HTML index.", type: "text/html" } },
     }),
     route(["GET"], "/debug/pprof/:name", serveByName, {
       ...OPERATOR_GROUP,
       summary: "A profile: `profile` and `heap` as pprof has them, `cmdline` as text.",
       parameters: PROFILE_PARAMETERS,
       responses: {
-        200: { text: "The profile, gzip of protobuf.", type: "application/octet-stream" },
-        400: textResponseDoc("It would take too long."),
+        200: { text: "The profile as gzipped protobuf.", type: "application/octet-stream" },
+        400: textResponseDoc("`seconds` exceeds the limit."),
         404: textResponseDoc("Unknown profile."),
         500: textResponseDoc("Another profile is in progress."),
         501: textResponseDoc("Only Go has this profile."),
@@ -151,12 +151,12 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
       () =>
         textResponse(
           501,
-          "no profile fgprof: what waits has no stack in this runtime; /debug/pprof/profile tells what runs\n",
+          "no profile fgprof: this runtime has no wall-clock profiler; use /debug/pprof/profile\n",
         ),
       {
         ...OPERATOR_GROUP,
         summary: "Wall-clock profile; not supported.",
-        responses: { 501: textResponseDoc("What there is instead.") },
+        responses: { 501: textResponseDoc("Not implemented; the body names an alternative.") },
       },
     ),
   ];

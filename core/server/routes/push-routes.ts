@@ -11,17 +11,17 @@ import { otlpRoutes } from "./otlp-routes.ts";
 
 const PUSH_DOC: RouteDoc = {
   ...WRITE_GROUP,
-  summary: "Stores lines.",
+  summary: "Ingests log lines.",
   body: {
     types: ["application/json", "application/x-protobuf"],
-    text: "Streams of lines; protobuf is snappy-compressed. `Content-Encoding` gzip and deflate are taken.",
+    text: "Streams of lines; protobuf is snappy-compressed. `Content-Encoding` gzip and deflate are accepted.",
   },
   responses: {
     204: { text: "Stored." },
-    400: textResponseDoc("Some or all of it was refused, and why; what was not refused is stored."),
+    400: textResponseDoc("Some or all lines were rejected, with reasons; the others are stored."),
     413: textResponseDoc("The body is too large."),
-    429: textResponseDoc("A rate or a number of streams is exceeded."),
-    500: textResponseDoc("It could not be stored; the push may be repeated."),
+    429: textResponseDoc("A rate limit or stream limit was exceeded."),
+    500: textResponseDoc("The write failed; the push can be retried."),
   },
 };
 

@@ -178,7 +178,7 @@ export function queryRoutes(deps: ReadRouteDeps, log: QueryLog = SILENT_LOG): Ro
       summary: "Log query over a time range.",
       parameters: [...RANGE, REGEXP, STRICT],
       responses: {
-        200: jsonResponseDoc("Streams with label texts.", '{"streams":[],"stats":{}}'),
+        200: jsonResponseDoc("Streams, with labels as strings.", '{"streams":[],"stats":{}}'),
         ...QUERY_ERROR_DOCS,
       },
       deprecated: "use /loki/api/v1/query_range",

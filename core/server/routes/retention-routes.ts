@@ -81,7 +81,7 @@ export function retentionRoutes({
       parameters: [
         parameter(
           "preview",
-          "A duration, `0s` or `24h`: tell what a pass would remove so much later.",
+          "Previews what retention would delete after this duration, such as `0s` or `24h`.",
         ),
         parameter("sizes", "`true`: list the store to measure its size.", {
           type: "boolean",
@@ -93,7 +93,7 @@ export function retentionRoutes({
           "A period of 0 is for ever. `waiting` are changes that need `retention_confirm`. `preview` adds `would_go` and `if_confirmed`: chunks, lines and bytes, also by stream and day. Where there are tenants, `store_bytes` and `free_bytes` need admin permission for all tenants.",
           '{"enabled":true,"period_seconds":2592000,"streams":[],"retention_size":0,"waiting":[],"sizes":{"tenant_bytes":5100,"store_bytes":9000,"free_bytes":8000000}}',
         ),
-        400: textResponseDoc("`preview` is no duration."),
+        400: textResponseDoc("`preview` is not a duration."),
       },
     }),
   ];

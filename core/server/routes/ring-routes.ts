@@ -15,7 +15,10 @@ const RING: RouteDoc = {
   ...MEMBERSHIP_GROUP,
   summary: "Members of a ring, as a page or with `Accept: application/json` as JSON.",
   parameters: [TOKENS, FORGET],
-  responses: { 200: { text: "The members.", type: "text/html" }, 302: { text: "Forgotten." } },
+  responses: {
+    200: { text: "The members.", type: "text/html" },
+    302: { text: "The member was removed." },
+  },
 };
 
 export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettings): Route[] {
@@ -47,8 +50,10 @@ export const NO_MEMBERLIST: Route = route(
   {
     anyMethod: true,
     ...MEMBERSHIP_GROUP,
-    summary: "Members that gossip found.",
-    responses: { 200: textResponseDoc("A page, or that there is no gossip.") },
+    summary: "Memberlist status.",
+    responses: {
+      200: textResponseDoc("The status page, or a notice that memberlist is not used."),
+    },
   },
 );
 

@@ -131,7 +131,7 @@ function parseFilter(request: Request): RuleFilter {
 }
 
 const NO_RULER_MESSAGE =
-  "this process has no ruler: it takes a place for rules (ruler.storage) and a target with the ruler";
+  "this process has no ruler: set ruler.storage and a target that includes the ruler";
 
 function rejectWith(status: number, reason: string): () => Promise<never> {
   return () => Promise.reject(new BadRequest(reason, { status }));
@@ -157,8 +157,8 @@ const CHANGING = { ...READING, access: { reading: "read", changing: "admin" } } 
 
 const GROUPS = {
   200: { text: "Groups as they are stored.", type: "application/yaml" },
-  400: { text: "What is wrong with a group or a file.", type: "text/plain" },
-  404: { text: "There are none.", type: "text/plain" },
+  400: { text: "A rule group or file is invalid.", type: "text/plain" },
+  404: { text: "No rule groups were found.", type: "text/plain" },
 };
 
 const CHANGED = {
@@ -169,7 +169,7 @@ const CHANGED = {
 
 const STATE = {
   200: {
-    text: "As Prometheus answers; `warnings` names rulers that did not.",
+    text: "The Prometheus response format; `warnings` lists rulers that did not respond.",
     type: "application/json",
   },
 };
@@ -197,7 +197,7 @@ const RULE_DOCS = {
   namespace: {
     ...CHANGING,
     summary: "The groups of a namespace. POST adds or replaces one, DELETE removes all.",
-    body: { types: ["application/yaml"], text: "Of a POST: one rule group." },
+    body: { types: ["application/yaml"], text: "For POST: one rule group." },
     responses: CHANGED,
   },
   group: { ...CHANGING, summary: "One rule group. DELETE removes it.", responses: CHANGED },

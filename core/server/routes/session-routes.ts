@@ -87,7 +87,7 @@ export function sessionRoutes(
       summary: "The caller's identity and tenants, and the server's enabled features.",
       responses: {
         200: jsonResponseDoc(
-          "`tenants.wanted` is whether requests must name one, `several` whether a query may name more, `*` stands for all of them; `parts` have the setting that switches each on.",
+          "`tenants.wanted`: requests must name a tenant. `several`: multi-tenant queries are allowed. `*` means all tenants. `parts` lists features and the settings that enable them.",
           '{"name":"ann","kind":"user","tenants":{"wanted":true,"several":false,"default":"shop","read":["shop"],"write":[],"admin":[]},"parts":[{"name":"volume","on":false,"setting":"limits_config.volume_enabled"}],"queries":[],"version":"lokits-0.1.0"}',
         ),
       },

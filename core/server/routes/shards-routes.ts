@@ -45,7 +45,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
       parameters: [QUERY, ...BOUNDS, TARGET_BYTES],
       responses: {
         200: jsonResponseDoc(
-          "They cover all fingerprints.",
+          "Shards that together cover all fingerprints.",
           '{"shards":[{"bounds":{"min":0,"max":1},"stats":{"streams":1,"chunks":1,"bytes":1,"entries":1}}]}',
         ),
       },

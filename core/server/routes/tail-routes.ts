@@ -1,5 +1,6 @@
 /** The `tail` routes stream live query results over a WebSocket. */
 
+import { utf8Size } from "../../lib/bytes/text.ts";
 import { jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -106,7 +107,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
         ...READ_GROUP,
         tenants: "one",
         summary:
-          "Lines as they come, over a WebSocket. What a slow client misses is in `dropped_entries`; past 50,000 it is counted, in `dropped_more`.",
+          "Live tail over a WebSocket. What a slow client misses is in `dropped_entries`; past 50,000 it is counted, in `dropped_more`.",
         parameters: [QUERY, DELAY_FOR, LIMIT, START],
         responses: {
           101: {
@@ -118,7 +119,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
     route(methods, "/api/prom/tail", (call) => tail(call, encodeLegacyTailFrame), {
       ...LEGACY_GROUP,
       tenants: "one",
-      summary: "Lines as they come, over a WebSocket.",
+      summary: "Live tail over a WebSocket.",
       parameters: [QUERY, DELAY_FOR, LIMIT, START, REGEXP],
       responses: { 101: { text: "The socket is open." } },
       deprecated: "use /loki/api/v1/tail",
@@ -198,7 +199,7 @@ class TailMetrics {
       sent: ({ entries }) => {
         let bytes = 0;
         for (const { labels, line } of entries) {
-          bytes += line.length;
+          bytes += utf8Size(line);
           if (streams.size < STREAMS_MAX) streams.add(JSON.stringify(labels));
         }
         this.#meter.count("loki_querier_tail_bytes_total", bytes);

@@ -32,7 +32,7 @@ function parseRule(item: ReturnType<Config["items"]>[number], path: string): Otl
     compileRegex(pattern, { anchored: true });
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new BadRequest(`${path} has a regex that is none: ${reason}`, { cause: error });
+    throw new BadRequest(`${path} has an invalid regex: ${reason}`, { cause: error });
   }
   return {
     action: action as OtlpAction,

@@ -92,7 +92,7 @@ export function isSelfContained(roles: readonly Role[]): boolean {
 }
 
 export const NO_RING_BACKEND =
-  "rings have no place that other processes see: set memberlist.join_members, or the store of ingester.lifecycler.ring.kvstore to consul with consul.host or to etcd with etcd.endpoints";
+  "no shared ring store is configured: set memberlist.join_members, or the store of ingester.lifecycler.ring.kvstore to consul with consul.host or to etcd with etcd.endpoints";
 
 /**
  * Explains why this process cannot find its peers. Returns undefined if it can, or if its ring is

@@ -119,7 +119,7 @@ test("rules for attributes of OpenTelemetry are checked", async () => {
   const loaded = await load(otlp('{scope_attributes: [{action: drop, regex: "("}]}'));
   assert.throws(
     () => limitsFrom(loaded.config),
-    /otlp_config.scope_attributes has a regex that is none/,
+    /otlp_config.scope_attributes has an invalid regex/,
   );
   const own = limitsFrom(
     (
