@@ -1,7 +1,7 @@
 /** Wires the HTTP server: its services, routes and listener. */
 
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
-import { maskCommandLine } from "../../core/config/mask.ts";
+import { maskCommandLine } from "../../core/config/mask-command-line.ts";
 import type { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
 import type { Logger } from "../../core/ports/logger.ts";

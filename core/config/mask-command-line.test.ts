@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FLAGS } from "./keys.ts";
-import { maskCommandLine } from "./mask.ts";
+import { maskCommandLine } from "./mask-command-line.ts";
 
 const MASK = "********";
 

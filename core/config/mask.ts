@@ -2,8 +2,6 @@
  * Masks secrets in printed configurations: secret keys, URL credentials, and secret-looking names
  * in free-form blocks.
  */
-
-import { FLAGS, isScalar } from "./keys.ts";
 import type { Value } from "./value.ts";
 
 /** What is printed in place of a secret that is set. */
@@ -58,26 +56,4 @@ export function maskFree(value: Value, hidden = false): Value {
   }
   if (hidden) return maskSecret(String(value));
   return typeof value === "string" ? maskUrls(value) : value;
-}
-
-// Masks secrets in the command line, as in `/config`.
-
-export function maskCommandLine(args: readonly string[]): string[] {
-  const masked: string[] = [];
-  /** Whether the current argument is the value of a preceding secret flag. */
-  let isSecret = false;
-  for (const arg of args) {
-    const [, dashes, name, value] = /^(--?)([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
-    if (isSecret || name === undefined) {
-      masked.push(isSecret ? maskSecret(arg) : maskUrls(arg));
-      isSecret = false;
-      continue;
-    }
-    const type = FLAGS.get(name)?.type;
-    const isSecretFlag = type !== undefined && isScalar(type) && type === "secret";
-    isSecret = isSecretFlag && value === undefined;
-    if (value === undefined) masked.push(arg);
-    else masked.push(`${dashes}${name}=${isSecretFlag ? maskSecret(value) : maskUrls(value)}`);
-  }
-  return masked;
 }
