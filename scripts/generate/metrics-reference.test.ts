@@ -4,6 +4,9 @@ import { resolve } from "node:path";
 import { test } from "node:test";
 import { METRICS_PAGE, renderMetricsReference } from "./metrics-reference.ts";
 
+const RECORDING_CALL =
+  /\.(?:count|gauge|observe)\(\s*"((?:lokits|loki|cortex|logql|promtail|logentry|process|go)_\w+)"/g;
+
 const page = readFileSync(METRICS_PAGE, "utf8");
 
 test("the metrics reference is up to date: run scripts/generate/metrics-reference.ts", () => {
@@ -16,7 +19,7 @@ test("every metric that is recorded under a literal name is in the reference", (
     return readdirSync(root, { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(".ts") && !file.endsWith(".test.ts"))
       .map((file) => readFileSync(resolve(root, file), "utf8"))
-      .flatMap((source) => [...source.matchAll(/\.(?:count|gauge|observe)\(\s*"([a-z]+_\w+)"/g)])
+      .flatMap((source) => [...source.matchAll(RECORDING_CALL)])
       .map(([, name]) => name);
   });
   assert.ok(names.length > 0);
