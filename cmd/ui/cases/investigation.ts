@@ -107,6 +107,8 @@ uiTest("the chart zooms in and out, and switches levels off and on", async ({ us
   await user.waitForText(/^102 lines/, ".result-bar");
   await user.activate("info");
   await user.waitForText("1,000 of 1,440 lines");
+  // The legend reloads after the lines, and its buttons move when this level reappears.
+  await user.waitForText("1,338", ".legend.info");
   await user.activate("Only error");
   await user.waitForText(/^102 lines/, ".result-bar");
   await user.activate("All levels");
