@@ -68,7 +68,7 @@ export interface Ring {
    * Returns the instances needed to cover all tokens. Throws Unavailable: `too many unhealthy
    * instances in the ring`.
    */
-  everybody(operation: RingOperation): ReplicationSet;
+  allReplicas(operation: RingOperation): ReplicationSet;
   /** Returns the healthy instances, without a quorum check. */
   healthy(operation: RingOperation): readonly RingInstance[];
   /** Returns all instances, including unhealthy ones, sorted by id. */

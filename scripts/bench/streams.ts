@@ -93,7 +93,7 @@ await measure("memory", [memory]);
 await flush();
 await measure("bucket", [bucket.source]);
 await compact();
-bucket.files.forget();
+bucket.files.clearCaches();
 await measure("bucket, compacted", [bucket.source]);
 await pushAll(1);
 await measure("memory and bucket, compacted", [memory, bucket.source]);

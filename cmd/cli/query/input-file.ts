@@ -56,7 +56,7 @@ export class InputFile implements FileStream {
     this.wrapping = sampleWrapping(reader.head ?? new Uint8Array(0));
     this.clocks = [reader.clock];
     this.isBinary = reader.isBinary;
-    this.isForeign = reader.isForeign;
+    this.isForeign = reader.hasInvalidUtf8;
   }
 
   /** Samples the first lines. Rejects if the file cannot be read. */

@@ -200,7 +200,7 @@ function ringCheck(config: Config, rings: Rings): RingCheck {
     id: rings.lifecycler("ingester").id,
     heartbeatTimeoutMs,
     clock: runtime.clock,
-    ofAll: config.bool("ingester.lifecycler.readiness_check_ring_health"),
+    checksAllInstances: config.bool("ingester.lifecycler.readiness_check_ring_health"),
   };
 }
 

@@ -33,7 +33,7 @@ export class LogReader {
   /** Whether the first bytes contain NUL. */
   isBinary = false;
   /** Whether the first lines are neither UTF-8 nor UTF-16. */
-  isForeign = false;
+  hasInvalidUtf8 = false;
   #first: Uint8Array | undefined;
   #batch: Uint8Array | undefined;
   readonly #isMultiline: boolean;
@@ -65,7 +65,7 @@ export class LogReader {
       if (!reader.clock.isKnown) reader.#learn(reader.#first, LEARN_LINES);
       if (!reader.clock.isKnown) reader.#learn(reader.#first, PREAMBLE_LINES);
       reader.isBinary = reader.#first?.subarray(0, HEAD_BYTES).includes(0) ?? false;
-      reader.isForeign = !reader.isBinary && !isUtf8(reader.#first);
+      reader.hasInvalidUtf8 = !reader.isBinary && !isUtf8(reader.#first);
       return reader;
     } catch (error) {
       opened.close();

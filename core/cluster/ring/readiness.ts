@@ -7,7 +7,7 @@ export interface RingCheck {
   /** This process's instance ID. */
   readonly id: string;
   /** Whether all instances must be healthy, which makes a rollout wait for each. */
-  readonly ofAll: boolean;
+  readonly checksAllInstances: boolean;
   readonly heartbeatTimeoutMs: number;
   readonly clock: Clock;
 }
@@ -15,13 +15,13 @@ export interface RingCheck {
 /** Returns the reason for not being ready, or undefined. */
 export function checkRingReady(
   members: RingMembers,
-  { id, ofAll, heartbeatTimeoutMs, clock }: RingCheck,
+  { id, checksAllInstances, heartbeatTimeoutMs, clock }: RingCheck,
 ): string | undefined {
   const self = members.get(id);
   if (self === undefined) return `instance ${id} not found in the ring`;
   if (self.tokens.length === 0) return "this instance owns no tokens";
   const check = { nowMs: clock.nowMs(), heartbeatTimeoutMs };
-  for (const instance of ofAll ? members.values() : [self]) {
+  for (const instance of checksAllInstances ? members.values() : [self]) {
     if (!isAlive(instance, check)) return `instance ${instance.address} past heartbeat timeout`;
     if (instance.state !== "ACTIVE")
       return `instance ${instance.address} in state ${instance.state}`;

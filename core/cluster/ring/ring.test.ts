@@ -97,7 +97,7 @@ test("one healthy replica is enough with a quorum of one", async () => {
 test("the full replication set tolerates as many failures as replication covers", async () => {
   const five = ["a", "b", "c", "d", "e"].map((id) => ({ id }));
   const { ring, clock, put, full } = await createRing(five);
-  assert.equal(ring.everybody("read").errorsMax, 1);
+  assert.equal(ring.allReplicas("read").errorsMax, 1);
   const beat = (id: string) => (id === "a" ? 0 : 120);
   await clock.advance(120_000);
   await put(
@@ -107,12 +107,12 @@ test("the full replication set tolerates as many failures as replication covers"
     ]),
   );
   assert.deepEqual(
-    [ids(ring.everybody("read").instances), ring.everybody("read").errorsMax],
+    [ids(ring.allReplicas("read").instances), ring.allReplicas("read").errorsMax],
     ["b c d e", 0],
   );
   await clock.advance(120_000);
   assert.throws(
-    () => ring.everybody("read"),
+    () => ring.allReplicas("read"),
     /^Unavailable: too many unhealthy instances in the ring$/,
   );
 });
@@ -120,12 +120,12 @@ test("the full replication set tolerates as many failures as replication covers"
 test("the full replication set excludes a zone with a dead instance", async () => {
   const members = ["a1", "a2", "b1", "b2", "c1", "c2"].map((id) => ({ id, zone: id[0]! }));
   const whole = await createRing(members, { zoneAware: true });
-  assert.equal(whole.ring.everybody("read").zonesFailingMax, 1);
+  assert.equal(whole.ring.allReplicas("read").zonesFailingMax, 1);
   const dead = members.map((member) =>
     member.id === "b1" ? { ...member, heartbeatSeconds: 1 } : member,
   );
   const { ring } = await createRing(dead, { zoneAware: true });
-  const { instances, zonesFailingMax } = ring.everybody("read");
+  const { instances, zonesFailingMax } = ring.allReplicas("read");
   assert.deepEqual([ids(instances), zonesFailingMax], ["a1 a2 c1 c2", 0]);
 });
 

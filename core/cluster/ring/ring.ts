@@ -71,7 +71,7 @@ export class StoredRing implements Ring {
     return { instances: healthy, errorsMax: healthy.length - needed };
   }
 
-  everybody(operation: RingOperation): ReplicationSet {
+  allReplicas(operation: RingOperation): ReplicationSet {
     const { instances } = this.#currentTable();
     if (instances.length === 0) throw new Unavailable("empty ring");
     const { replicationFactor, zoneAware } = this.#deps.settings;

@@ -16,7 +16,7 @@ function startCall(
   const { ring, clock } = new TestIngesters(3);
   const called: string[] = [];
   const peers = { at: (id: string) => id as unknown as RpcPeer };
-  const quorum = new Quorum(() => ({ ...ring.everybody("read"), ...set }), { peers, clock }, {});
+  const quorum = new Quorum(() => ({ ...ring.allReplicas("read"), ...set }), { peers, clock }, {});
   quorum.preferred = new Set(ids);
   const responses = quorum.call(async (peer) => {
     const id = String(peer);

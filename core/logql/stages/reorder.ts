@@ -29,7 +29,7 @@ export function reorder(stages: readonly LokiStage[]): StageGroup[] {
 }
 
 export function isExtensionStage(stage: Stage): stage is ExtensionStage {
-  return TRAITS[stage.kind].isBeyond === true;
+  return TRAITS[stage.kind].isExtension === true;
 }
 
 /** Drops `line_format` stages whose output is never read, for metrics that ignore the line. */

@@ -6,7 +6,7 @@ import type { Stage } from "../syntax/ast-stages.ts";
 
 export interface StageTraits {
   /** An extension to Loki that operates on the whole result instead of single lines. */
-  readonly isBeyond?: true;
+  readonly isExtension?: true;
   /** Only drops rows. */
   readonly isFilter?: true;
   /** Extracts labels from the line. */
@@ -37,8 +37,8 @@ export const TRAITS: Readonly<Record<Stage["kind"], StageTraits>> = {
   decolorize: { keepsStreamLabels: true },
   drop: { isNeutral: true },
   keep: { isNeutral: true },
-  distinct: { isBeyond: true },
-  sort: { isBeyond: true },
-  first: { isBeyond: true },
-  last: { isBeyond: true },
+  distinct: { isExtension: true },
+  sort: { isExtension: true },
+  first: { isExtension: true },
+  last: { isExtension: true },
 };

@@ -177,7 +177,7 @@ test("corrupt, truncated and missing objects lose only their own lines and are n
 
   for await (const { key } of objects.list("index/"))
     await objects.put(key, Uint8Array.of(31, 139, 8, 0));
-  machine.process.bucket.files.forget();
+  machine.process.bucket.files.clearCaches();
   const broken = await machine.answer('{app=~".+"}');
   assert.deepEqual(broken.lines, []);
   assert.match(broken.warnings.join(), /^index index\/index_\d+\/.*: /);

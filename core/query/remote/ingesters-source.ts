@@ -114,6 +114,6 @@ export class IngestersSource implements LogSource {
 
   #quorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
     const call = asTenant(tenant, { signal, metadata: { [OUR_QUERIER]: MERGING } });
-    return new Quorum(() => this.#options.ring.everybody("read"), this.#options, call);
+    return new Quorum(() => this.#options.ring.allReplicas("read"), this.#options, call);
   }
 }

@@ -97,7 +97,7 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
     bytesMax: read.sliceBytes,
     byStream,
     fits: (bounds) => utf8Size(logQuery(bounds, select)) < QUERY_BYTES_END,
-    weigh: (bounds) => estimateBytes(read, bounds),
+    estimateBytes: (bounds) => estimateBytes(read, bounds),
   });
   const fetch = (slice: Slice) =>
     permits.run(() => {

@@ -14,14 +14,14 @@ const selected = ({ matchers }: SliceBounds) =>
   streams.filter(({ labels }) => matchesAll(matchers.map(compileMatcher), labels));
 
 /** A byte for each stream and second. */
-const weigh = async (bounds: SliceBounds) =>
+const estimateBytes = async (bounds: SliceBounds) =>
   selected(bounds).length * Number((bounds.through - bounds.from) / SECOND);
 
 for (const charsMax of [1000, 40, 0]) {
   test(`slices cover each stream's range once, with selectors of at most ${charsMax} characters`, async () => {
     const fits = ({ matchers }: SliceBounds) => printMatchers(matchers).length - 2 <= charsMax;
     const whole = { matchers: [], from: 0n, through: 64n * SECOND, streams, bytes: 8 * 64 };
-    const slices = await planSlices(whole, { bytesMax: 64, byStream: true, fits, weigh });
+    const slices = await planSlices(whole, { bytesMax: 64, byStream: true, fits, estimateBytes });
     assert.deepEqual(
       slices.map(({ bytes }) => bytes),
       Array(8).fill(64),

@@ -38,7 +38,7 @@ export interface SliceOptions {
   /** Whether the selector is short enough for ingesters. */
   fits(bounds: SliceBounds): boolean;
   /** Estimates the bytes, or returns undefined if there are no lines. */
-  weigh(bounds: SliceBounds): Promise<number | undefined>;
+  estimateBytes(bounds: SliceBounds): Promise<number | undefined>;
 }
 
 /** Returns the non-empty slices in read order. */
@@ -46,7 +46,7 @@ export async function planSlices(whole: Slice, options: SliceOptions): Promise<S
   let slice = whole;
   while (slice.through - slice.from > RECENT_NS) {
     const [early, late] = splitByTime(slice);
-    if ((await options.weigh(early!)) !== undefined) break;
+    if ((await options.estimateBytes(early!)) !== undefined) break;
     slice = late!;
   }
   return await bisect(slice, options, SLICES_MAX);
@@ -57,7 +57,7 @@ async function bisect(slice: Slice, options: SliceOptions, slicesMax: number): P
   const halves = (options.byStream && splitByLabel(slice, options)) || splitByTime(slice);
   if (halves.length === 0) return [slice];
   const estimates = halves.map(async (half) => {
-    const bytes = await options.weigh(half);
+    const bytes = await options.estimateBytes(half);
     return bytes === undefined ? [] : [{ ...half, bytes }];
   });
   const nonEmpty = (await Promise.all(estimates)).flat();

@@ -251,7 +251,7 @@ class TableMerger {
     }
     const packed = await compressMergedIndex(merged, { table, schema, tenant }, codecs);
     // Free the merged series early, since they use a lot of memory.
-    this.#merge.forget(tenant);
+    this.#merge.releaseTenant(tenant);
     // Fast path: an interrupted run already wrote this tenant's file.
     if (isAlreadyMerged(this.#singleFiles.get(tenant), packed.written, version))
       return { ...EMPTY_REPORT, tenants: 1 };

@@ -77,7 +77,7 @@ export async function fetchIndex(key: string, deps: IndexDeps): Promise<IndexRea
   const bytes = await fetchIndexBytes(key, deps);
   return withFileContext(key, () => {
     const reader = IndexReader.open(bytes);
-    reader.prove();
+    reader.verify();
     return reader;
   });
 }

@@ -62,7 +62,7 @@ export class IndexMerge {
     return this.#tenants;
   }
 
-  forget(tenant: Tenant): void {
+  releaseTenant(tenant: Tenant): void {
     this.#tenants.delete(tenant);
   }
 

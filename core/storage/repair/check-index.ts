@@ -37,7 +37,7 @@ export async function checkIndex(
     const reader = await openIndexFile(indexFile, stored, codecs);
     const outOfRange = readSeries(reader, indexFile, onSeries);
     if (outOfRange > 0) report("damaged", `${outOfRange} chunks lie outside of the table's day`);
-    reader.prove();
+    reader.verify();
     verifyLayout(reader.bytes);
     const mismatch = findNameMismatch(reader, indexFile);
     if (mismatch !== undefined) report("damaged", mismatch);

@@ -115,7 +115,7 @@ export async function readIndex(
     const found = await fetchStoredIndex(indexFile, { objects, codecs, signal });
     if (found === undefined) return undefined;
     const reader = IndexReader.open(found.bytes);
-    reader.prove();
+    reader.verify();
     return reader;
   } catch (error) {
     throw annotateIndexError(indexFile.key, error);

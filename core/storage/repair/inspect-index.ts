@@ -42,7 +42,7 @@ export async function inspectIndex(
     const sum = { chunks: 0, entries: 0, kb: 0 };
     let problem: string | undefined;
     try {
-      reader.prove();
+      reader.verify();
       for (const series of reader.wholeSeries()) {
         sum.chunks += series.chunks.length;
         for (const { entries, kb } of series.chunks) {

@@ -138,7 +138,7 @@ export class Bucket implements ChunkSink {
   }
 
   /** Whether a chunk with this time range belongs in this bucket. */
-  takes(time: Pick<ChunkRef, "fromMs" | "throughMs">): boolean {
+  ownsChunk(time: Pick<ChunkRef, "fromMs" | "throughMs">): boolean {
     return this.schema === undefined || periodsWithin(this.schema, time).some(this.#owns);
   }
 

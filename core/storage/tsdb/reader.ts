@@ -139,7 +139,7 @@ export class IndexReader {
   }
 
   /** Reads every series and every postings list, so that damage anywhere is Corrupt now and not later. */
-  prove(): void {
+  verify(): void {
     for (const cursor of this.#walk([], {})) {
       cursor.labels();
       cursor.chunks(UNBOUNDED_WINDOW);

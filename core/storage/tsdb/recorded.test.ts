@@ -86,7 +86,7 @@ test("IndexWriter writes every golden index again to the byte", () => {
 function checkRecorded(path: string): void {
   const bytes = new Uint8Array(gunzipSync(readFileSync(path)));
   const reader = IndexReader.open(bytes);
-  reader.prove();
+  reader.verify();
   assert.ok(reader.version !== 1);
   const writer = new IndexWriter({ version: reader.version });
   for (const series of reader.wholeSeries()) {

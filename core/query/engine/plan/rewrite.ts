@@ -62,7 +62,7 @@ export function splitLineFilters(stages: readonly Stage[]): {
   for (const stage of stages) {
     if (isStoredLine && stage.kind === "line-filter") filters.push(stage);
     else rest.push(stage);
-    if (TRAITS[stage.kind].replacesLine || TRAITS[stage.kind].isBeyond) isStoredLine = false;
+    if (TRAITS[stage.kind].replacesLine || TRAITS[stage.kind].isExtension) isStoredLine = false;
   }
   return { filters, rest };
 }

@@ -34,7 +34,7 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
       const query = printMatchers(matchers);
       const request = { query, start: msToNs(startMs), end: msToNs(endMs), step };
       const call = asTenant(tenant, { signal });
-      const quorum = new Quorum(() => ingesters.everybody("read"), cluster, call);
+      const quorum = new Quorum(() => ingesters.allReplicas("read"), cluster, call);
       const replicas = quorum.call((peer, options) =>
         readSums(callServerStream(peer, INGESTER_PATTERNS, request, options), step).catch(
           (error) => {

@@ -27,20 +27,20 @@ export function withRingBug(ring: Ring, bug: InjectedBug | undefined): Ring {
     const set = ring.replicas(token, operation);
     return bug === "one replica is enough" ? loose(set) : set;
   };
-  const everybody: Ring["everybody"] = (operation) => {
-    const set = ring.everybody(operation);
+  const allReplicas: Ring["allReplicas"] = (operation) => {
+    const set = ring.allReplicas(operation);
     if (bug === "one query response is enough") return loose(set);
     if (bug !== "one member is never queried") return set;
     return { instances: set.instances.slice(1), errorsMax: set.errorsMax };
   };
-  return { ...requireAllMembers(ring), replicas, everybody };
+  return { ...requireAllMembers(ring), replicas, allReplicas };
 }
 
 /** Wraps a ring so that reads need a response from every member. */
 export function requireAllMembers(ring: Ring): Ring {
   return {
     replicas: (token, operation) => ring.replicas(token, operation),
-    everybody: () => ({ instances: ring.instances(), errorsMax: 0 }),
+    allReplicas: () => ({ instances: ring.instances(), errorsMax: 0 }),
     healthy: (operation) => ring.healthy(operation),
     instances: () => ring.instances(),
     shard: (tenant, size) => ring.shard(tenant, size),

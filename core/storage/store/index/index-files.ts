@@ -57,12 +57,12 @@ export class IndexFiles {
 
   /** Table names, newest first. */
   async tables(freshness?: Freshness): Promise<string[]> {
-    return (await this.#listings.of(this.#options.prefix, freshness)).folders.toReversed();
+    return (await this.#listings.get(this.#options.prefix, freshness)).folders.toReversed();
   }
 
   /** Lists `<table>` or `<table>/<tenant>`. */
   folder(path: string, freshness?: Freshness): Promise<Listing> {
-    return this.#listings.of(`${this.#options.prefix}${path}/`, freshness);
+    return this.#listings.get(`${this.#options.prefix}${path}/`, freshness);
   }
 
   /** The keys of a table's files that can hold series of the tenant. */
@@ -177,7 +177,7 @@ export class IndexFiles {
   }
 
   /** Clears the cached listings and readers. */
-  forget(): void {
+  clearCaches(): void {
     this.#listings.clear();
     this.#readers.clear();
   }
@@ -195,7 +195,7 @@ export class IndexFiles {
     const { table, tenant } = parseIndexKey(prefix, key) ?? {};
     const found = await fetchStoredIndex({ key, tenant }, { objects, codecs });
     if (found === undefined) {
-      this.#listings.gone(key, `${prefix}${table}/`);
+      this.#listings.markDeleted(key, `${prefix}${table}/`);
       return undefined;
     }
     logger?.log(cache === undefined ? "debug" : "info", "downloaded file", {

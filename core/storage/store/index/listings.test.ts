@@ -49,7 +49,7 @@ async function setUp(...keys: string[]) {
   const listings = new Listings({ objects: store, clock });
   const lags: Lag[] = [];
   const files = async (folder = "index/t_1/") => {
-    const { keys: found } = await listings.of(folder, {
+    const { keys: found } = await listings.get(folder, {
       lagging: (lag) => lags.push(lag),
     });
     return found.map((key) => key.slice(folder.length, -".tsdb".length)).join(" ");
@@ -105,14 +105,14 @@ test("during an outage the last listing is served and its age is reported", asyn
 test("uploaded and previously seen files stay listed while the store's listing lags", async () => {
   const { clock, store, listings, files } = await setUp("index/t_1/a.tsdb");
   assert.equal(await files(), "a");
-  assert.deepEqual((await listings.of("index/")).folders, ["t_1"]);
+  assert.deepEqual((await listings.get("index/")).folders, ["t_1"]);
   await store.lag("index/", "index/t_1/", "index/t_2/");
   for (const key of ["index/t_1/b.tsdb", "index/t_2/c.tsdb"]) {
     await store.put(key, new Uint8Array(1));
     listings.add(key);
   }
   for (let minute = 0; minute < 5; minute++) {
-    assert.deepEqual((await listings.of("index/")).folders, ["t_1", "t_2"], `minute ${minute}`);
+    assert.deepEqual((await listings.get("index/")).folders, ["t_1", "t_2"], `minute ${minute}`);
     assert.deepEqual([await files(), await files("index/t_2/")], ["a b", "c"], `minute ${minute}`);
     await clock.advance(2 * MINUTE);
   }
@@ -152,7 +152,7 @@ test("a known file that is missing from a listing is probed once", async () => {
 test("a file known to be deleted is omitted even during an outage", async () => {
   const { store, listings, files } = await setUp("index/t_1/a.tsdb", "index/t_1/b.tsdb");
   assert.equal(await files(), "a b");
-  listings.gone("index/t_1/a.tsdb", "index/t_1/");
+  listings.markDeleted("index/t_1/a.tsdb", "index/t_1/");
   store.mode = "away";
   assert.equal(await files(), "b");
   store.mode = "well";
@@ -165,7 +165,7 @@ test("an old file and its folders stay listed when listings omit them, until it 
   const { clock, store, listings } = await setUp(key);
   const list = async () => {
     await clock.advance(3 * MINUTE);
-    const { folders } = await listings.of("index/");
+    const { folders } = await listings.get("index/");
     return [...folders, ...(await listings.withSubfolder("index/t_1/", "tenant"))];
   };
   await list();

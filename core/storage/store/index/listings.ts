@@ -80,7 +80,7 @@ export class Listings {
   }
 
   /** `folder` ends in "/". Throws Unavailable if there is no listing to stand in. */
-  async of(folder: string, freshness?: Freshness): Promise<Listing> {
+  async get(folder: string, freshness?: Freshness): Promise<Listing> {
     return (await this.#entry(folder, freshness)).listing;
   }
 
@@ -133,7 +133,7 @@ export class Listings {
   }
 
   /** A listed file is gone, and its replacement may be anywhere below the folder `within`. */
-  gone(key: string, within: string): void {
+  markDeleted(key: string, within: string): void {
     this.#recent.delete(key);
     for (const folder of this.#cache.keys().filter((name) => name.startsWith(within))) {
       const cached = this.#cache.peek(folder);

@@ -29,7 +29,7 @@ export class Buckets implements ChunkSink {
 
   /** Returns the first bucket whose periods overlap the chunk. */
   findBucket(ref: ChunkRef): Bucket | undefined {
-    return this.all.find((bucket) => bucket.takes(ref));
+    return this.all.find((bucket) => bucket.ownsChunk(ref));
   }
 
   /** Creates spans for chunks that may not be indexed yet. */
@@ -63,16 +63,16 @@ export class Buckets implements ChunkSink {
   }
 
   async put(chunk: StoredChunk): Promise<void> {
-    for (const bucket of this.all) if (bucket.takes(chunk.ref)) await bucket.chunks.put(chunk);
+    for (const bucket of this.all) if (bucket.ownsChunk(chunk.ref)) await bucket.chunks.put(chunk);
     // Index only after all puts succeed, so that a retry does not add the chunk twice.
     this.remember(chunk);
     // A segment belongs with the table of the day on which its chunks end.
-    await this.all.findLast((bucket) => bucket.takes(chunk.ref))?.segmentWriter?.add(chunk);
+    await this.all.findLast((bucket) => bucket.ownsChunk(chunk.ref))?.segmentWriter?.add(chunk);
   }
 
   /** Adds an uploaded chunk to the index heads. */
   remember(chunk: IndexEntry): void {
-    for (const bucket of this.all) if (bucket.takes(chunk.ref)) bucket.remember(chunk);
+    for (const bucket of this.all) if (bucket.ownsChunk(chunk.ref)) bucket.remember(chunk);
   }
 
   async uploadIndex(): Promise<void> {
