@@ -113,7 +113,7 @@ export async function wrapDiskErrors<T>(path: string, result: Promise<T>): Promi
 }
 
 /** The system's name of an error, such as ENOSPC; undefined for errors of other kinds. */
-export function getErrnoCode(error: unknown): string | undefined {
+function getErrnoCode(error: unknown): string | undefined {
   if (!(error instanceof Error && "code" in error)) return undefined;
   return typeof error.code === "string" && /^E[A-Z0-9]+$/.test(error.code) ? error.code : undefined;
 }

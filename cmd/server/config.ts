@@ -118,7 +118,7 @@ export async function readOverrides({ limits, loaded }: CheckedSettings): Promis
 }
 
 /** Opens the store. */
-export async function appSettings(settings: CheckedSettings): Promise<AppSettings> {
+async function appSettings(settings: CheckedSettings): Promise<AppSettings> {
   return { ...settings, verifyOnly: false, storage: await openConfigured(settings.loaded.config) };
 }
 

@@ -88,7 +88,7 @@ export async function openStoresFromConfigFile(
 }
 
 /** Returns an error message if the schema needs an unsupported store, without opening any. */
-export function checkStores(config: Config): string | undefined {
+function checkStores(config: Config): string | undefined {
   const problem = findSchemaWriteProblem(config, runtime.clock.nowMs());
   if (problem !== undefined) return problem;
   const names = readSchemaConfig(config).map(({ objectStore }) =>

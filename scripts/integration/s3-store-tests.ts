@@ -127,7 +127,7 @@ function testObjectHeaders(
 }
 
 /** Servers that stop after the tests. Without moto there is a skipped test that says so. */
-export async function startServices(): Promise<S3Service[]> {
+async function startServices(): Promise<S3Service[]> {
   const moto = await startMoto();
   if (moto === undefined) test("moto", { skip: "moto is not installed (.ci/run installs it)" });
   const services = [await startS3rver(), ...(moto === undefined ? [] : [moto])];

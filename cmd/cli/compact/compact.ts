@@ -51,7 +51,7 @@ export async function resolveCompactCommand(args: readonly string[]): Promise<Co
   return Object.hasOwn(tools, name) ? await tools[name]!() : command;
 }
 
-export const command: CommandDef = defineCommand({
+const command: CommandDef = defineCommand({
   ...run,
   run: runCheckedPass,
   meta: async () => {

@@ -74,7 +74,7 @@ async function isEmptyOrMissing(folder: string): Promise<boolean> {
 }
 
 /** The suggested queries, each with the question that it answers. */
-export const QUESTIONS: readonly (readonly [question: string, query: string])[] = [
+const QUESTIONS: readonly (readonly [question: string, query: string])[] = [
   [
     "Which service has errors, and since when?",
     `'sum by (app) (count_over_time({app=~".+"} |= "error" [5m]))' --step 5m`,

@@ -160,7 +160,7 @@ export const LINE_ARGS: ArgsDef = {
 
 export const LINE_REPEATABLE = ["exclude-label", "include-label"];
 
-export function getOutputMode(flags: Flags): OutputMode {
+function getOutputMode(flags: Flags): OutputMode {
   return (flags.text("output") ?? "default") as OutputMode;
 }
 

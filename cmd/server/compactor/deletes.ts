@@ -109,7 +109,7 @@ export async function openDeletes(
   };
 }
 
-export function hasCompactorAddress(config: Config): boolean {
+function hasCompactorAddress(config: Config): boolean {
   return (
     config.text("common.compactor_grpc_address") !== "" ||
     config.text("common.compactor_address") !== ""

@@ -94,7 +94,7 @@ export const SAMPLE_QUERY_REQUEST = message({
   storeChunks: [10, CHUNK_REF_GROUP],
 });
 
-export const SERIES = message({
+const SERIES = message({
   labels: [1, string],
   samples: [2, repeated(message({ timestamp: [1, int64], value: [2, double], hash: [3, uint64] }))],
   streamHash: [3, uint64],

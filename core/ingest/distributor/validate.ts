@@ -178,7 +178,7 @@ function rateBytes(block: Block): number {
 // Validates the labels and the policy of a pushed stream.
 
 /** Returns why the whole stream is rejected, or undefined if it is valid. */
-export function validateLabels(
+function validateLabels(
   labels: Labels,
   text: string,
   {

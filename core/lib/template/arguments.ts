@@ -5,7 +5,7 @@ import { type ConstantNode, type NumberNode, printNode } from "./nodes.ts";
 import type { Scope } from "./scope.ts";
 import { Int, Time, typeName, type Value } from "./values.ts";
 
-export function isAssignable(value: Value, type: TypeName): boolean {
+function isAssignable(value: Value, type: TypeName): boolean {
   switch (type) {
     case "any":
     case "value":

@@ -68,8 +68,8 @@ export function isKeyword(word: string): word is Keyword {
   return KEYWORDS.has(word);
 }
 
-export const LEFT = "{{";
-export const RIGHT = "}}";
+const LEFT = "{{";
+const RIGHT = "}}";
 const SPACE = " \t\r\n";
 
 /** Ends the lexing, and becomes the last item. */

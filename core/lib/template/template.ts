@@ -102,7 +102,7 @@ export function createRegexCache(): (pattern: string) => Regex {
 
 // Lists the labels that a template references as fields: `.a`, `$.a`.
 
-export function* listFields(nodes: readonly Node[]): Generator<string> {
+function* listFields(nodes: readonly Node[]): Generator<string> {
   for (const node of nodes) {
     if ("pipe" in node && node.pipe !== undefined) yield* listPipeFields(node.pipe);
     if ("list" in node) {

@@ -15,7 +15,7 @@ export const WRITE_HEADERS = {
 };
 
 /** The NaN that marks a series as stale. A JavaScript number would not preserve its bits. */
-export const STALE_BITS = 0x7ff0000000000002n;
+const STALE_BITS = 0x7ff0000000000002n;
 
 export function encodeWriteRequest(points: readonly Point[]): Uint8Array {
   const request = new ProtoWriter();

@@ -135,7 +135,7 @@ function unsupported(operation: string): string {
 }
 
 /** A requested namespace must be a single file name, even after any further percent-decoding. */
-export function validateNamespace(namespace: string): string {
+function validateNamespace(namespace: string): string {
   const fits = utf8Size(namespace) <= NAME_BYTES_MAX;
   if (fits && LEFTOVER.test(namespace))
     throw new BadRequest(

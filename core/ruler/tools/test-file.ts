@@ -221,7 +221,7 @@ function readLines(
 }
 
 /** promtool's notation: `1+2x3` is `1 3 5 7`, `4x2` is `4 4 4`, `_x3` is three steps of nothing. */
-export function parseCounts(text: string): number[] {
+function parseCounts(text: string): number[] {
   const counts: number[] = [];
   for (const word of text.trim().split(/\s+/)) {
     const [, first, change = "0", times] = /^(\d+|_)(?:([+-]\d+)?x(\d+))?$/.exec(word) ?? [];

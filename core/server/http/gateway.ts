@@ -34,7 +34,7 @@ export interface GatewayDeps {
   readonly failed: (role: Upstream, error: unknown) => void;
 }
 
-export function findUpstream(path: string): Upstream | undefined {
+function findUpstream(path: string): Upstream | undefined {
   return ROUTES.find((route) => route.path.test(path))?.to;
 }
 

@@ -64,7 +64,7 @@ export const DIRECTION = parameter("direction", "Order of the lines in time.", {
 export const STEP = parameter("step", "Interval between points, in seconds or as a duration.", {
   defaultValue: "1/250 of the time range",
 });
-export const INTERVAL = parameter("interval", "Minimum interval between returned lines.", {
+const INTERVAL = parameter("interval", "Minimum interval between returned lines.", {
   defaultValue: "0",
 });
 export const STRICT = parameter("strict", "`true`: an incomplete result is an error.", {

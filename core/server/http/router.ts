@@ -108,7 +108,7 @@ function findHandler(
 }
 
 /** The route as metrics name it: `loki_api_v1_label_name_values`. */
-export function routeLabel(path: string): string {
+function routeLabel(path: string): string {
   const label = path.replaceAll("/", "_").replaceAll(":", "").replace(/^_/, "").toLowerCase();
   return label === "" ? "root" : label;
 }

@@ -13,7 +13,7 @@ export const BUCKET_BYTES = 16;
 /** Kinds of page. */
 export const BRANCH = 1;
 export const LEAF = 2;
-export const META = 4;
+const META = 4;
 export const FREE_LIST = 16;
 
 /** Flag of a leaf element whose value is a bucket. */

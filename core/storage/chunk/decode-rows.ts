@@ -222,7 +222,7 @@ function lineStart(at: number, third: number): number {
   return at + 10 - twoByteLengthMask(third);
 }
 
-export function lineSize(third: number): number {
+function lineSize(third: number): number {
   return ((third >> 8) & 0x7f) | ((third >> 9) & 0x3f80 & twoByteLengthMask(third));
 }
 

@@ -13,7 +13,7 @@ export type Fault = readonly [what: string, happens: () => Promise<unknown>];
 
 const INGESTERS = ["ingester-0", "ingester-1", "ingester-2"] as const;
 
-export function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> {
+function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> {
   return Promise.all(
     INGESTERS.map((name) => fetch(`${cluster.url(name)}/flush`, { method: "POST" })),
   );

@@ -63,7 +63,7 @@ export function valueToString(value: Value): string {
 }
 
 /** Converts a list, or a single value, to a list of strings. */
-export function toStringList(value: Value): readonly string[] {
+function toStringList(value: Value): readonly string[] {
   if (value === undefined || value === null) return [];
   return isArray(value) ? withoutNils(value).map(valueToString) : [valueToString(value)];
 }

@@ -60,7 +60,7 @@ export interface BatchResult {
   readonly outcomes: readonly Outcome[];
 }
 
-export const RETURNS_LINES = "the query returns lines";
+const RETURNS_LINES = "the query returns lines";
 const NOT_INDEXED = "a value is not indexed";
 const IRREGULAR = "a line has an irregular format";
 
