@@ -1,6 +1,7 @@
 /**
  * The agent's entry point: runs `lokits ingest` with promtail's configuration, flags and messages.
  */
+
 import { watchGarbage } from "../../adapters/runtime/bun/gc.ts";
 import { ALLOY_ADVICE, isAlloyConfig } from "../../core/agent/config/alloy.ts";
 import {
@@ -22,6 +23,7 @@ import { INTERRUPTED, onStop } from "../platform/stop-signals.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { VERSION } from "../platform/version.ts";
 import { gaugeProcess } from "../server/telemetry/metrics.ts";
+import { pluralize } from "../terminal/pluralize.ts";
 import { Progress } from "../terminal/progress.ts";
 import { Agent, type AgentOptions } from "./agent.ts";
 import { findFirstExisting } from "./detect-mode.ts";
@@ -173,7 +175,7 @@ async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<numb
     : errors > 0
       ? "read, with errors"
       : "ingested";
-  if (options.show === undefined) console.error(`${count} lines ${end}`);
+  if (options.show === undefined) console.error(`${pluralize(count, "line")} ${end}`);
   return signal.aborted ? (signal.reason as number) : errors > 0 ? 1 : 0;
 }
 
