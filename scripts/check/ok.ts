@@ -58,16 +58,16 @@ printSummary();
 process.exitCode = failures.length > 0 ? 1 : 0;
 
 function runStaticChecks(): void {
-  runStep("format and lint", "biome", ["check", "--error-on-warnings", "."]);
-  runStep("types", "tsc", ["-p", "."]);
-  runStep("types of core, without any runtime", "tsc", ["-p", "core"]);
-  runStep("layers", "bun", ["scripts/check/layers.ts"]);
-  runStep("unused files, exports and dependencies", "bun", ["run", "unused"]);
+  runStep("format and lint", toolPath("biome"), ["check", "--error-on-warnings", "."]);
+  runStep("types", toolPath("tsc"), ["-p", "."]);
+  runStep("types of core, without any runtime", toolPath("tsc"), ["-p", "core"]);
+  runStep("layers", toolPath("bun"), ["scripts/check/layers.ts"]);
+  runStep("unused files, exports and dependencies", "npm", ["run", "--silent", "unused"]);
 }
 
-function runStep(title: string, tool: string, args: string[]): void {
+function runStep(title: string, command: string, args: string[]): void {
   console.log(`\n== ${title}`);
-  const { status, signal, error } = spawnSync(toolPath(tool), args, {
+  const { status, signal, error } = spawnSync(command, args, {
     cwd: ROOT,
     stdio: "inherit",
   });
@@ -95,14 +95,14 @@ function selectBatches(): Batch[] {
 function buildProgram(): void {
   const folder = mkdtempSync(join(tmpdir(), "lokits-bundles-"));
   process.once("exit", () => rmSync(folder, { recursive: true }));
-  runStep("bundles", "bun", ["scripts/build/bundles.ts", folder]);
+  runStep("bundles", toolPath("bun"), ["scripts/build/bundles.ts", folder]);
   process.env["LOKITS_BINARY"] ??= join(folder, "lokits.js");
 }
 
 /** Uses one process for all files, which gives one report. */
 function reportCoverage(batches: Batch[]): void {
   const files = batches.filter(({ runtime }) => runtime === "bun").flatMap(({ files }) => files);
-  runStep("coverage", "bun", [
+  runStep("coverage", toolPath("bun"), [
     ...RUNNERS.bun.args,
     "--only-failures",
     "--coverage-reporter=text",
