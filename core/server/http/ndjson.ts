@@ -8,7 +8,7 @@ import { jsonLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { printNanos } from "../../model/time.ts";
 import type { LineEntry, LinesOutput } from "../../ports/query-service.ts";
 import { DownstreamError, toHttpError } from "./errors.ts";
-import { throwOnWarnings, warningsMember } from "./warnings.ts";
+import { warningsMember } from "./warnings.ts";
 
 export const NDJSON_TYPE = "application/x-ndjson";
 
@@ -17,8 +17,6 @@ export interface LinesOptions {
   readonly categorize: boolean;
   /** End with a cursor when there are more lines. */
   readonly cursor: boolean;
-  /** End with an error as soon as an object could not be read. */
-  readonly strict?: boolean;
   /** Cancels the query when the client disconnects. */
   readonly onCancel: () => void;
 }
@@ -29,7 +27,6 @@ export async function linesResponse(result: LinesOutput, options: LinesOptions):
   let first: IteratorResult<readonly LineEntry[]>;
   try {
     first = await batches.next();
-    if (options.strict) throwOnWarnings(result.scan.warnings);
   } catch (error) {
     await batches.return?.();
     throw new DownstreamError(error);
@@ -73,7 +70,7 @@ async function* resumeBatches(
 async function* encodeBatches(
   batches: AsyncGenerator<readonly LineEntry[]>,
   result: LinesOutput,
-  { categorize, cursor, strict = false }: LinesOptions,
+  { categorize, cursor }: LinesOptions,
 ): AsyncGenerator<string> {
   const labelTexts = new WeakMap<object, string>();
   const encodeLabels = ({ labels }: LineEntry) => {
@@ -90,11 +87,9 @@ async function* encodeBatches(
   };
   try {
     for await (const batch of batches) {
-      if (strict) throwOnWarnings(result.scan.warnings);
       if (batch.length > 0)
         yield batch.map((entry) => encodeLine(entry, encodeLabels(entry))).join("");
     }
-    if (strict) throwOnWarnings(result.scan.warnings);
   } catch (error) {
     yield `{"error":${quoteJson(toHttpError(error).text)}}\n`;
     return;

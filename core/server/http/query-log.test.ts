@@ -140,3 +140,20 @@ test("tags become log fields without overwriting existing ones", () => {
     16,
   );
 });
+
+test("streamed queries, histograms and counts are logged", async () => {
+  const { runQuery } = await setup();
+  const params = { query: '{app="x"} |= "w"', stream: "true", field: "app" };
+  for (const path of ["query_range", "histogram"]) {
+    const { query_type, status, returned_lines, total_lines } = await runQuery(path, params);
+    assert.deepEqual(
+      [query_type, status, returned_lines, total_lines],
+      ["filter", 200, 1, 2],
+      path,
+    );
+  }
+  for (const path of ["line_counts", "field_counts", "top_values"]) {
+    const { query, status } = await runQuery(path, params);
+    assert.deepEqual([query, status], [params.query, 200], path);
+  }
+});

@@ -4,7 +4,6 @@
  */
 import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
-import type { QueryResult } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -45,8 +44,20 @@ export interface QueryInfo {
   readonly kind: QueryKind;
 }
 
+export interface QuerySummary {
+  readonly stats: Pick<QueryOutput["stats"], "scan" | "queueMs" | "splits" | "shards">;
+  readonly warnings: readonly string[];
+  readonly lines: number;
+  /** Lines or samples. */
+  readonly entries: number;
+}
+
 /** Runs a query and logs it, whether it succeeds or fails. */
-export type QueryLog = (info: QueryInfo, run: () => Promise<QueryOutput>) => Promise<QueryOutput>;
+export type QueryLog = <T>(
+  info: QueryInfo,
+  run: () => Promise<T>,
+  summarize?: (output: T) => QuerySummary,
+) => Promise<T>;
 
 export function createQueryLog(deps: QueryLogDeps): QueryLog {
   const { clock, logger, meter, slowMs = 0 } = deps;
@@ -58,11 +69,11 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
     meter.gauge("loki_query_frontend_queries_in_progress", running);
     meter.gauge("loki_querier_worker_inflight_queries", running);
   };
-  return async (info, run) => {
+  return async (info, run, summarize) => {
     const { http, tenants, request, kind: type } = info;
     const startMs = clock.ticksMs();
     count(1);
-    const record = (status: number, response?: QueryOutput) => {
+    const record = (status: number, response?: QuerySummary) => {
       const tookMs = clock.ticksMs() - startMs;
       const fields = {
         caller: "metrics.go",
@@ -92,7 +103,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
     };
     try {
       const response = await run();
-      record(200, response);
+      record(200, summarize?.(response));
       return response;
     } catch (error) {
       record(toHttpError(unwrapDownstreamError(error)).status);
@@ -136,7 +147,7 @@ function traceField(traceparent: string | null): Record<string, unknown> {
 
 function recordScanMetrics(
   meter: Meter,
-  { stats: { scan } }: QueryOutput,
+  { stats: { scan } }: QuerySummary,
   { tookMs, labels }: { tookMs: number; labels: Readonly<Record<string, string>> },
 ): void {
   const name = "loki_logql_querystats";
@@ -162,12 +173,12 @@ function requestFields(request: QueryRequest, now: bigint): Record<string, unkno
     start_delta: printGoDuration(now - start),
     end_delta: printGoDuration(now - end),
     step: printGoDuration(isRange ? BigInt(request.stepMs) * NS_PER_MS : 0n),
-    limit,
+    limit: Number.isFinite(limit) ? limit : 0,
   };
 }
 
 function responseFields(
-  response: QueryOutput | undefined,
+  response: QuerySummary | undefined,
   tookMs: number,
 ): Record<string, unknown> {
   if (response === undefined) return {};
@@ -176,14 +187,14 @@ function responseFields(
   const lines = scan.headLines + scan.decompressedLines;
   const perSecond = (total: number) => (tookMs > 0 ? Math.trunc((total * 1000) / tookMs) : 0);
   return {
-    returned_lines: countLines(response.result),
+    returned_lines: response.lines,
     throughput: printByteSize(perSecond(bytes)),
     total_bytes: printByteSize(bytes),
     total_bytes_structured_metadata: printByteSize(scan.decompressedMetadataBytes),
     lines_per_second: perSecond(lines),
     total_lines: lines,
     post_filter_lines: scan.postFilterLines,
-    total_entries: countResultEntries(response.result),
+    total_entries: response.entries,
     store_chunks_download_time: formatMs(scan.chunksDownloadMs),
     queue_time: formatMs(queueMs),
     splits,
@@ -196,8 +207,9 @@ function responseFields(
   };
 }
 
-function countLines(result: QueryResult): number {
-  return result.kind === "streams" ? countResultEntries(result) : 0;
+export function summarizeOutput({ result, stats, warnings }: QueryOutput): QuerySummary {
+  const entries = countResultEntries(result);
+  return { stats, warnings, entries, lines: result.kind === "streams" ? entries : 0 };
 }
 
 /** `Source=logvolhist,Feature=beta` as `source=logvolhist feature=beta`. A tag never hides a field. */

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fakeQueryResponse, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
+import { newScanStats } from "../../model/stats.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -115,3 +116,49 @@ test("a query that took longer than the setting has a line with its plan", async
     },
   ]);
 });
+
+/** Sets up a streamed query of three batches, and records how it ends. */
+function setupStream() {
+  const ended = { statuses: [] as unknown[], isReleased: false };
+  async function* batches() {
+    try {
+      yield* [[], [], []];
+    } finally {
+      ended.isReleased = true;
+    }
+  }
+  const logger: Logger = {
+    log: (_, message, fields) => {
+      if (message === "query") ended.statuses.push(fields?.["status"]);
+    },
+  };
+  const lines = () => ({ batches: batches(), scan: newScanStats(), cursor: () => undefined });
+  const { send, listQueries } = setup({ lines }, logger);
+  const assertEnded = async (status: number) => {
+    await new Promise(setImmediate);
+    assert.deepEqual(ended, { statuses: [status], isReleased: true });
+    assert.deepEqual(await listQueries("one"), []);
+  };
+  return { send, listQueries, assertEnded };
+}
+
+for (const path of [`${QUERY}&stream=true`, QUERY.replace("query_range", "histogram")]) {
+  test(`${path} is listed, and can be cancelled while its client is not reading`, async () => {
+    const { send, listQueries, assertEnded } = setupStream();
+    const response = await send("one", path);
+    const [found] = await listQueries("one");
+    assert.equal(found?.["query"], '{a="b"}');
+    await send("one", `${LIST}/${found.id}`, "DELETE");
+    await assertEnded(499);
+    assert.equal(await response.text(), '{"error":"the query was cancelled"}\n');
+  });
+
+  test(`${path} is released if its body is never read`, async () => {
+    const disconnected = setupStream();
+    await (await disconnected.send("one", path)).body!.cancel();
+    await disconnected.assertEnded(499);
+    const head = setupStream();
+    await head.send("one", path, "HEAD");
+    await head.assertEnded(200);
+  });
+}

@@ -3,7 +3,6 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { QueryOutput } from "../../ports/query-service.ts";
 import type { QueryInfo } from "./query-log.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
@@ -31,10 +30,7 @@ export class RunningQueries {
   }
 
   /** Runs a query under a signal that `cancel` aborts. */
-  async run(
-    info: QueryInfo,
-    work: (cancelled: AbortSignal) => Promise<QueryOutput>,
-  ): Promise<QueryOutput> {
+  async run<T>(info: QueryInfo, work: (cancelled: AbortSignal) => Promise<T>): Promise<T> {
     const startedMs = this.#clock.nowMs();
     const id = `${startedMs.toString(36)}-${(this.#count++).toString(36)}`;
     const controller = new AbortController();

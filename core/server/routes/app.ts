@@ -4,9 +4,11 @@ import type { Hono } from "hono";
 import type { QueryService } from "../../ports/query-service.ts";
 import { withGzip } from "../http/gzip.ts";
 import { createQueryLog } from "../http/query-log.ts";
+import { QueryTracker } from "../http/query-tracker.ts";
 import type { ReadRouteDeps } from "../http/read-request.ts";
 import type { Route } from "../http/route.ts";
 import { mountRoutes } from "../http/router.ts";
+import { RunningQueries, runningQueryRoutes } from "../http/running-queries.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings, type Services } from "../http/services.ts";
 import { createRequestObserver } from "../telemetry/request-observer.ts";
 import { adminRoutes } from "./admin-routes.ts";
@@ -96,14 +98,18 @@ function createReadRoutes(deps: ReadRouteDeps & { services: Services }): Route[]
   const { clock, logger, metrics: meter } = deps.services;
   const { slowQueryMs: slowMs } = deps.settings;
   const explain: QueryService["explain"] = (...args) => deps.query.explain(...args);
+  const log = createQueryLog({ clock, logger, meter, slowMs, explain });
+  const running = new RunningQueries(clock);
+  const tracker = new QueryTracker({ query: deps.query, log, running });
   return [
-    ...queryRoutes(deps, createQueryLog({ clock, logger, meter, slowMs, explain })),
+    ...runningQueryRoutes(running, { clock, settings: deps.settings }),
+    ...queryRoutes(deps, tracker),
     ...labelRoutes(deps),
     ...indexRoutes(deps),
     ...explainRoutes(deps),
     ...contextRoutes(deps),
-    ...histogramRoutes(deps),
-    ...countRoutes(deps),
+    ...histogramRoutes(deps, tracker),
+    ...countRoutes(deps, tracker),
     ...detectedRoutes(deps),
     ...shardsRoutes(deps),
     ...patternsRoutes(deps, deps.services.patterns),

@@ -1,10 +1,12 @@
 /** `line_counts`, `field_counts` and `top_values`: exact counts over the whole time range of a log query. */
+import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { CountKind } from "../../ports/counts.ts";
 import { FIELDS_MAX, runCount } from "../../query/engine/counts.ts";
 import { mergeTenantLimits } from "../../query/engine/multi-tenant.ts";
 import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
+import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Handler, type Route, route } from "../http/route.ts";
@@ -21,18 +23,36 @@ import {
 import { warningHeaders } from "../http/warnings.ts";
 
 const VALUES_MAX = 10_000;
+/** A count is logged and listed as a range query with these defaults. */
+const RANGE_DEFAULTS = {
+  kind: "range",
+  stepMs: 0,
+  interval: 0n,
+  limit: 0,
+  direction: "forward",
+} as const;
 
-export function countRoutes(deps: ReadRouteDeps): Route[] {
+export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
   function handler(readKind: (readRequest: ReadRequest) => CountKind): Handler {
     return async (call) => {
       const readRequest = await parseReadRequest(deps, call);
       const { form, now, tenants } = readRequest;
       const limits = mergeTenantLimits(tenants.map((tenant) => deps.services.limits.of(tenant)));
       const request = { query: form.get("query"), ...parseBounds(form, now) };
-      const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
-        runCount(
-          { ...request, ...readKind(readRequest) },
-          { service: deps.query, tenants, limits, now, warn, signal },
+      const info = { http: call.request, tenants, request: { ...RANGE_DEFAULTS, ...request } };
+      const { found, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>
+        readRequest.executeWithWarnings((warn, signal) =>
+          runCount(
+            { ...request, ...readKind(readRequest) },
+            {
+              service: deps.query,
+              tenants,
+              limits,
+              now,
+              warn,
+              signal: deriveSignal(signal, cancelled),
+            },
+          ),
         ),
       );
       const body = { status: "success", data: found, ...(warnings.length > 0 && { warnings }) };

@@ -3,7 +3,6 @@
  * step.
  */
 
-import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { LinesRequest } from "../../ports/query-service.ts";
@@ -11,14 +10,16 @@ import { DownstreamError, toHttpError } from "../http/errors.ts";
 import { countLevelsByStep, type LevelStep } from "../http/level-counts.ts";
 import { NDJSON_TYPE, ndjsonResponse } from "../http/ndjson.ts";
 import { parseLinesRequest } from "../http/params.ts";
+import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { BOUNDS, QUERY, QUERY_ERROR_DOCS, READ_GROUP, STEP } from "../http/route-docs.ts";
 import { warningsMember } from "../http/warnings.ts";
 
-export function histogramRoutes(deps: ReadRouteDeps): Route[] {
+export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
   async function histogram(call: RouteCall): Promise<Response> {
-    const { tenants, form, now } = await parseReadRequest(deps, call);
+    const readRequest = await parseReadRequest(deps, call);
+    const { tenants, form, now } = readRequest;
     const { query, start, end, stepMs } = parseLinesRequest(form, now);
     const request: LinesRequest = {
       kind: "range",
@@ -31,9 +32,7 @@ export function histogramRoutes(deps: ReadRouteDeps): Route[] {
       limit: Number.POSITIVE_INFINITY,
       direction: "backward",
     };
-    const disconnected = new AbortController();
-    const signal = deriveSignal(call.signal, disconnected.signal);
-    const lines = deps.query.lines(tenants, request, signal);
+    const lines = tracker.lines(call, readRequest, request);
     const names = deps.services.limits.of(tenants[0]!);
     const steps = countLevelsByStep(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
     // Wait for the first batch, so that an early failure gets a normal error status.
@@ -42,7 +41,7 @@ export function histogramRoutes(deps: ReadRouteDeps): Route[] {
     });
     return ndjsonResponse(
       encodeSteps(first, steps, () => lines.scan.warnings),
-      () => disconnected.abort(),
+      lines.cancel,
     );
   }
 

@@ -18,7 +18,8 @@ import {
   parseRangeRequest,
 } from "../http/params.ts";
 import { parseQueryHints } from "../http/query-hints.ts";
-import type { QueryInfo, QueryLog } from "../http/query-log.ts";
+import { type QueryInfo, summarizeOutput } from "../http/query-log.ts";
+import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { chunkedResponse, JSON_TYPE } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
@@ -37,7 +38,6 @@ import {
   STRICT,
   TIME,
 } from "../http/route-docs.ts";
-import { RunningQueries, runningQueryRoutes } from "../http/running-queries.ts";
 import { isStrict, throwOnWarnings, warningHeaders } from "../http/warnings.ts";
 
 const CURSOR = parameter(
@@ -49,13 +49,10 @@ const STREAM = parameter("stream", "`true`: JSON lines, in batches during the sc
   defaultValue: "false",
 });
 
-const SILENT_LOG: QueryLog = (_, run) => run();
-
 const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
 
-export function queryRoutes(deps: ReadRouteDeps, log: QueryLog = SILENT_LOG): Route[] {
-  const { query, services, settings } = deps;
-  const running = new RunningQueries(services.clock);
+export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
+  const { query, settings } = deps;
 
   /** Runs a query with logging, and registers it so that it can be listed and cancelled. */
   const runTracked = (
@@ -63,10 +60,10 @@ export function queryRoutes(deps: ReadRouteDeps, log: QueryLog = SILENT_LOG): Ro
     readRequest: ReadRequest,
     run: (signal: AbortSignal) => Promise<QueryOutput>,
   ) =>
-    log(info, () =>
-      running.run(info, (cancelled) =>
-        readRequest.execute((signal) => run(deriveSignal(signal, cancelled))),
-      ),
+    tracker.run(
+      info,
+      (cancelled) => readRequest.execute((signal) => run(deriveSignal(signal, cancelled))),
+      summarizeOutput,
     );
 
   async function runQuery(
@@ -117,15 +114,12 @@ export function queryRoutes(deps: ReadRouteDeps, log: QueryLog = SILENT_LOG): Ro
       ...parseLinesRequest(readRequest.form, readRequest.now),
       ...(tags && { tags }),
     };
-    const disconnected = new AbortController();
-    const signal = deriveSignal(call.signal, disconnected.signal);
-    const lines = query.lines(readRequest.tenants, request, signal);
+    const lines = tracker.lines(call, readRequest, request, { strict: isStrict(readRequest.form) });
     const options = {
       categorize: wantsCategorizedLabels(call.request),
       cursor: request.cursor !== undefined,
-      strict: isStrict(readRequest.form),
     };
-    return await linesResponse(lines, { ...options, onCancel: () => disconnected.abort() });
+    return await linesResponse(lines, { ...options, onCancel: lines.cancel });
   }
 
   async function handleRange(call: RouteCall): Promise<Response> {
@@ -145,7 +139,6 @@ export function queryRoutes(deps: ReadRouteDeps, log: QueryLog = SILENT_LOG): Ro
 
   const methods = ["GET", "POST"] as const;
   return [
-    ...runningQueryRoutes(running, { clock: services.clock, settings }),
     route(methods, "/loki/api/v1/query_range", handleRange, {
       newline: false,
       ...READ_GROUP,
