@@ -16,6 +16,7 @@ import { decodeProto } from "../codec/decode-proto.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 
 export const PUSHES = "lokits/pushes/";
+export const DAMAGED_PUSHES = "lokits/damaged-pushes/";
 
 /** `LKP1` */
 const MAGIC = 0x4c4b5031;
@@ -45,6 +46,11 @@ export function decodePushObject(bytes: Uint8Array): PushStream[] {
       return { labels: parseLabels(labelText), labelText, rows };
     },
   );
+}
+
+/** Whether a later release may be able to read the object. */
+export function isLaterPushVersion(bytes: Uint8Array): boolean {
+  return /^LKP[2-9]/.test(String.fromCharCode(...bytes.subarray(0, 4)));
 }
 
 /** Returns undefined if the key is not that of a push object. */

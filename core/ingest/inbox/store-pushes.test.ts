@@ -154,7 +154,7 @@ test("a backlog of small pushes is stored in runs that each keep to their budget
   assert.equal((await harness.lines(A)).length, 900);
 });
 
-test("a corrupt push is logged and kept, and the others are stored", async () => {
+test("a corrupt push is logged and moved out of the inbox, and the others are stored", async () => {
   const harness = new Harness();
   await harness.inbox.push(A, [createStream("web", 9, "one")]);
   const [key] = await harness.pendingKeys();
@@ -164,8 +164,31 @@ test("a corrupt push is logged and kept, and the others are stored", async () =>
   await harness.inbox.push(A, [createStream("web", 8, "two")]);
   assert.deepEqual(await harness.store(), { pushes: 1, lines: 1, damaged: 1 });
   assert.deepEqual(await harness.lines(A), ["two"]);
-  assert.deepEqual(await harness.pendingKeys(), [key]);
+  assert.deepEqual(await harness.pendingKeys(), []);
+  assert.deepEqual(await harness.objects.get(key!.replace("pushes", "damaged-pushes")), bytes);
   assert.match(harness.logs.join(), /cannot read a pending push/);
+  assert.deepEqual(await harness.store(), { pushes: 0, lines: 0, damaged: 0 });
+});
+
+test("a push of a later version stays in the inbox", async () => {
+  const harness = new Harness();
+  const key = `${PUSHES}${A}/${NOW_MS}-5f3a9c0e77d1b2c4`;
+  await harness.objects.put(key, utf8("LKP2 and its content"));
+  assert.equal((await harness.store()).damaged, 1);
+  assert.deepEqual(await harness.pendingKeys(), [key]);
+});
+
+test("a push that was damaged only in transit is stored by the next run", async () => {
+  const harness = new Harness();
+  await harness.inbox.push(A, [createStream("web", 9, "one")]);
+  const get = harness.objects.get.bind(harness.objects);
+  harness.objects.get = async (key) => {
+    harness.objects.get = get;
+    return (await get(key))?.slice(0, -1);
+  };
+  assert.equal((await harness.store()).damaged, 1);
+  await harness.store();
+  assert.deepEqual(await harness.lines(A), ["one"]);
 });
 
 test("a run writes no more chunks than its budget, even of a single push", async () => {

@@ -4,6 +4,7 @@
  * it.
  */
 
+import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
@@ -17,7 +18,14 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
-import { decodePushObject, encodePushObject, PUSHES, parsePushTenant } from "./push-object.ts";
+import {
+  DAMAGED_PUSHES,
+  decodePushObject,
+  encodePushObject,
+  isLaterPushVersion,
+  PUSHES,
+  parsePushTenant,
+} from "./push-object.ts";
 
 export interface StorePushesOptions {
   readonly objects: ObjectStore;
@@ -125,8 +133,11 @@ async function storeBatch(
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof BadRequest)) throw error;
       damaged++;
-      logger.log("error", "cannot read a pending push, leaving it in the bucket", {
-        key,
+      const movedTo = error instanceof Corrupt ? await quarantine(objects, key, bytes) : undefined;
+      const action =
+        movedTo === undefined ? "leaving it in the bucket" : "moved it out of the inbox";
+      logger.log("error", `cannot read a pending push, ${action}`, {
+        key: movedTo ?? key,
         err: error.message,
       });
     }
@@ -136,4 +147,23 @@ async function storeBatch(
   // One push may have more streams than any run can store. It keeps its key, so delete requests still wait for it.
   if (remainder) await objects.put(remainder.key, encodePushObject(remainder.streams));
   return { pushes: ingestedKeys.length, lines, damaged, streams: seen.size };
+}
+
+/**
+ * Moves a permanently damaged push out of the inbox, where it would hold back its tenant's delete
+ * requests. Returns the new key, or undefined if a later run may be able to read the push.
+ */
+async function quarantine(
+  objects: ObjectStore,
+  key: string,
+  bytes: Uint8Array,
+): Promise<string | undefined> {
+  if (isLaterPushVersion(bytes)) return undefined;
+  // A response that was damaged in transit must not replace the intact object.
+  const reread = await objects.get(key);
+  if (reread === undefined || !bytesEqual(reread, bytes)) return undefined;
+  const target = DAMAGED_PUSHES + key.slice(PUSHES.length);
+  await objects.put(target, reread);
+  await objects.delete(key);
+  return target;
 }
