@@ -13,6 +13,8 @@ const FETCH_TIMEOUT_MS = 5_000;
 const AGE_MAX_MS = 10 * 60_000;
 /** The minimum interval between refreshes, even with unknown keys or failures. */
 const COOLDOWN_MS = 30_000;
+/** The wait after a failure without usable keys. It is short because no token is accepted meanwhile. */
+export const NO_KEYS_COOLDOWN_MS = 1000;
 /** How long keys stay trusted when they cannot be refreshed. */
 const STALE_MAX_MS = 24 * 60 * 60_000;
 
@@ -28,6 +30,7 @@ export class RemoteKeys {
   readonly #jwks: ReturnType<typeof createRemoteJWKSet>;
   #fetchedMs = Number.NEGATIVE_INFINITY;
   #lastAttemptMs = Number.NEGATIVE_INFINITY;
+  #failedMs = Number.NEGATIVE_INFINITY;
   /** Why the last attempt failed. */
   #failure: unknown;
 
@@ -67,6 +70,7 @@ export class RemoteKeys {
     const isUsable = this.#ageMs() <= STALE_MAX_MS;
     const nowMs = this.#options.nowMs();
     if (isUsable && nowMs - this.#lastAttemptMs < COOLDOWN_MS) return;
+    if (!isUsable && nowMs - this.#failedMs < NO_KEYS_COOLDOWN_MS) throw this.#failure;
     this.#lastAttemptMs = nowMs;
     try {
       await this.#jwks.reload();
@@ -74,6 +78,7 @@ export class RemoteKeys {
       this.#failure = undefined;
     } catch (error) {
       this.#failure = error;
+      this.#failedMs = this.#options.nowMs();
       if (!isUsable) throw error;
       this.#options.stale(error);
     }

@@ -129,10 +129,16 @@ test("OpenID discovery finds the keys only if the issuer matches", async () => {
       ? { status: 200, body: JSON.stringify({ issuer: advertisedIssuer, jwks_uri: `${url}/keys` }) }
       : { status: 200, body: jwks },
   );
-  const tokenVerifier = createVerifier({ keys: { kind: "discovery" }, issuer: server.url });
+  let nowMs = NOW * 1000;
+  const tokenVerifier = createVerifier({
+    keys: { kind: "discovery" },
+    issuer: server.url,
+    nowMs: () => nowMs,
+  });
   const made = await signToken({ issuer: server.url });
   await assert.rejects(tokenVerifier.verify(made), Unavailable);
   advertisedIssuer = server.url;
+  nowMs += 1000;
   assert.equal((await tokenVerifier.verify(made)).ok, true);
   server.close();
 });
@@ -271,7 +277,23 @@ test("when refreshes fail, keys stay trusted for a day and each retry is reporte
   advance(DAY);
   assert.equal(await verdict(), "unavailable");
   setUp(true);
+  advance(MINUTE);
   assert.equal(await verdict(), "ok");
   assert.equal(await verdict({ kid: "k2" }), UNKNOWN);
   close();
+});
+
+test("without keys, a failing provider gets one request a second", async () => {
+  for (const kind of ["url", "discovery"] as const) {
+    const { url, requests, close } = await startKeyServer(() => ({ status: 500, body: "" }));
+    let nowMs = NOW * 1000;
+    const verifier = createVerifier({ keys: { kind, url }, issuer: url, nowMs: () => nowMs });
+    const token = await signToken({ issuer: url });
+    for (let attempt = 0; attempt < 8; attempt++) {
+      await assert.rejects(verifier.verify(token), Unavailable);
+      nowMs += 250;
+    }
+    close();
+    assert.equal(requests(), 2, kind);
+  }
 });

@@ -8,7 +8,7 @@ import type { Fetch } from "../../core/lib/net/transport.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import type { TokenVerification, TokenVerifier } from "../../core/ports/authentication.ts";
 import { fetchBounded } from "./bounded-fetch.ts";
-import { RemoteKeys } from "./jwks-cache.ts";
+import { NO_KEYS_COOLDOWN_MS, RemoteKeys } from "./jwks-cache.ts";
 
 /** Where the keys come from. */
 export type KeySource =
@@ -81,23 +81,25 @@ function createKeyGetter({ keys, issuer, nowMs, stale, fetch }: VerifyOptions): 
           importSPKI(text, alg);
     }
     case "discovery":
-      return discoverLazily(issuer, remoteKeys, fetch);
+      return discoverLazily(() => discover(issuer, remoteKeys, fetch), nowMs);
   }
 }
 
 type RemoteKeysFactory = (url: string) => JWTVerifyGetKey;
 
-/** Runs discovery once, on the first token. After a failure, the next token retries it. */
-function discoverLazily(issuer: string, openKeys: RemoteKeysFactory, fetch?: Fetch): KeyGetter {
+/** Runs discovery once, on the first token. A failure is cached for the cooldown. */
+function discoverLazily(run: KeyGetter, nowMs: () => number): KeyGetter {
   let cached: Promise<JWTVerifyGetKey> | undefined;
-  return async () => {
-    cached ??= discover(issuer, openKeys, fetch);
-    try {
-      return await cached;
-    } catch (error) {
-      cached = undefined;
-      throw error;
+  let retryAtMs = Infinity;
+  return () => {
+    if (cached === undefined || nowMs() >= retryAtMs) {
+      retryAtMs = Infinity;
+      cached = run().catch((error) => {
+        retryAtMs = nowMs() + NO_KEYS_COOLDOWN_MS;
+        throw error;
+      });
     }
+    return cached;
   };
 }
 
