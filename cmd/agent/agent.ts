@@ -58,7 +58,7 @@ export class Agent {
   static async open(options: AgentOptions): Promise<Agent> {
     const { config, logger, meter, show, isOnce = false, progress } = options;
     const { clock, random } = runtime;
-    const metrics = new PipelineMetrics(clock);
+    const metrics = new PipelineMetrics(clock, logger);
     const jobs = createJobs(config, { ...options, metrics });
     const sink = await openSink(options);
     const put: Put = (batches, positions) => {

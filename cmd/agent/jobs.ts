@@ -39,7 +39,11 @@ export function createJobs(
 
 /** Throws the errors that starting the jobs would. */
 export function checkJobs(config: AgentConfig, logger = NOOP_LOGGER): void {
-  createJobs(config, { logger, meter: NOOP_METER, metrics: new PipelineMetrics(runtime.clock) });
+  createJobs(config, {
+    logger,
+    meter: NOOP_METER,
+    metrics: new PipelineMetrics(runtime.clock, logger),
+  });
 }
 
 function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {

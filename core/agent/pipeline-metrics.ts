@@ -3,6 +3,7 @@
  */
 
 import type { Clock } from "../ports/clock.ts";
+import type { Logger } from "../ports/logger.ts";
 import { printFamilies } from "../server/telemetry/exposition.ts";
 import type { LabelSet } from "./label-set.ts";
 
@@ -23,15 +24,19 @@ interface Series {
 
 /** The limit on series per metric, so that a high-cardinality label cannot exhaust memory. */
 const SERIES_MAX = 100_000;
+const WARNING_INTERVAL_MS = 60_000;
 
 export const VALID_NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
 export class PipelineMetrics {
   readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #warnedMs = new Map<string, number>();
   readonly #metrics = new Map<string, { metric: PipelineMetric; series: Map<string, Series> }>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, logger: Logger) {
     this.#clock = clock;
+    this.#logger = logger;
   }
 
   /** Stages that define the same metric name share the metric. */
@@ -88,12 +93,26 @@ export class PipelineMetrics {
     const key = formatLabels(labels);
     let found = series.get(key);
     if (found === undefined) {
-      if (series.size >= SERIES_MAX) return undefined;
+      if (series.size >= SERIES_MAX) {
+        this.#warnAtLimit(name, key);
+        return undefined;
+      }
       const counts = new Float64Array(metric.kind === "histogram" ? metric.buckets.length + 1 : 0);
       series.set(key, (found = { value: 0, seenMs: 0, counts, count: 0 }));
     }
     found.seenMs = this.#clock.ticksMs();
     return found;
+  }
+
+  #warnAtLimit(metric: string, labels: string): void {
+    const nowMs = this.#clock.ticksMs();
+    if (nowMs - (this.#warnedMs.get(metric) ?? -Infinity) < WARNING_INTERVAL_MS) return;
+    this.#warnedMs.set(metric, nowMs);
+    this.#logger.log(
+      "warn",
+      "dropping new series of a metrics stage; use fewer labels or lower max_idle_duration",
+      { metric, limit: SERIES_MAX, labels },
+    );
   }
 }
 

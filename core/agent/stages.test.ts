@@ -115,7 +115,7 @@ ${indented.join("\n")}
   const scrape = config.scrapes[0]!;
   const clock = new SimClock(NOW, 10);
   const meter = new Metrics();
-  const metrics = new PipelineMetrics(clock);
+  const metrics = new PipelineMetrics(clock, NOOP_LOGGER);
   const random = new Random(1);
   const pipeline = compilePipeline(scrape.stages, {
     clock,
