@@ -22,7 +22,7 @@ const args: ArgsDef = {
   dir: { type: "positional", description: "WAL directory", required: true },
   verify: {
     type: "boolean",
-    description: "Only verify; print the location of any damage and exit with 1",
+    description: "Print no lines; on damage, print its location, store nothing and exit with 1",
   },
   store: { type: "string", description: "Bucket to store the lines in", valueHint: "BUCKET" },
   "config.file": {
@@ -66,15 +66,16 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   };
 
   const store = flags.text("store");
-  if (store !== undefined) {
-    await storeWal(disk, { store, config: flags.text("config.file"), onDamage });
+  const tenant = flags.text("org-id");
+  const verify = flags.on("verify");
+  const storeIn = async (store: string) => {
+    await storeWal(disk, { store, config: flags.text("config.file"), tenant, onDamage });
     return damages.length > 0 ? 1 : 0;
-  }
+  };
+  if (store !== undefined && !verify) return await storeIn(store);
   const output = new Output();
   const format = new LineFormat({ ...lineOptions(flags), commonLabels: true });
-  const tenant = flags.text("org-id");
   const lines = new WalLines(runtime.codecs);
-  const verify = flags.on("verify");
   let count = 0;
   const report = await replay(
     disk,
@@ -93,16 +94,24 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
     `${count} lines in ${report.records} records of ${report.segments} segments, ${report.bytes} bytes; ` +
       `${report.corrupt} damaged records, ${report.torn} torn tails, ${report.holes} holes`,
   );
-  return verify && damages.length > 0 ? 1 : 0;
+  if (store === undefined) return verify && damages.length > 0 ? 1 : 0;
+  if (damages.length === 0) return await storeIn(store);
+  throw new Error(
+    "the WAL is damaged and nothing was stored; omit --verify to store the intact lines",
+  );
+}
+
+interface StoreOptions {
+  readonly store: string;
+  readonly config: string | undefined;
+  /** Undefined stores all tenants. */
+  readonly tenant: string | undefined;
+  readonly onDamage: (damage: Damage) => void;
 }
 
 async function storeWal(
   disk: DiskLogDisk,
-  {
-    store,
-    config,
-    onDamage,
-  }: { store: string; config: string | undefined; onDamage: (damage: Damage) => void },
+  { store, config, tenant, onDamage }: StoreOptions,
 ): Promise<void> {
   const logger = stderrLogger("warn");
   const { buckets, schema } = await openWritableBuckets({ store, config, logger });
@@ -122,7 +131,12 @@ async function storeWal(
   });
   const flusher = ingester.createFlusher(buckets);
   const recovery = ingester.createRecovery(flusher);
-  await replay(disk, (record) => recovery.visit(record), { onDamage });
+  await replay(
+    disk,
+    (record) =>
+      tenant === undefined || record.tenant === tenant ? recovery.visit(record) : undefined,
+    { onDamage },
+  );
   await flusher.sweep({ force: true });
   console.error(`${recovery.done().entries} lines stored in ${store}`);
 }

@@ -3,7 +3,7 @@
  * codes.
  */
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { cpSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync, zstdCompressSync } from "node:zlib";
@@ -113,6 +113,30 @@ test("wal-replay --store puts a WAL into a bucket", async () => {
       printedEntries(stdout),
       corpusEntries({ seed: 5, lines: 900, pods: 1, meta: true }),
     );
+  });
+});
+
+test("wal-replay --store stores only the tenant of --org-id", async () => {
+  await inFolder(async (folder) => {
+    const args = ["wal-replay", join(GOLDEN, "wal/37"), "--store", folder, "--org-id"];
+    assert.match((await lokits([...args, "other"])).stderr, /^0 lines stored/m);
+    assert.ok(!existsSync(join(folder, "fake")));
+    assert.match((await lokits([...args, "fake", "--verify"])).stderr, /^900 lines stored/m);
+    assert.ok(existsSync(join(folder, "fake")));
+  });
+});
+
+test("wal-replay --store --verify stores nothing of a damaged WAL", async () => {
+  await inFolder(async (cwd) => {
+    const dir = join(cwd, "wal");
+    cpSync(join(GOLDEN, "wal/nocheckpoint-291"), dir, { recursive: true });
+    const segment = join(dir, readdirSync(dir).sort()[0]!);
+    const bytes = await Bun.file(segment).bytes();
+    bytes[20]! ^= 1;
+    await Bun.write(segment, bytes);
+    const run = await lokits(["wal-replay", dir, "--verify", "--store", join(cwd, "bucket")]);
+    assert.match(run.stderr, /nothing was stored/);
+    assert.deepEqual([run.code, readdirSync(cwd)], [1, ["wal"]]);
   });
 });
 
