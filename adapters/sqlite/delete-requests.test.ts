@@ -94,6 +94,21 @@ test("adopt() imports pending and processed requests from Loki's database", asyn
       ["bbbbbbbb", 0, 0, "processed"],
     ],
   );
+  // The shard that Loki processed still counts.
+  const receipt = {
+    processedMs: 50,
+    linesMatched: 0,
+    linesRemoved: 0,
+    chunksRemoved: 0,
+    chunksRewritten: 0,
+  };
+  await store.process("fake" as Tenant, "aaaaaaaa", 1, receipt);
+  const reopened = openSqlite(path);
+  assert.deepEqual(
+    reopened.query("SELECT total_shards, processed_shards FROM requests ORDER BY id").get(),
+    { total_shards: 3, processed_shards: 2 },
+  );
+  reopened.close();
   await store.close();
 });
 

@@ -3,7 +3,7 @@
  * resolves, so a crash loses no acknowledged request.
  */
 
-import { and, asc, count, eq, gte, isNull, sql } from "drizzle-orm";
+import { and, asc, count, eq, isNull, sql } from "drizzle-orm";
 import type {
   DeleteReceipt,
   DeleteRequest,
@@ -97,7 +97,7 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       db.delete(shards)
         .where(and(eq(shards.id, id), eq(shards.startTime, bounds.startTime)))
         .run();
-      this.#updateRequestRow(db, id, processedMs);
+      this.#updateRequestRow(db, id, { completedAt: processedMs, newlyProcessed: 1 });
       this.#bumpGeneration(db, tenant);
     });
   }
@@ -109,7 +109,7 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       db.delete(parts)
         .where(and(eq(parts.id, id), isNull(parts.processedAt)))
         .run();
-      this.#updateRequestRow(db, id, this.#clock.nowMs());
+      this.#updateRequestRow(db, id, { completedAt: this.#clock.nowMs(), newlyProcessed: 0 });
       this.#bumpGeneration(db, tenant);
       return true;
     });
@@ -156,20 +156,26 @@ export class SqliteDeleteRequests implements DeleteRequestList {
   }
 
   /** Updates the request row from its parts, or deletes it if none remain. */
-  #updateRequestRow(db: Writer, id: string, completedAt: number): void {
+  #updateRequestRow(
+    db: Writer,
+    id: string,
+    { completedAt, newlyProcessed }: { completedAt: number; newlyProcessed: number },
+  ): void {
     const countParts = (where = eq(parts.id, id)) =>
       db.select({ rows: count() }).from(parts).where(where).get()!.rows;
-    const total = countParts();
-    const done = countParts(and(eq(parts.id, id), gte(parts.processedAt, 0))!);
-    if (total === 0) {
+    if (countParts() === 0) {
       db.delete(requests).where(eq(requests.id, id)).run();
       return;
     }
+    const pending = countParts(and(eq(parts.id, id), isNull(parts.processedAt))!);
+    // Shards that Loki processed have no parts, so the count continues from the stored one.
+    const request = db.select().from(requests).where(eq(requests.id, id)).get()!;
+    const done = (request.processedShards ?? 0) + newlyProcessed;
     db.update(requests)
       .set({
-        totalShards: total,
+        totalShards: done + pending,
         processedShards: done,
-        ...(done === total && { completedAt }),
+        ...(pending === 0 && { completedAt }),
       })
       .where(eq(requests.id, id))
       .run();
