@@ -3,7 +3,7 @@
  * tenant. An unindexed chunk is considered lost unless the compactor has marked it for deletion.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant } from "../../model/tenant.ts";
 import { type Table, tablesFor } from "../tsdb/table.ts";
@@ -153,6 +153,13 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
     const rows = options.keepsIndexed ? [] : job.rows.filter(isLost);
     return rows.length === 0 ? [] : [{ ...job, rows }];
   });
+  const weekly = needed.find(
+    ({ day, schemaTable }) => schemaTable === undefined && tables.findNaming(day).days > 1,
+  );
+  if (weekly !== undefined)
+    throw new BadRequest(
+      `${weekly.table} is a weekly BoltDB table of unknown schema; pass --config.file to rebuild it`,
+    );
   needed.sort((a, b) => (a.tenant === b.tenant ? a.day - b.day : a.tenant < b.tenant ? -1 : 1));
   return {
     chunks,
@@ -216,20 +223,29 @@ async function indexedJobs(
   return indexed;
 }
 
+interface TableNaming {
+  readonly prefix: string;
+  /** The length of a table. */
+  readonly days: number;
+}
+
 /** Maps a time range to table names, using the schema or the existing tables. */
 class TableNames {
   readonly #schema: Schema | undefined;
   readonly #prefix: string;
-  /** The prefixes of existing tables, by day. */
-  readonly #prefixByDay = new Map<number, string>();
+  /** The namings of existing tables, by day. */
+  readonly #namingByDay = new Map<number, TableNaming>();
   readonly #days: readonly number[];
 
   constructor({ schema, tablePrefix }: PlanOptions, indexFiles: readonly IndexObject[]) {
     this.#schema = schema;
     this.#prefix = tablePrefix;
-    for (const { table, day } of indexFiles)
-      this.#prefixByDay.set(day, table.slice(0, table.length - String(day).length));
-    this.#days = [...this.#prefixByDay.keys()];
+    // Daily tables come last, because a period of them may start within a week.
+    for (const { table, day, days } of [...indexFiles].sort((a, b) => b.days - a.days)) {
+      const naming = { prefix: table.slice(0, -String(day / days).length), days };
+      for (let offset = 0; offset < days; offset++) this.#namingByDay.set(day + offset, naming);
+    }
+    this.#days = [...this.#namingByDay.keys()];
   }
 
   *of(
@@ -243,20 +259,22 @@ class TableNames {
       return;
     }
     for (let day = Math.floor(fromMs / DAY_MS); day * DAY_MS <= throughMs; day++) {
-      yield { table: `${this.#findPrefix(day)}${day}`, day, schemaTable: undefined };
+      const { prefix, days } = this.findNaming(day);
+      yield { table: `${prefix}${Math.floor(day / days)}`, day, schemaTable: undefined };
     }
   }
 
-  /** Returns the prefix of the nearest existing table. */
-  #findPrefix(day: number): string {
-    const cached = this.#prefixByDay.get(day);
+  /** Returns the naming of the nearest existing table. */
+  findNaming(day: number): TableNaming {
+    const cached = this.#namingByDay.get(day);
     if (cached !== undefined) return cached;
     let nearest: number | undefined;
     for (const other of this.#days) {
       if (nearest === undefined || Math.abs(other - day) < Math.abs(nearest - day)) nearest = other;
     }
-    const prefix = nearest === undefined ? this.#prefix : this.#prefixByDay.get(nearest)!;
-    this.#prefixByDay.set(day, prefix);
-    return prefix;
+    const naming =
+      nearest === undefined ? { prefix: this.#prefix, days: 1 } : this.#namingByDay.get(nearest)!;
+    this.#namingByDay.set(day, naming);
+    return naming;
   }
 }

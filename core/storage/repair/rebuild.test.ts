@@ -298,3 +298,18 @@ test("rebuildIndex() finds the chunks of a tenant named like the index folder", 
   assert.ok(expected.lines.length > 0);
   assert.deepEqual(await queryAllLines(openTestBucket(objects), "index"), expected);
 });
+
+test("weekly tables are kept without a schema, and rebuilt only with one", async () => {
+  const { objects, schema } = await smallBucket({
+    store: "boltdb-shipper",
+    schema: "v12",
+    tableDays: 7,
+  });
+  const before = await queryAll(objects);
+  const keys = await listKeys(objects, "index/");
+  await runRebuild(objects);
+  assert.deepEqual(await listKeys(objects, "index/"), keys);
+  await assert.rejects(runRebuild(objects, { replace: true }), /index_2808 .* --config.file/);
+  assert.equal((await runRebuild(objects, { replace: true, schema })).report.written, 2);
+  assert.deepEqual(await queryAll(objects), before);
+});
