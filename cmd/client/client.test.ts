@@ -216,3 +216,23 @@ test("query handles a 100 kB query and a 5 MB line", async () => {
     },
   );
 });
+
+test("a 401 names the flags and variables for credentials, or for the tenant", async () => {
+  const credentials = /--username.*LOKI_USERNAME.*--bearer-token.*LOKI_BEARER_TOKEN/;
+  const cases: [body: string, args: string[], hint: RegExp][] = [
+    ["sign in", ["labels"], credentials],
+    ["sign in", ["tail", '{a="b"}'], credentials],
+    ["sign in", ["ingest", "--label", "a=b", import.meta.filename], credentials],
+    ["no org id", ["labels"], /--org-id.*LOKI_ORG_ID/],
+  ];
+  for (const [body, args, hint] of cases) {
+    await withFakeLoki(
+      () => new Response(body, { status: 401 }),
+      async (addr) => {
+        const run = await lokits([...args, ...addr, "-q"]);
+        assert.match(run.stderr, hint);
+        assert.equal(run.code, 1);
+      },
+    );
+  }
+});

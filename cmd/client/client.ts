@@ -110,18 +110,29 @@ export class Client {
       // Only transient failures are retried.
       const final = status < 500 && status !== 429;
       const message = `Error response from server: ${body} (${status})`;
+      const hint = authHint(status, body);
       // Scripts get logcli's wording. On a terminal, attempts matter only if there are retries.
       if (process.stderr.isTTY && (final || this.retries === 0))
-        return { error: new Error(message), final };
+        return { error: new Error(message + hint), final };
       const text = `${message} attempts remaining: ${final ? 0 : retriesLeft}`;
       if (retriesLeft > 0 && !final) return { error: new Error(text), final };
       const end = `${this.#failurePrefix}: run out of attempts while querying the server`;
-      return { error: new Error(`${text}\n${end}`), final };
+      return { error: new Error(`${text}${hint}\n${end}`), final };
     } catch (error) {
       const final = !isConnectionError(error);
       return { error: connectionError(init.method ?? "GET", this.base + path, error), final };
     }
   }
+}
+
+/** Returns a line to append to the message of a 401, and "" for any other status. */
+export function authHint(status: number, body: string): string {
+  if (status !== 401) return "";
+  if (body.includes("no org id")) return "\nname the tenant with --org-id (LOKI_ORG_ID)";
+  return (
+    "\npass valid credentials with --username and --password (LOKI_USERNAME, LOKI_PASSWORD), " +
+    "--bearer-token (LOKI_BEARER_TOKEN) or --bearer-token-file (LOKI_BEARER_TOKEN_FILE)"
+  );
 }
 
 /** Turns a long GET into a form POST, because most proxies and servers reject long URLs. */

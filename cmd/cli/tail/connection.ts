@@ -1,6 +1,6 @@
 /** One WebSocket connection of `tail`, and why it ended. */
 
-import type { Client } from "../../client/client.ts";
+import { authHint, type Client } from "../../client/client.ts";
 import { describeConnectionError, excerpt } from "../../client/response.ts";
 import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -101,7 +101,7 @@ export async function diagnoseConnection(client: Client, target: string): Promis
     const request = { headers: client.headers, ...client.transport, signal };
     const response = await fetchWithTransport(client.base + target, request);
     const text = excerpt(await response.text());
-    return `${client.base} returned ${response.status} instead of a WebSocket upgrade${text === "" ? "" : `: ${text}`}`;
+    return `${client.base} returned ${response.status} instead of a WebSocket upgrade${text === "" ? "" : `: ${text}`}${authHint(response.status, text)}`;
   } catch (error) {
     return `cannot connect to ${client.base}: ${describeConnectionError(error)}`;
   }

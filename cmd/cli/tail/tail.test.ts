@@ -191,7 +191,7 @@ test("tail reports an invalid frame, a rejected upgrade and --stdin", async () =
     const run = await lokits(["tail", "{}", "--addr", rejecting.url.href, "-q"]);
     assert.match(
       run.stderr,
-      /Tailing logs failed: \S+ returned 401 instead of a WebSocket upgrade: no org id\n$/,
+      /Tailing logs failed: \S+ returned 401 instead of a WebSocket upgrade: no org id\nname the tenant with --org-id \(LOKI_ORG_ID\)\n$/,
     );
     assert.equal(run.code, 1);
   } finally {
