@@ -162,3 +162,14 @@ test("queries fail if the list was never loaded, and fall back to a stale one ot
     await settle();
   }
 });
+
+test("after a local change, queries fail rather than use a list without the new request", async () => {
+  const { state, active } = setUp();
+  assert.equal(await active.of(A), undefined);
+  state.list = [request(A)];
+  active.changed();
+  state.fails = true;
+  await assert.rejects(active.of(A), { name: "Unavailable" });
+  state.fails = false;
+  assert.ok((await active.of(A)) !== undefined);
+});

@@ -124,7 +124,7 @@ export class ActiveDeletes implements DeleteFilters {
       await this.#load();
     } catch (error) {
       // A stale list misses only the newest requests, but having no list would expose all deleted
-      // lines.
+      // lines. After a local change the cached list is known to be wrong, so it counts as none.
       if (loadedAt === undefined) throw error;
       this.#logLoadFailure(error);
     }

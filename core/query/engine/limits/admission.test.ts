@@ -33,8 +33,11 @@ function range(query: string, limit = 100): RangeRequest {
   };
 }
 
-async function startServer(limits: Partial<Limits>): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits }).start();
+async function startServer(
+  limits: Partial<Limits>,
+  tenants: Record<string, Partial<Limits>> = {},
+): Promise<InMemoryServer> {
+  const served = await new InMemoryServer({ limits, tenants }).start();
   for (let app = 0; app < 8; app++) {
     const lines = Array.from(
       { length: 64 },
@@ -150,14 +153,18 @@ const CASES: readonly (readonly [
 
 for (const [name, limits, request, message] of CASES) {
   test(`${name} rejects ${request.query}`, async () => {
-    const served = await startServer(limits);
+    const overrides: Record<string, Partial<Limits>> = { [SINGLE_TENANT]: limits };
+    const served = await startServer({}, overrides);
     const error = await (async () => run(served, request))().catch((thrown: unknown) => thrown);
     assert.ok(error instanceof LimitExceeded, String(error));
     assert.equal(error.limit, name);
     assert.match(error.message, message);
     assert.ok(error.status >= 400 && error.status < 500, `status ${error.status}`);
-    const other = new InMemoryServer().start();
-    assert.equal((await run(await other, range('{app="a1"}'))).result.kind, "streams");
+    // The rejection leaves nothing behind that affects the next query.
+    overrides[SINGLE_TENANT] = {};
+    const { result } = await run(served, range('{app="a1"}'));
+    assert.equal(result.kind, "streams");
+    assert.equal(result.streams[0]?.entries.length, 64);
   });
 }
 
