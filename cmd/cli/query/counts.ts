@@ -5,6 +5,7 @@ import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { createLineCounter } from "../../../core/analysis/logfile/line-counter.ts";
 import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { Output, type OutputEntry } from "../../terminal/output.ts";
+import { hasColours } from "./input-file.ts";
 import type { InputFiles } from "./input-files.ts";
 
 type Counts = ReadonlyMap<string, number>;
@@ -34,8 +35,7 @@ export async function countLiteral(
   { inputs }: InputFiles,
 ): Promise<Counts | undefined> {
   const count = createLineCounter(literal, ignoresCase, bunSearch);
-  if (count === undefined || inputs.some(({ isPipe, wrapping }) => isPipe || wrapping.hasColours))
-    return undefined;
+  if (count === undefined || inputs.some(({ isPipe }) => isPipe)) return undefined;
   const counts = new Map(inputs.map(({ name }) => [name, 0]));
   for (const file of inputs) {
     const reader = await file.open();
@@ -45,7 +45,7 @@ export async function countLiteral(
         text !== undefined;
         text = await reader.nextUntimed()
       ) {
-        const lines = count(text);
+        const lines = hasColours(text) ? undefined : count(text);
         if (lines === undefined) return undefined;
         counts.set(file.name, counts.get(file.name)! + lines);
       }

@@ -16,6 +16,16 @@ const FILES: Readonly<Record<string, string>> = {
   "journal.log": 'May 14 09:30:07 web1 shop[12]: {"status":502}\n',
   "plain.log": "ERROR a boom <nil>\n",
   "colour.log": "\x1b[31merror\x1b[0m\x1b[1m: could not compile\x1b[0m\n",
+  "caret.log": "^[[31merror^[[0m: no linker\n",
+  "late.log": `${`${"waiting ".repeat(20)}\n`.repeat(8000)}\x1b[31merror\x1b[0m: no linker\n`,
+  "stern.log": 'web-5f7c9d8b6d-q2x4z app {"status":502}\nprod db-0 pg {"status":503}\n',
+  "docker.log": ['{"status":502}\n', "text\n", '{"cut']
+    .map((log) => `${JSON.stringify({ log, stream: "stdout" })}\n`)
+    .join(""),
+  "indented.json": [200, 502]
+    .map((status) => `${JSON.stringify({ status, ts: 1715679000 + status }, null, 2)}\n`)
+    .join(""),
+  "mixed.log": `ERROR in the first part\n${"appended later\r\n".replace(/./gs, "$&\0")}`,
   "pod.log": `${POD}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
 };
 const HOURLY = 'count_over_time({} |= "boom" [1h])';
@@ -47,6 +57,16 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],
   [["boom", "plain.log", "--step", "1m"], 0, /--step has no effect/],
   [["error: could", "colour.log", GATE], 1, FILES["colour.log"]!],
+  [["error: no", "caret.log", GATE], 1, /linker/],
+  [["error: no", "late.log", GATE], 1, /linker/],
+  [["-c", "error: no", "late.log"], 0, "1\n"],
+  [["-cE", "^error: n.", "late.log"], 0, "1\n"],
+  [["-c", "| json | status > 500", "stern.log"], 0, "2\n"],
+  [["-c", '| json | status > 500 | stream="stdout"', "docker.log"], 0, "1\n"],
+  [["-c", '| json | __error__=""', "docker.log"], 0, "3\n"],
+  [["-c", '| json | line_format "{{.log}}" | json | status="502"', "docker.log"], 0, "1\n"],
+  [["| json | status > 500", "indented.json", "-o", "jsonl", "-z", "UTC"], 0, /^.*09:38:22.*\n$/],
+  [["ERROR", "mixed.log", GATE], 3, /mixes UTF-16/],
   [["-iw", "ERROR", "colour.log", "-c"], 0, "1\n"],
   [["-E", "^error: c", "colour.log"], 0, FILES["colour.log"]!],
   [["error", "colour.log", "-o", "github"], 0, /^::error .*::error: could not compile\n$/],

@@ -1,13 +1,20 @@
 /** One input of a file query. It can be reopened, and tracks what is known about its timestamps. */
 
 import { createMemoryFile, spoolToTempFile } from "../../../adapters/disk/log-file.ts";
+import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { sampleWrapping, type Wrapping } from "../../../core/analysis/logfile/line-labels.ts";
 import type {
   LineTimestamper,
   TimestamperState,
 } from "../../../core/analysis/logfile/line-timestamper.ts";
-import { LogReader, type ReaderOptions } from "../../../core/analysis/logfile/log-reader.ts";
+import {
+  LogReader,
+  type ReaderOptions,
+  readBatches,
+} from "../../../core/analysis/logfile/log-reader.ts";
 import { scanTimeSpan, type TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
+import { COLOUR_STARTS } from "../../../core/analysis/logfile/unwrap.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { StreamId } from "../../../core/model/block.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import type { FileStream } from "../../../core/query/engine/files/file-reader.ts";
@@ -32,6 +39,7 @@ export class InputFile implements FileStream {
   readonly isForeign: boolean;
   readonly isEmpty: boolean;
   readonly isPipe: boolean;
+  readonly isMultiline: boolean;
   readonly wrapping: Wrapping;
   /** One clock per reader. Each records which timestamps were missing or guessed. */
   readonly clocks: LineTimestamper[];
@@ -52,6 +60,7 @@ export class InputFile implements FileStream {
     this.stream = options.stream;
     this.first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
     this.isEmpty = reader.head === undefined;
+    this.isMultiline = reader.isMultiline;
     this.isPipe = file.size === undefined;
     this.wrapping = sampleWrapping(reader.head ?? new Uint8Array(0));
     this.clocks = [reader.clock];
@@ -76,10 +85,6 @@ export class InputFile implements FileStream {
 
   get isAny(): boolean {
     return this.#options.isAny;
-  }
-
-  get isMultiline(): boolean {
-    return this.#options.reading.isMultiline === true;
   }
 
   get modifiedMs(): number {
@@ -144,6 +149,13 @@ export class InputFile implements FileStream {
     reader.close();
   }
 
+  /** Scans a plain file, which costs far less than searching through colours that it does not have. */
+  async mayHaveColours(): Promise<boolean> {
+    if (this.#file.openAt === undefined) return !this.isEmpty;
+    for await (const text of readBatches(this.#file)) if (hasColours(text)) return true;
+    return false;
+  }
+
   async span(): Promise<TimeSpan> {
     const reader = await this.open();
     try {
@@ -154,4 +166,10 @@ export class InputFile implements FileStream {
       reader.close();
     }
   }
+}
+
+const COLOUR_NEEDLES = COLOUR_STARTS.map(utf8);
+
+export function hasColours(text: Uint8Array): boolean {
+  return COLOUR_NEEDLES.some((needle) => bunSearch.indexOf(text, needle, 0) >= 0);
 }

@@ -18,6 +18,8 @@ export interface InputFilesOptions {
   readonly field?: string | undefined;
   /** Whether to join stack traces to the preceding line. */
   readonly isMultiline?: boolean;
+  /** Whether to join the lines of each indented JSON object. */
+  readonly joinsJson?: boolean;
   /** True for a metric query, which runs on all cores. */
   readonly isCounted?: boolean;
   /** Bytes read at a time, if not the default. */
@@ -116,7 +118,7 @@ export async function openLogs(
       READ_BYTES_MIN,
       Math.min(options.isCounted ? METRIC_READ_BYTES : READ_BYTES, bytesPerFile),
     );
-  const reading = { zone, layout, field, pieceBytes, isMultiline };
+  const reading = { zone, layout, field, pieceBytes, isMultiline, joinsJson: options.joinsJson };
   const inputs: InputFile[] = [];
   let binaries = 0;
   for (const { file, path } of files) {

@@ -34,7 +34,7 @@ import {
 import { guessedTimeRemarks, hasNoTimes, missingTimeRemarks } from "./timestamp-notes.ts";
 import type { UserQuery } from "./user-query.ts";
 import { isMetric } from "./user-query.ts";
-import { adaptToWrappedLogs } from "./wrapped-query.ts";
+import { adaptToWrappedLogs, parsesJson } from "./wrapped-query.ts";
 
 /** Returns the exit code. */
 export async function searchFiles(
@@ -57,6 +57,7 @@ export async function searchFiles(
     layout: flags.text("time-format"),
     field: flags.text("timestamp-field"),
     isMultiline: flags.on("multiline"),
+    joinsJson: !isPlainSearch(request.text, search) && parsesJson(userQuery.text),
     isCounted: isMetric(userQuery.text),
     // Warnings about missing lines are printed even with --quiet.
     onTrouble: warn,
@@ -73,13 +74,9 @@ export async function searchFiles(
     isMeasured: flags.on("stats"),
     onRemark: remark,
   };
-  const adapt = ({ inputs }: InputFiles): UserQuery => {
+  const adapt = ({ inputs }: InputFiles, mayHaveColours = true): UserQuery => {
     if (!isPlainSearch(request.text, search))
       return { ...userQuery, text: adaptToWrappedLogs(userQuery.text, inputs) };
-    // The first piece of a pipe may be a single line, which says little about the rest.
-    const mayHaveColours = inputs.some(
-      ({ wrapping, isPipe }) => wrapping.hasColours || (isPipe && !search.isRegex),
-    );
     return mayHaveColours
       ? { ...userQuery, text: `${selector} ${filtersThroughColours(request.text, search)}` }
       : userQuery;
@@ -93,7 +90,12 @@ export async function searchFiles(
     });
   const files = await openFiles(patterns, readOptions);
   const isCounted = flags.on("count") || flags.on("files-with-matches");
-  const adapted = adapt(files);
+  const isPlain = isPlainSearch(request.text, search);
+  const counts =
+    isCounted && isPlain && !NON_LITERAL_FLAGS.some(flags.given)
+      ? await countLiteral(request.text, search.ignoresCase, files)
+      : undefined;
+  const adapted = adapt(files, isPlain && counts === undefined && (await anyMayHaveColours(files)));
   const finish = (found: number, isComplete: boolean): number => {
     const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
     const showsTimes =
@@ -128,10 +130,6 @@ export async function searchFiles(
   });
   if (isCounted) {
     if (response.kind !== "lines") throw new UsageError("-c and -l do not apply to a metric query");
-    const isLiteral = isPlainSearch(request.text, search) && !NON_LITERAL_FLAGS.some(flags.given);
-    const counts = isLiteral
-      ? await countLiteral(request.text, search.ignoresCase, files)
-      : undefined;
     const found = await printCounts(counts ?? (await countEntries(response.lines, files)), {
       onlyNames: flags.on("files-with-matches"),
     });
@@ -236,6 +234,11 @@ async function follow(
     removeHandlers();
   }
   return 0;
+}
+
+async function anyMayHaveColours({ inputs }: InputFiles): Promise<boolean> {
+  for (const input of inputs) if (await input.mayHaveColours()) return true;
+  return false;
 }
 
 function wasFullyRead({ inputs, unread, skipped }: InputFiles): boolean {

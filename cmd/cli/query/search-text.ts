@@ -2,7 +2,7 @@
  * Converts search input to LogQL. The input is plain text, such as `connection refused`, or LogQL
  * without a selector.
  */
-import { ESCAPE_SEQUENCE } from "../../../core/analysis/logfile/unwrap.ts";
+import { COLOUR_STARTS, ESCAPE_SEQUENCE } from "../../../core/analysis/logfile/unwrap.ts";
 import { compileRegex } from "../../../core/lib/regex/regex.ts";
 import { ParseError } from "../../../core/logql/syntax/errors.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -154,18 +154,20 @@ function grepRegex(text: string): string {
 /** Filters that also find the words where colour codes interrupt them. */
 export function filtersThroughColours(text: string, search: TextSearch): string {
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
+  // The first filter is a cheap prefilter for the second.
+  const candidates = [buildRegex(text, search), ...COLOUR_STARTS.map(literalPattern)].join("|");
+  const prefilter = isInverted ? "" : `|~ ${JSON.stringify(candidates)} `;
   if (isRegex)
-    return /\\x1b|\\033/i.test(text) || text.includes("\x1b")
+    return /\\x1b|\\033|\\\^\\\[/i.test(text) || text.includes("\x1b")
       ? buildLineFilter(text, search)
-      : onUnwrappedText(buildLineFilter(text, search), [ESCAPE_SEQUENCE]);
+      : prefilter + onUnwrappedText(buildLineFilter(text, search), [ESCAPE_SEQUENCE]);
   const body = [...text].map(literalPattern).join(`(?:${ESCAPE_SEQUENCE})*`);
   const words = wholeWords ? `(?:^|\\W|${ESCAPE_SEQUENCE})${body}(?:\\W|$)` : body;
   const exact = JSON.stringify(ignoresCase ? `(?i)${words}` : words);
   if (isInverted) return `!~ ${exact}`;
-  // The first filter is a cheap prefilter for the second.
   return ignoresCase || text === ""
     ? `|~ ${exact}`
-    : `|= ${JSON.stringify(text)} or "\\x1b" |~ ${exact}`;
+    : `|= ${[text, ...COLOUR_STARTS].map((literal) => JSON.stringify(literal)).join(" or ")} |~ ${exact}`;
 }
 
 /** For literal text that found nothing and was probably meant as something else. */

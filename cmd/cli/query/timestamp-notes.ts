@@ -7,6 +7,9 @@ const GUESSES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
   abbreviation: (zone) =>
     `a zone abbreviation is ambiguous, so times were read as ${zone} (see --timezone)`,
   year: () => "dates have no year, so it was taken from the modification time",
+  date: () => "times have no date, so days were counted back from the modification time",
+  position: () =>
+    "the format is unknown, so the date that most lines have was used (see --time-format and --timestamp-field)",
   "day-order": () => "dates such as 01/04 were read month first (see --time-format)",
   "repeated-hour": (zone) =>
     `times in the hour that ${zone} repeats were placed by the order of the lines`,

@@ -5,6 +5,7 @@ import { BadRequest } from "../../model/errors.ts";
 import { DateParser, type DateParserOptions } from "./date-parser.ts";
 import type { DetectedTimeFormat } from "./detect-timestamp.ts";
 import { readLineField } from "./read-field.ts";
+import type { TimeCycle } from "./time-cycle.ts";
 import { findInJson, findInLogfmt, type TimestampTest } from "./time-fields.ts";
 import { createTimeParser, FORMAT_NAMES, type TimePrefixParser } from "./time-format.ts";
 import type { TimeGuess } from "./time-of-day-parser.ts";
@@ -23,13 +24,14 @@ const SECONDS_MIN = 1e9;
 export class ConfiguredTimestampFinder {
   seconds = 0;
   nanos = 0;
+  cycle: TimeCycle | undefined;
   readonly learnt: DetectedTimeFormat = {
     settled: undefined,
     csv: undefined,
     isDayFirst: undefined,
   };
   readonly repeatSeconds = 0;
-  readonly guesses: ReadonlySet<TimeGuess>;
+  readonly guesses: Set<TimeGuess>;
   readonly #field: string | undefined;
   readonly #read: TimePrefixParser;
 
@@ -88,6 +90,8 @@ export class ConfiguredTimestampFinder {
   #parse(time: string): boolean {
     const found = this.#read(time);
     if (found === undefined) return false;
+    this.cycle = found.cycle;
+    if (found.cycle === "day") this.guesses.add("date");
     const seconds = Math.floor(Number(found.ns / 1_000_000_000n));
     const nanos = Number(found.ns % 1_000_000_000n);
     this.seconds = nanos < 0 ? seconds - 1 : seconds;

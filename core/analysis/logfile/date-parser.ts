@@ -33,6 +33,8 @@ export interface DateParserOptions {
 
 export class DateParser extends TimeOfDayParser {
   shape: DateShape = "year-first";
+  /** Set if the last date had no year. */
+  cycle: "year" | undefined = undefined;
   /**
    * Whether 03/04/2023 is 3 April. It is learnt from the first unambiguous date; until then such
    * dates are rejected.
@@ -56,6 +58,7 @@ export class DateParser extends TimeOfDayParser {
     this.text = text;
     this.stop = stop;
     this.end = at;
+    this.cycle = undefined;
     const first = text[at]!;
     if (at >= stop) return false;
     if (isDigit(first)) return this.#readCachedMinute(at) || this.#readNumeric(at);
@@ -254,6 +257,7 @@ export class DateParser extends TimeOfDayParser {
   #inferYear(month: number, day: number, time: number): boolean {
     const { end } = this;
     this.guesses.add("year");
+    this.cycle = "year";
     // 29 February may be up to eight years back.
     for (let year = this.#referenceYear + 1; year > this.#referenceYear - 9; year--) {
       if (!isDate(year, month, day)) continue;
@@ -300,7 +304,7 @@ const DOT = 0x2e;
 const SLASH = 0x2f;
 
 /** The characters that may separate a date from its time. */
-const TIME_SEPARATORS = new Set([..."Tt :_-"].map((char) => char.charCodeAt(0)));
+const TIME_SEPARATORS = new Set([..."Tt :_-\t"].map((char) => char.charCodeAt(0)));
 const KLOG_LEVELS = new Set([..."IWEF"].map((char) => char.charCodeAt(0)));
 
 function isDateSeparator(byte: number | undefined): boolean {

@@ -1,8 +1,8 @@
 /**
  * Finds the timestamp of a line: at its start, in the brackets of an access log, in a JSON, logfmt
- * or CSV time field, or by a rule of `formats.ts`, but never in the message. The first lines of a
- * log determine the location and format, so that a date starting a continuation line is not
- * mistaken for a timestamp.
+ * or CSV time field, or by a rule of `formats.ts`, or else where most lines have one. The first
+ * lines of a log determine the location and format, so that a date starting a continuation line
+ * is not mistaken for a timestamp.
  */
 
 import { isDigit } from "../../lib/bytes/ascii.ts";
@@ -16,17 +16,21 @@ import {
   findCsvTimeColumn,
   findInJson,
   findInLogfmt,
+  isIndentedJson,
   type TimestampTest,
 } from "./time-fields.ts";
 import { isColon, type TimeGuess } from "./time-of-day-parser.ts";
+import { findAtPosition, learnTimePosition, type TimePosition } from "./time-position.ts";
 import { findDateStart } from "./timestamp-prefix.ts";
 import { unwrap } from "./unwrap.ts";
 
 /** The location of a timestamp in a line. "table" refers to the rules of `formats.ts`. */
-type TimeLocation = "start" | "brackets" | "json" | "logfmt" | "csv" | "table";
+type TimeLocation = "start" | "brackets" | "json" | "logfmt" | "csv" | "table" | "position";
 
 /** A format becomes the log's format if this fraction of the timestamped lines has it. */
 const MAJORITY_SHARE = 0.8;
+/** A format that only this fraction of all lines has may not be the format of the log. */
+const STRAY_SHARE = 0.05;
 /** An access log has its timestamp within this many bytes, after the address and user. */
 const BRACKETS_WITHIN = 200;
 
@@ -40,6 +44,8 @@ export interface DetectedTimeFormat {
     | undefined;
   readonly csv: CsvColumn | undefined;
   readonly isDayFirst: boolean | undefined;
+  readonly position?: TimePosition | undefined;
+  readonly isIndentedJson?: boolean;
 }
 
 const UNDETECTED = { settled: undefined, csv: undefined, isDayFirst: undefined };
@@ -49,18 +55,29 @@ export class TimestampDetector {
   #settled: DetectedTimeFormat["settled"];
   #location: TimeLocation = "start";
   #csv: CsvColumn | undefined;
-  readonly #referenceSeconds: number;
+  #position: TimePosition | undefined;
+  #isIndentedJson: boolean;
+  #isAtStart = true;
+  readonly #options: DateParserOptions;
 
   constructor(options: DateParserOptions, learnt: DetectedTimeFormat = UNDETECTED) {
     this.#date = new DateParser(options);
     this.#date.isDayFirst = learnt.isDayFirst;
-    this.#referenceSeconds = options.near;
+    this.#options = options;
+    this.#position = learnt.position;
+    this.#isIndentedJson = learnt.isIndentedJson ?? false;
     this.#settled = learnt.settled;
     this.#csv = learnt.csv;
   }
 
   get learnt(): DetectedTimeFormat {
-    return { settled: this.#settled, csv: this.#csv, isDayFirst: this.#date.isDayFirst };
+    return {
+      settled: this.#settled,
+      csv: this.#csv,
+      isDayFirst: this.#date.isDayFirst,
+      position: this.#position,
+      isIndentedJson: this.#isIndentedJson,
+    };
   }
 
   /** Unix seconds of the line that was found last, and the nanoseconds beyond them. */
@@ -70,6 +87,10 @@ export class TimestampDetector {
 
   get nanos(): number {
     return this.#date.nanos;
+  }
+
+  get cycle(): "year" | undefined {
+    return this.#date.cycle;
   }
 
   get repeatSeconds(): number {
@@ -84,6 +105,23 @@ export class TimestampDetector {
   learn(text: Uint8Array, starts: ArrayLike<number>, ends: ArrayLike<number>): void {
     if (starts.length === 0) return;
     this.#csv = findCsvTimeColumn(text, starts[0]!, ends[0]!);
+    const isAtStart = this.#isAtStart;
+    this.#isAtStart = false;
+    if (isAtStart) this.#isIndentedJson = isIndentedJson(text);
+    if (this.#vote(text, starts, ends) > starts.length * STRAY_SHARE || !isAtStart) return;
+    const lines = Array.from(starts, (start, row) => text.subarray(start, ends[row]));
+    const datedCount = lines.filter((line) => mayHaveTime(line, 0, line.length)).length;
+    if (datedCount > lines.length * STRAY_SHARE)
+      this.#position = learnTimePosition(lines, this.#options);
+    if (this.#position === undefined) return;
+    this.#settled = undefined;
+    this.#vote(text, starts, ends);
+    if (this.learnt.settled?.location === "position") this.#date.guesses.add("position");
+    else this.#position = undefined;
+  }
+
+  /** Settles on the format of the majority, and returns the number of lines with a timestamp. */
+  #vote(text: Uint8Array, starts: ArrayLike<number>, ends: ArrayLike<number>): number {
     const votes = new Map<string, number>();
     let timed = 0;
     let firstSeconds = Number.POSITIVE_INFINITY;
@@ -98,13 +136,16 @@ export class TimestampDetector {
       firstSeconds = Math.min(firstSeconds, this.seconds);
     }
     const [winner] = [...votes].sort(([, a], [, b]) => b - a);
-    if (winner === undefined || winner[1] < MAJORITY_SHARE * timed) return;
+    if (winner === undefined || winner[1] < MAJORITY_SHARE * timed) return timed;
     const [location, shape] = winner[0].split(" ") as [TimeLocation, DateShape];
     this.#settled = { location, shape, firstSeconds };
+    return timed;
   }
 
   /** True when the line has a time. */
   find(text: Uint8Array, start: number, end: number): boolean {
+    if (this.#isIndentedJson && text[start] === OPEN_BRACE)
+      return findInJson(text, start, Math.min(text.length, start + OBJECT_BYTES), this.#readValue);
     const settled = this.#settled;
     if (settled === undefined) return this.#findAnywhere(text, start, end);
     if (
@@ -120,7 +161,7 @@ export class TimestampDetector {
     const { seconds } = this;
     const isInLifetime =
       seconds >= settled.firstSeconds - DAY_SECONDS &&
-      seconds <= Math.max(this.#referenceSeconds, settled.firstSeconds) + DAY_SECONDS;
+      seconds <= Math.max(this.#options.near, settled.firstSeconds) + DAY_SECONDS;
     const isBareNumber = this.#location === "start" && this.#date.shape === "epoch";
     return (isInLifetime && !isBareNumber) || this.#findAt("table", text, start, end);
   }
@@ -171,6 +212,11 @@ export class TimestampDetector {
         return findInJson(text, start, end, this.#readValue);
       case "logfmt":
         return findInLogfmt(text, start, end, this.#readValue);
+      case "position":
+        return (
+          this.#position !== undefined &&
+          findAtPosition(text, start, end, this.#position, this.#readValue)
+        );
       case "table":
         return this.#findByFormatTable(fromUtf8(text, start, end));
       case "csv":
@@ -196,7 +242,15 @@ export class TimestampDetector {
 }
 
 /** In order of precedence: a JSON or CSV time field wins over the start of the line. */
-const LOCATIONS: readonly TimeLocation[] = ["csv", "json", "start", "logfmt", "table", "brackets"];
+const LOCATIONS: readonly TimeLocation[] = [
+  "csv",
+  "json",
+  "start",
+  "logfmt",
+  "table",
+  "brackets",
+  "position",
+];
 const MESSAGE_LOCATIONS: readonly TimeLocation[] = ["json", "start", "logfmt", "brackets"];
 
 /** Whether the line has `0:00` or a long number. Most lines without a time fail here, before any string is made. */
@@ -216,5 +270,8 @@ function mayHaveTime(text: Uint8Array, start: number, end: number): boolean {
   return false;
 }
 
+/** How much of an indented JSON object is searched. */
+const OBJECT_BYTES = 1 << 16;
+const OPEN_BRACE = 0x7b;
 const OPEN = 0x5b;
 const SLASH = 0x2f;

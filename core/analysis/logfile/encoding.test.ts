@@ -57,3 +57,11 @@ test("a short first line of a pipe does not wait for more", async () => {
   await asUtf8({ read, close: () => {} });
   assert.equal(reads, 1);
 });
+
+test("a CR before the first LF does not make CR the line ending, wherever a read ends", async () => {
+  for (const text of ["first\r\na\rb\r\n", `${"10%\r".repeat(400)}done\na\rb\n`])
+    for (const readSize of [1, 6, 1024]) assert.equal(await decode(utf8(text), readSize), text);
+  assert.ok(
+    (await decode(utf8(`${"10%\r".repeat(20_000)}done\na\rb\n`), 999)).endsWith("\na\rb\n"),
+  );
+});

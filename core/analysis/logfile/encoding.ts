@@ -7,6 +7,11 @@ import type { ByteStream } from "../../ports/log-file.ts";
 
 export type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
+export interface TextStream extends ByteStream {
+  /** Whether single-byte text has been found in what is read as UTF-16. */
+  readonly isMixed?: boolean;
+}
+
 /** The number of bytes inspected. */
 const HEAD_BYTES = 1024;
 /**
@@ -32,17 +37,15 @@ export function detectEncoding(head: Uint8Array): { encoding: Encoding; mark: nu
 }
 
 /** Returns the stream as UTF-8 without a byte order mark. */
-export async function asUtf8(stream: ByteStream): Promise<ByteStream> {
-  const head = new Uint8Array(HEAD_BYTES);
+export async function asUtf8(stream: ByteStream): Promise<TextStream> {
+  const head = new Uint8Array(READ_BYTES);
   let size = 0;
-  // A pipe may deliver single bytes. Stop at the end of input, and do not wait past a short first
-  // line.
-  while (
-    size < 4 &&
-    !(size > 1 && head[size - 1] === NEWLINE && !head.subarray(0, size).includes(0))
-  ) {
+  let hasNewline = false;
+  // The result must not depend on where a read ends, but a pipe may pause after its first line.
+  while (size < head.length && !(hasNewline && (size >= 4 || isShortLine(head, size)))) {
     const count = await stream.read(head.subarray(size));
     if (count === 0) break;
+    hasNewline ||= head.subarray(size, size + count).includes(NEWLINE);
     size += count;
   }
   const { encoding, mark } = detectEncoding(head.subarray(0, size));
@@ -54,15 +57,20 @@ export async function asUtf8(stream: ByteStream): Promise<ByteStream> {
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 
+function isShortLine(head: Uint8Array, size: number): boolean {
+  return size > 1 && head[size - 1] === NEWLINE && !head.subarray(0, size).includes(0);
+}
+
 /** Whether lines end in CR alone, as on classic Mac OS or in a redrawn progress bar. */
 function hasCrLineEndings(head: Uint8Array): boolean {
   return head.includes(RETURN) && !head.includes(NEWLINE);
 }
 
-/** Converts CR and CRLF to LF. */
+/** Converts CR and CRLF to LF, until an LF alone shows that the CRs were a progress bar. */
 class NewlineNormalizer implements ByteStream {
   readonly #stream: ByteStream;
   #isAfterReturn = false;
+  #hasNewlines = false;
 
   constructor(stream: ByteStream) {
     this.#stream = stream;
@@ -83,8 +91,9 @@ class NewlineNormalizer implements ByteStream {
           this.#isAfterReturn = false;
           continue;
         }
-        this.#isAfterReturn = byte === RETURN;
-        into[kept++] = byte === RETURN ? NEWLINE : byte;
+        this.#hasNewlines ||= byte === NEWLINE;
+        this.#isAfterReturn = byte === RETURN && !this.#hasNewlines;
+        into[kept++] = this.#isAfterReturn ? NEWLINE : byte;
       }
       if (kept > 0) return kept;
     }
@@ -125,7 +134,8 @@ class PrefixedStream implements ByteStream {
 const READ_BYTES = 1 << 16;
 
 /** Converts UTF-16 to UTF-8. */
-class Utf16Transcoder implements ByteStream {
+class Utf16Transcoder implements TextStream {
+  isMixed = false;
   readonly #stream: ByteStream;
   readonly #decoder: TextDecoder;
   readonly #encoder = new TextEncoder();
@@ -146,6 +156,7 @@ class Utf16Transcoder implements ByteStream {
     while (this.#ready.length === 0 && !this.#isEof) {
       const size = await this.#stream.read(this.#input);
       this.#isEof = size === 0;
+      this.isMixed ||= hasAsciiLine(this.#input.subarray(0, size));
       const text = this.#decoder.decode(this.#input.subarray(0, size), { stream: !this.#isEof });
       this.#ready = this.#encoder.encode(text);
     }
@@ -158,4 +169,14 @@ class Utf16Transcoder implements ByteStream {
   close(): void {
     this.#stream.close();
   }
+}
+
+/** The bytes of Chinese text in UTF-16 may be printable too, but do not form words. */
+function hasAsciiLine(bytes: Uint8Array): boolean {
+  for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) {
+    if (bytes[at - 1] === 0 || bytes[at + 1] === 0) continue;
+    const before = String.fromCharCode(...bytes.subarray(Math.max(0, at - 80), at));
+    if (/[ -~]{4}\r$|(?:[a-z]{4}|[A-Z]{4}|\d\d)[:\]]? [ -~]{4,}$/.test(before)) return true;
+  }
+  return false;
 }

@@ -3,9 +3,10 @@ import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import { LEVEL_FORMATS, STEP_MARKERS, TIME_FORMATS, WRAPPERS } from "./formats.ts";
-import { stepsAfter } from "./line-labels.ts";
+import { LineLabels, stepsAfter } from "./line-labels.ts";
 import { LineBounds } from "./line-splitter.ts";
 import { LineTimestamper, type TimestampOptions } from "./line-timestamper.ts";
+import { LogReader } from "./log-reader.ts";
 import { messageLevel } from "./message-level.ts";
 import { unwrap } from "./unwrap.ts";
 
@@ -134,6 +135,18 @@ test("fields decide the level, inside any wrapper and with colours anywhere", ()
     "<warn>  no info": "warn",
     "sent ALERT <error>0</error> to error/": "",
     '{"msg":"no info","id":1,"level":"error"},': "error",
+    "[trace=1f] [ERROR] x": "error",
+    "[Debug Worker] WARN x": "warn",
+    "[info] got ERROR from x": "info",
+    "info: got ERROR from x": "info",
+    "GET /a?b=1&result=error HTTP/1.1": "",
+    "  0 Warning(s)": "",
+    "  2 Error(s)": "error",
+    '{"msg":"added the error page","error":null}': "",
+    '{"msg":"no info","type":"error"}': "error",
+    '{"msg":"no info","error":"refused"}': "error",
+    '{"msg":"09:30:07 ERROR x"}': "error",
+    "^[[1m^[[91merror[E1]^[[0m: x": "error",
     "SEVERE x": "error",
     "error  | x": "error",
     "a severe case of log.error(x)": "",
@@ -168,6 +181,10 @@ test("a leading level field gives the level that parsing the whole line gives", 
     // A leading space keeps a line off the fast path.
     for (const line of [json, logfmt])
       assert.equal(messageLevel(line), messageLevel(` ${line}`), line);
+    const bounds = new LineBounds();
+    bounds.split(utf8(json));
+    const { symbols } = new LineLabels().column(utf8(json), bounds);
+    assert.equal(symbols[1] ?? "", messageLevel(` ${json}`), json);
   }
 });
 
@@ -197,4 +214,72 @@ test("steps and a repeated hour do not depend on batch boundaries or skipped lin
       found.filter((_, row) => keeps(row)),
     );
   }
+});
+
+test("the position or field of a timestamp is learnt, but a date in a message is not", () => {
+  for (const format of [
+    (time: string, word: string) => `db-0 ${word} ${time} x`,
+    (time: string, word: string) => `${[...word].join(" ")} {1} [${time}] x`,
+    (time: string, word: string) =>
+      `{"a":"${word}","expires":"2020-01-01 00:00:00","b":{"began":"${time}"}}`,
+    (time: string, word: string) => `a=${word} created_at=${Date.parse(`${time}Z`)}`,
+  ]) {
+    const times = ["07", "08", "09"].map((second) => `2024-05-14T09:30:${second}`);
+    const lines = times.map((time, row) => format(time, "abc".slice(row)));
+    assert.deepEqual(read(lines).times, times);
+    assert.deepEqual(read(lines).guesses, ["position"]);
+  }
+  for (const lines of [
+    ["a", "built on 2024-05-14 09:30:07", "b"],
+    ["next run: 2031-05-14 09:30:07"],
+    ["-rw-r--r-- 1 a a 5 May 14 09:30 a.txt"],
+  ])
+    assert.equal(read(lines).times[0], "2024-11-01T00:00:00", lines.join());
+});
+
+test("a missing year or date is counted back from the last line", async () => {
+  const readDates = async (lines: string[], layout?: string) => {
+    const bytes = utf8(`${lines.join("\n")}\n`);
+    const open = async () => {
+      let at = 0;
+      const read = (into: Uint8Array) => {
+        const part = bytes.subarray(at, at + into.length);
+        into.set(part);
+        at += part.length;
+        return part.length;
+      };
+      return { read, close() {} };
+    };
+    const file = {
+      name: "a",
+      modifiedMs: Date.parse("2025-03-01T11:00Z"),
+      size: bytes.length,
+      open,
+    };
+    const reader = await LogReader.open(file, { zone: "UTC", layout, pieceBytes: 40 });
+    const dates: string[] = [];
+    const bounds = new LineBounds();
+    for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
+      bounds.split(text);
+      const times = new BigInt64Array(bounds.count);
+      new LineTimestamper(reader.clock.state).fill(text, bounds, times);
+      for (const time of times)
+        dates.push(new Date(Number(time / 1_000_000n)).toISOString().slice(2, 10));
+    }
+    return dates.join(" ");
+  };
+  const syslog = (...days: string[]) => readDates(days.map((day) => `${day} 10:00:00 x`));
+  assert.equal(
+    await syslog("Feb  1", "Jun  1", "Nov  1", "Feb  2"),
+    "24-02-01 24-06-01 24-11-01 25-02-02",
+  );
+  // Rotated files that were concatenated newest first.
+  assert.equal(await syslog("Feb 20", "Jan  2", "Dec  1"), "25-02-20 25-01-02 24-12-01");
+  assert.equal(
+    await readDates(
+      ["22:00:00", "09:00:00", "23:59:58", "00:00:01", "23:59:59", "08:00:00"],
+      "15:04:05",
+    ),
+    "25-02-27 25-02-28 25-02-28 25-03-01 25-02-28 25-03-01",
+  );
 });

@@ -19,6 +19,9 @@ export interface Wrapper {
 
 const TIME = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
 
+/** A character of the suffixes that Kubernetes generates for pod names. */
+const POD_HASH = "[bcdfghj-np-tv-xz24-9]";
+
 /** From the outside in: a line may have several. */
 export const WRAPPERS: readonly Wrapper[] = [
   {
@@ -33,6 +36,12 @@ export const WRAPPERS: readonly Wrapper[] = [
     prefix: String.raw`\[pod/([\w.-]{1,253})/([\w.-]{1,63})\] `,
     groups: ["pod", "container"],
     sample: "[pod/web-7d9c/app] 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "stern, pod of a deployment",
+    prefix: String.raw`([a-z][a-z\d-]{0,62}-${POD_HASH}{8,10}-${POD_HASH}{5}) ([a-z][a-z\d-]{0,62}) `,
+    groups: ["pod", "container"],
+    sample: "web-5f7c9d8b6d-q2x4z app 2024-05-14T09:30:07Z ready",
   },
   // The replica number tells a container from the first column of a table.
   {
@@ -98,8 +107,10 @@ export const WRAPPERS: readonly Wrapper[] = [
   },
 ];
 
-/** What syslog and journalctl put before a message, for RegExp and RE2. It is skipped only to parse JSON. */
-export const SYSLOG_HEADER = String.raw`(?:[A-Z][a-z]{2} [ \d]\d [\d:.]{8,15} )?[\w.-]{1,253} [\w./-]{1,64}\[\d{1,10}\]: `;
+const SYSLOG_HEADER = String.raw`(?:[A-Z][a-z]{2} [ \d]\d [\d:.]{8,15} )?[\w.-]{1,253} [\w./-]{1,64}\[\d{1,10}\]: `;
+const STERN_HEADER = String.raw`(?:[a-z][a-z\d-]{0,62} )?[a-z][a-z\d]{0,62}-[a-z\d.-]{1,100} [a-z][a-z\d-]{0,62} `;
+/** Prefixes that look too much like text to be skipped except before JSON, for RegExp and RE2. */
+export const JSON_HEADER = `(?:${SYSLOG_HEADER}|${STERN_HEADER})`;
 
 /** A line that begins or ends a step of a CI job. */
 export interface StepMarker {
@@ -224,6 +235,16 @@ export const TIME_FORMATS: readonly TimeFormat[] = [
     sample: "E, [2024-05-14T09:30:07.123456 #12] ERROR -- : x",
   },
   {
+    name: "Rails",
+    pattern: /^Started [A-Z]{3,7} "\S*" for \S+ at (.{19,30})/,
+    sample: 'Started GET "/" for ::1 at 2024-05-14 09:30:07 +0000',
+  },
+  {
+    name: "MySQL slow query log",
+    pattern: /^# Time: (\S{19,40})/,
+    sample: "# Time: 2024-05-14T09:30:07.000001Z",
+  },
+  {
     name: "Redis",
     pattern: /^\d{1,10}:[MSCX] (.{20,24})/,
     sample: "1:M 14 May 2024 09:30:07.123 * Ready",
@@ -289,6 +310,9 @@ const LETTERS: Readonly<Record<string, string>> = {
   F: "fatal",
 };
 const SYSLOG = ["fatal", "critical", "critical", "error", "warn", "info", "info", "debug"];
+const SYSLOG_NAMES = ["emerg", "alert", "crit", "err", "warn", "notice", "info", "debug"];
+const FACILITY = "(?:kern|user|mail|daemon|auth|authpriv|syslog|lpr|news|uucp|cron|ftp|local[0-7])";
+const byPriorityName = (name: string) => SYSLOG[SYSLOG_NAMES.indexOf(name)];
 const PINO = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
 const byLetter = (code: string) => LETTERS[code];
 const byPriority = (code: string) => SYSLOG[Number(code) % 8];
@@ -327,6 +351,46 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     sample: ['{"short_message":"no info","level":3}', "error"],
   },
   {
+    name: "Nextcloud",
+    isJson: true,
+    pattern: /^\{"reqId":"[^"]*","level":([0-4]),/,
+    level: (code) => PINO[Number(code) + 2],
+    sample: ['{"reqId":"x","level":2,"message":"no info"}', "warn"],
+  },
+  {
+    name: "Serilog's compact JSON, which omits the default level",
+    isJson: true,
+    pattern: /^\{"@t": ?"[^"]*", ?"(@mt?)":/,
+    level: () => "info",
+    sample: ['{"@t":"x","@m":"error"}', "info"],
+  },
+  {
+    name: "BusyBox, OpenWrt",
+    pattern: new RegExp(
+      String.raw`^[A-Z][a-z]{2} [\w :]{11,20} (?:\S{1,64} )?${FACILITY}\.(${SYSLOG_NAMES.join("|")})(?:ing)? `,
+    ),
+    level: byPriorityName,
+    sample: ["May 14 09:30:07 router user.warn app: no info", "warn"],
+  },
+  {
+    name: "dmesg -x",
+    pattern: new RegExp(`^${FACILITY} {0,3}:(${SYSLOG_NAMES.join("|")}) {0,3}: `),
+    level: byPriorityName,
+    sample: ["kern  :crit  : [1.5] no info", "critical"],
+  },
+  {
+    name: "CUPS",
+    pattern: /^([XACEWNIDd]) \[\d\d\/[A-Z][a-z]{2}\/\d{4}:/,
+    level: (code) => SYSLOG["XACEWNID".indexOf(code.toUpperCase())],
+    sample: ["W [14/May/2024:09:30:07 +0000] no info", "warn"],
+  },
+  {
+    name: "MongoDB before 4.4",
+    pattern: /^([DIWEF])[1-5]? {1,2}(?:[A-Z_]{3,12}|-) {1,9}\[/,
+    level: byLetter,
+    sample: ["W  NETWORK  [conn1] no info", "warn"],
+  },
+  {
     name: ".NET console",
     pattern: /^(?:\d[\d :.+TZ-]{7,34})?(fail|crit): [\w.+`]{1,200}\[\d/,
     level: (code) => (code === "fail" ? "error" : "critical"),
@@ -360,7 +424,7 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
   },
   {
     name: "logcat",
-    pattern: /^\d\d-\d\d \S{12}(?: {1,6}\d{1,7}){0,2} ([VDIWEF])[ /]/,
+    pattern: /^\d\d-\d\d \S{12,18}(?: {1,6}\w{2,16})??(?: {1,6}\d{1,7}){0,2} ([VDIWEF])[ /]/,
     level: byLetter,
     sample: ["05-14 09:30:07.123  12  34 W Shop: x", "warn"],
   },

@@ -5,8 +5,8 @@ import { DETECTED_LEVEL } from "../../model/levels.ts";
 import { MetadataBuilder } from "../../model/metadata-builder.ts";
 import { STEP_MARKERS, WRAPPERS } from "./formats.ts";
 import { type Rows, rowTexts } from "./line-splitter.ts";
-import { messageLevel } from "./message-level.ts";
-import { JSON_PREFIX, type Unwrapped, unwrap } from "./unwrap.ts";
+import { createJsonLevelReader, messageLevel } from "./message-level.ts";
+import { DOCKER_START, JSON_PREFIX, stripColours, type Unwrapped, unwrap } from "./unwrap.ts";
 
 export const LINE_LABELS: readonly string[] = [
   DETECTED_LEVEL,
@@ -75,12 +75,28 @@ export class LineLabels {
 
   column(text: Uint8Array, rows: Rows): MetadataColumn {
     const column = new MetadataBuilder();
-    this.read(text, rows, ({ message, labels }) => {
+    const addRow = ({ message, labels }: Unwrapped) => {
       const level = messageLevel(message);
       if (level !== "") column.add(DETECTED_LEVEL, level);
       for (const [name, value] of labels) column.add(name, value);
       column.endRow();
-    });
+    };
+    const { starts, ends, count } = rows;
+    const readLevel = createJsonLevelReader(text);
+    if (this.state.hasSteps || count === 0 || readLevel(starts[0]!, ends[0]!) === undefined) {
+      this.read(text, rows, addRow);
+      return column.build();
+    }
+    // Fast path: a JSON line has no wrapper, and need not be decoded.
+    for (let row = 0; row < count; row++) {
+      const level = readLevel(starts[row]!, ends[row]!);
+      if (level === undefined) {
+        addRow(unwrap(fromUtf8(text, starts[row]!, ends[row]!)));
+      } else {
+        column.add(DETECTED_LEVEL, level);
+        column.endRow();
+      }
+    }
     return column.build();
   }
 }
@@ -110,9 +126,9 @@ export function stepsAfter(open: readonly string[], lines: string): readonly str
   return steps;
 }
 
-/** The colours and wrappers detected at the start of a log. */
+/** The wrappers detected at the start of a log. */
 export interface Wrapping {
-  readonly hasColours: boolean;
+  readonly isDocker: boolean;
   readonly hasPrefixes: boolean;
   readonly labels: ReadonlySet<string>;
 }
@@ -127,7 +143,7 @@ export function sampleWrapping(head: Uint8Array): Wrapping {
   const hasPrefixes =
     labels.size > 0 ||
     lines.some(({ time }) => time !== undefined) ||
-    sample.split("\n").some((line) => PREFIXED.test(line) && line.includes("{"));
+    sample.split("\n").some((line) => line.includes("{") && PREFIXED.test(stripColours(line)));
   if (ANY_HINT.test(sample)) labels.add("step");
-  return { hasColours: head.includes(0x1b), hasPrefixes, labels };
+  return { isDocker: sample.startsWith(DOCKER_START), hasPrefixes, labels };
 }

@@ -4,11 +4,13 @@
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
-import { loadZone, UTC } from "../../lib/go/zone.ts";
+import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
+import { DAY_SECONDS } from "./calendar.ts";
 import { ConfiguredTimestampFinder } from "./configured-timestamp.ts";
 import { type DetectedTimeFormat, TimestampDetector } from "./detect-timestamp.ts";
 import { type LabelState, LineLabels } from "./line-labels.ts";
-import type { Rows } from "./line-splitter.ts";
+import { LineBounds, type Rows } from "./line-splitter.ts";
+import { addCycles, countCycles, type TimeCycle } from "./time-cycle.ts";
 import { findCsvTimeColumn } from "./time-fields.ts";
 import type { TimeGuess } from "./time-of-day-parser.ts";
 
@@ -33,6 +35,8 @@ export interface TimestamperState {
   readonly isKnown: boolean;
   readonly before: UnixTime;
   readonly labels?: LabelState;
+  /** Whether the order of the lines gives a timestamp its missing year or date. */
+  readonly followsCycles?: boolean;
 }
 
 export interface UnixTime {
@@ -43,24 +47,34 @@ export interface UnixTime {
 
 /** A smaller step backwards is reordering, not the end of daylight saving time. */
 const JITTER_SECONDS = 60;
+/** A longer gap between lines without a year is more likely a step backwards. */
+const GAP_SECONDS_MAX = 200 * DAY_SECONDS;
 const NEWLINE = 10;
 
 export class LineTimestamper {
   /** The number of lines without a timestamp seen by `fill`, excluding blank and indented ones. */
   untimed = 0;
+  /** Set if the first timestamp lacks its year or date. */
+  cycle: TimeCycle | undefined;
   /** CI steps carry over between lines as timestamps do, so both advance together. */
   readonly labels: LineLabels;
-  /** How far `#resolveRepeatedHour` has scanned the current buffer, and the timestamp there. */
+  /** How far `#resolveByOrder` has scanned the current buffer, and the timestamp there. */
   #cursor: { at: number; time: UnixTime } | undefined;
   readonly #rules: TimestampOptions;
   readonly #finder: TimestampDetector | ConfiguredTimestampFinder;
+  readonly #zone: Zone;
+  #followsCycles: boolean;
+  #isIndentedJson: boolean;
   #isKnown: boolean;
   #before: UnixTime;
 
-  constructor({ rules, learnt, isKnown, before, labels }: TimestamperState) {
+  constructor({ rules, learnt, isKnown, before, labels, followsCycles = false }: TimestamperState) {
     this.labels = new LineLabels(labels);
     const options = { zone: loadZone(rules.zone) ?? UTC, near: rules.near };
     this.#rules = rules;
+    this.#zone = options.zone;
+    this.#followsCycles = followsCycles;
+    this.#isIndentedJson = learnt.isIndentedJson === true;
     this.#finder =
       (rules.layout ?? rules.field) === undefined
         ? new TimestampDetector(options, learnt)
@@ -84,6 +98,7 @@ export class LineTimestamper {
       isKnown: this.#isKnown,
       before: this.#before,
       labels: this.labels.state,
+      followsCycles: this.#followsCycles,
     };
   }
 
@@ -111,7 +126,35 @@ export class LineTimestamper {
       if (!this.#finder.find(text, starts[row]!, ends[row]!)) continue;
       this.#isKnown = true;
       this.#before = copyTime(this.#finder);
+      this.cycle = this.#finder.cycle;
     }
+    this.#isIndentedJson = this.#finder.learnt.isIndentedJson === true;
+  }
+
+  /**
+   * Reads the log ahead to count its years or days, and moves the first timestamp back so that the
+   * last one is near the reference time. A log that is out of order is left as it is.
+   */
+  async countBack(batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+    const { cycle } = this;
+    if (cycle === undefined) return;
+    const finder = this.#finder;
+    const bounds = new LineBounds();
+    const { seconds: first, nanos } = this.#before;
+    let previous = first;
+    let count = 0;
+    for await (const text of batches) {
+      bounds.split(text);
+      for (let row = 0; row < bounds.count; row++) {
+        if (!finder.find(text, bounds.starts[row]!, bounds.ends[row]!) || !finder.cycle) continue;
+        count = countCycles(cycle, finder.seconds, previous);
+        const seconds = addCycles(cycle, finder.seconds, count, this.#zone);
+        if (seconds - previous > GAP_SECONDS_MAX) return;
+        previous = seconds;
+      }
+    }
+    this.#followsCycles = count !== 0 || cycle === "day";
+    this.#before = { seconds: addCycles(cycle, first, -count, this.#zone), nanos };
   }
 
   /**
@@ -135,7 +178,7 @@ export class LineTimestamper {
         continue;
       }
       if (this.#finder.find(text, start, ends[row]!)) {
-        column.set(this.#resolveRepeatedHour(text, start));
+        column.set(this.#resolveByOrder(text, start));
         if (own !== undefined) own[row] = 1;
       } else {
         if (!isContinuation(text[start]) && !this.#isHeader(text, start, ends[row]!))
@@ -149,7 +192,9 @@ export class LineTimestamper {
 
   /** Whether a line starts a new event, as opposed to continuing one like a stack trace. */
   startsEvent(text: Uint8Array, start: number, end: number): boolean {
-    return this.#isKnown ? this.#finder.find(text, start, end) : !isContinuation(text[start]);
+    return this.#isKnown && !this.#isIndentedJson
+      ? this.#finder.find(text, start, end)
+      : !isContinuation(text[start]);
   }
 
   /** Advances past a buffer. Call it before processing the next. */
@@ -158,23 +203,29 @@ export class LineTimestamper {
     if (!this.#isKnown) return;
     this.#cursor = undefined;
     const start = this.#findPreviousTimestamp(text, text.length, 0);
-    if (start >= 0) this.#before = copyTime(this.#resolveRepeatedHour(text, start));
+    if (start >= 0) this.#before = copyTime(this.#resolveByOrder(text, start));
   }
 
   /**
    * Returns the timestamp just found in the line at `start`. In the hour that daylight saving time
-   * repeats, the order of all lines decides, including those that a filter skipped.
+   * repeats, and without a year or date, the order of all lines decides,
+   * including those that a filter skipped.
    */
-  #resolveRepeatedHour(text: Uint8Array, start: number): UnixTime {
+  #resolveByOrder(text: Uint8Array, start: number): UnixTime {
     const times = this.#finder;
-    if (times.repeatSeconds === 0) return times;
+    if (times.repeatSeconds === 0 && !this.#followsCycles) return times;
     this.#cursor ??= { at: 0, time: this.#before };
     const cursor = this.#cursor;
     while (cursor.at <= start) {
       const newline = text.indexOf(NEWLINE, cursor.at);
       const end = newline < 0 ? text.length : newline;
       if (times.find(text, cursor.at, end)) {
-        const { seconds, nanos, repeatSeconds } = times;
+        const { nanos, repeatSeconds, cycle } = times;
+        let { seconds } = times;
+        if (this.#followsCycles && cycle !== undefined) {
+          const count = countCycles(cycle, seconds, cursor.time.seconds);
+          seconds = addCycles(cycle, seconds, count, this.#zone);
+        }
         const isSecondPass = seconds < cursor.time.seconds - JITTER_SECONDS;
         cursor.time = { seconds: isSecondPass ? seconds + repeatSeconds : seconds, nanos };
       }
@@ -192,7 +243,7 @@ export class LineTimestamper {
 
   #inheritTimestamp(text: Uint8Array, start: number, scannedTo: number, column: TimeColumn): void {
     const found = this.#findPreviousTimestamp(text, start, scannedTo);
-    if (found >= 0) column.set(this.#resolveRepeatedHour(text, found));
+    if (found >= 0) column.set(this.#resolveByOrder(text, found));
   }
 
   /** Finds the last time in the lines before `end` that begin at or after `from`: where its line starts, or −1. */

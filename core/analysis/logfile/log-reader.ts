@@ -1,12 +1,14 @@
 /** Reads a log file in batches of whole lines, and tracks their timestamps. */
-import type { ByteStream, LogFile } from "../../ports/log-file.ts";
-import { asUtf8 } from "./encoding.ts";
+import type { LogFile } from "../../ports/log-file.ts";
+import { DAY_SECONDS } from "./calendar.ts";
+import { asUtf8, type TextStream } from "./encoding.ts";
 import { LineBounds, LineSplitter } from "./line-splitter.ts";
 import {
   LineTimestamper,
   type TimestamperState,
   type TimestampOptions,
 } from "./line-timestamper.ts";
+import { isIndentedJson } from "./time-fields.ts";
 
 /** The number of lines used to detect the timestamp format. */
 const LEARN_LINES = 500;
@@ -15,12 +17,16 @@ const PREAMBLE_LINES = 5000;
 const PROBE_LINES = 50;
 const HEAD_BYTES = 1024;
 const TAIL_BYTES = 1 << 16;
+const SCAN_BYTES = 1 << 20;
+const COMPRESSION_RATIO = 10;
 const NEWLINE = 10;
 
 export interface ReaderOptions extends Omit<TimestampOptions, "near"> {
   readonly pieceBytes: number;
   /** Keeps continuation lines in the same batch as their first line. */
   readonly isMultiline?: boolean;
+  /** Turns `isMultiline` on for a log of indented JSON objects. */
+  readonly joinsJson?: boolean | undefined;
   /** The timestamp state from an earlier read of the same log. */
   readonly clock?: TimestamperState | undefined;
 }
@@ -28,7 +34,7 @@ export interface ReaderOptions extends Omit<TimestampOptions, "near"> {
 export class LogReader {
   readonly file: LogFile;
   readonly clock: LineTimestamper;
-  readonly #stream: ByteStream;
+  readonly #stream: TextStream;
   readonly #splitter: LineSplitter;
   /** Whether the first bytes contain NUL. */
   isBinary = false;
@@ -36,16 +42,16 @@ export class LogReader {
   hasInvalidUtf8 = false;
   #first: Uint8Array | undefined;
   #batch: Uint8Array | undefined;
-  readonly #isMultiline: boolean;
+  isMultiline: boolean;
   readonly #tail = new Uint8Array(TAIL_BYTES);
   #tailSize = 0;
 
   private constructor(
     file: LogFile,
-    stream: ByteStream,
+    stream: TextStream,
     { zone, layout, field, pieceBytes, isMultiline = false, clock }: ReaderOptions,
   ) {
-    this.#isMultiline = isMultiline;
+    this.isMultiline = isMultiline;
     this.file = file;
     const near = Math.floor(file.modifiedMs / 1000);
     this.clock =
@@ -64,6 +70,13 @@ export class LogReader {
       reader.#first = await reader.#splitter.next();
       if (!reader.clock.isKnown) reader.#learn(reader.#first, LEARN_LINES);
       if (!reader.clock.isKnown) reader.#learn(reader.#first, PREAMBLE_LINES);
+      if (reader.#first !== undefined) {
+        if (options.joinsJson && isIndentedJson(reader.#first)) reader.isMultiline = true;
+        if (reader.#maySpanCycles(reader.#first))
+          await reader.clock.countBack(
+            file.size === undefined ? [reader.#first] : readBatches(file),
+          );
+      }
       reader.isBinary = reader.#first?.subarray(0, HEAD_BYTES).includes(0) ?? false;
       reader.hasInvalidUtf8 = !reader.isBinary && !isUtf8(reader.#first);
       return reader;
@@ -119,6 +132,9 @@ export class LogReader {
       ...(fault === undefined
         ? []
         : [`${this.file.name} is truncated or damaged (${fault}): it was read up to that point`]),
+      ...(this.#stream.isMixed
+        ? [`${this.file.name} mixes UTF-16 with another encoding: some of its lines are unreadable`]
+        : []),
       ...(cutLines === 0
         ? []
         : [`${this.file.name} has lines of more than 64 MiB: they were read in parts`]),
@@ -136,7 +152,7 @@ export class LogReader {
     if (!this.clock.isKnown) this.#learn(batch, PROBE_LINES);
     if (batch !== undefined) this.clock.labels.probe(batch);
     this.#batch = batch;
-    if (!this.#isMultiline || batch === undefined || this.#splitter.isEof) return batch;
+    if (!this.isMultiline || batch === undefined || this.#splitter.isEof) return batch;
     const last = findLastEventStart(batch, this.clock);
     if (last === 0 && batch.length >= EVENT_BYTES_MAX) return batch;
     this.#splitter.unread(batch.length - last);
@@ -146,6 +162,18 @@ export class LogReader {
     }
     this.#batch = batch.subarray(0, last);
     return this.#batch;
+  }
+
+  /** A large log is read twice for its years only if, at the rate of its first lines, it covers months. */
+  #maySpanCycles(head: Uint8Array): boolean {
+    const { cycle, state, before } = this.clock;
+    if (cycle !== "year") return cycle === "day";
+    const sizeBytes = (this.file.size ?? 0) * (this.file.openAt ? 1 : COMPRESSION_RATIO);
+    if (sizeBytes <= SCAN_BYTES) return true;
+    const ahead = new LineTimestamper(state);
+    ahead.pass(head);
+    const headSeconds = Math.abs(ahead.before.seconds - before.seconds);
+    return (headSeconds * sizeBytes) / head.length > 60 * DAY_SECONDS;
   }
 
   #keepTail(batch: Uint8Array): void {
@@ -160,6 +188,18 @@ export class LogReader {
     const bounds = new LineBounds();
     bounds.split(batch, lines);
     this.clock.learn(batch, bounds);
+  }
+}
+
+/** Reads a file once more, without timestamps. Each batch is valid until the next. */
+export async function* readBatches(file: LogFile): AsyncGenerator<Uint8Array> {
+  const stream = await file.open();
+  try {
+    const splitter = new LineSplitter(await asUtf8(stream), SCAN_BYTES / 4);
+    for (let text = await splitter.next(); text !== undefined; text = await splitter.next())
+      yield text;
+  } finally {
+    stream.close();
   }
 }
 

@@ -1,7 +1,9 @@
-/** The level of an unwrapped line: a level field decides, then the code of a known format, then the first level word. */
+/** The level of an unwrapped line: a level field decides, then the code of a known format, then a level word. */
+import { isLetter } from "../../lib/bytes/ascii.ts";
 import { LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import { fieldLevel, type LevelNames } from "./field-level.ts";
-import { LEVEL_FORMATS, SYSLOG_HEADER } from "./formats.ts";
+import { JSON_HEADER, LEVEL_FORMATS } from "./formats.ts";
+import { findInJson } from "./time-fields.ts";
 
 export const FILE_LEVEL_FIELDS = [
   ...LEVEL_FIELDS,
@@ -48,11 +50,11 @@ const WORD_SEARCH_LENGTH = 512;
 const ANY_TEXT_FORM = new RegExp(
   LEVEL_FORMATS.flatMap(({ pattern, isJson }) => (isJson ? [] : pattern.source)).join("|"),
 );
-/** `level` as one of the first two fields. Go's slog adds an offset to its own levels: `ERROR+2`. */
+/** `level` after simple fields only. Go's slog adds an offset to its own levels: `ERROR+2`. */
 const LEADING_JSON =
-  /^\{(?:"(?!level")[\w@]+": ?(?:"[^"\\]*"|[\d.]+), ?)?"level": ?"(\w+)(?:\+\d)?"/;
+  /^\{(?:"(?!level")[\w@.]+": ?(?:"[^"\\]*"|[\w.]+), ?){0,24}"level": ?"(\w+)(?:\+\d)?"/;
 const LEADING_LOGFMT = /^(?:(?!level=)\w+=(?:[!#-~]+|"[^"\\]*") )?level=(\w+)(?:\+\d)?(?: |$)/;
-const BEFORE_JSON = new RegExp(`^${SYSLOG_HEADER}(?=\\{)`);
+const BEFORE_JSON = new RegExp(`^${JSON_HEADER}(?=\\{)`);
 
 /** Empty when the line has no level. */
 export function messageLevel(message: string): string {
@@ -68,6 +70,39 @@ export function declaredLevel(message: string): string {
 function leadingLevel(message: string): string | undefined {
   const name = (message.charCodeAt(0) === 0x7b ? LEADING_JSON : LEADING_LOGFMT).exec(message)?.[1];
   return name === undefined ? undefined : levelByName(name);
+}
+
+/** Short names by their letters, five bits each, so that a lookup needs no string. */
+const PACKED_LETTERS = 6;
+const PACKED_NAMES = new Map(
+  [...FIELD_VALUES]
+    .filter(([name]) => name.length <= PACKED_LETTERS)
+    .map(([name, level]) => [
+      [...name].reduce((key, letter) => (key << 5) | (letter.charCodeAt(0) & 31), 0),
+      level,
+    ]),
+);
+
+/** Fast path: reads the `level` field of a JSON line from its bytes. Undefined if that does not decide. */
+export function createJsonLevelReader(
+  text: Uint8Array,
+): (start: number, end: number) => string | undefined {
+  let level: string | undefined;
+  const readValue = (_: Uint8Array, start: number) => {
+    let key = 0;
+    let at = start;
+    while (at < start + PACKED_LETTERS && isLetter(text[at]!))
+      key = (key << 5) | (text[at++]! & 31);
+    level = text[at] === 0x22 ? PACKED_NAMES.get(key) : undefined;
+    return true;
+  };
+  return (start, end) => (findInJson(text, start, end, readValue, isLevelName) ? level : undefined);
+}
+
+function isLevelName(text: Uint8Array, start: number, end: number): boolean {
+  if (end - start !== 5) return false;
+  for (let at = 0; at < 5; at++) if (text[start + at] !== "level".charCodeAt(at)) return false;
+  return true;
 }
 
 function parsedLevel(message: string, fallback: string): string {
@@ -92,26 +127,56 @@ function knownFormatLevel(message: string): string | undefined {
   return undefined;
 }
 
+/** The first word that is written like a level wins; otherwise the first level word of the text. */
 function wordLevel(message: string): string {
   const text = message.length > WORD_SEARCH_LENGTH ? message.slice(0, WORD_SEARCH_LENGTH) : message;
+  let firstLevel = "";
   WORD.lastIndex = 0;
   for (let match = WORD.exec(text); match !== null; match = WORD.exec(text)) {
     const word = match[0];
-    const name = word.toLowerCase();
-    const before = message[match.index - 1] ?? " ";
-    const after = message[WORD.lastIndex] ?? " ";
-    // `<warn>` and Celery's `ERROR/MainProcess`
-    if (before === "<" && after === ">" && message[WORD.lastIndex + 1] === " ")
-      return NAMES.get(name)!;
-    if (after === "/" && word === word.toUpperCase() && message.endsWith(": ", match.index))
-      return NAMES.get(name)!;
-    if (!CLOSING.includes(after)) continue;
-    const isAlone = OPENING.includes(before);
-    if (isAlone && LEVEL_WORDS.has(name)) return NAMES.get(name)!;
-    // `[crit]`, `[proxy:error]`, `SEVERE`, `:ERROR:`, `production.ERROR:`
-    const isBracketed = after === "]" && "[:".includes(before);
-    const isDelimited = isAlone || (after === ":" && ":.".includes(before));
-    if (isBracketed || (isDelimited && word === word.toUpperCase())) return NAMES.get(name)!;
+    const before = message.slice(0, match.index);
+    const after = message.slice(WORD.lastIndex);
+    if (!isDelimited(before, word, after)) continue;
+    const level = NAMES.get(word.toLowerCase())!;
+    const isCapitals = word === word.toUpperCase();
+    if (/^\s*\{"/.test(message)) {
+      if (isJsonLevel(before, isCapitals, after)) return level;
+      if (level === "error" && before.endsWith('"') && /^": ?(?:"[^"]|\{")/.test(after))
+        firstLevel = level;
+      continue;
+    }
+    const isInUrl = before.endsWith("=") && /[?&][\w.[\]-]+=$/.test(before);
+    const isZeroCount = !isCapitals && /^[ew]/.test(level) && /(?:^|\s)0 $/.test(before);
+    if (isInUrl || isZeroCount) continue;
+    const isTag = before.endsWith("[") && /^ *\]/.test(after);
+    if (isTag || (isCapitals && after[0] !== "=")) return level;
+    // `[Debug Thread]` and `trace=1` name something else.
+    const isName = after[0] === "=" || before.lastIndexOf("[") > before.lastIndexOf("]");
+    const isHeader = /^(?:[:\t>[]| *\|)/.test(after) || !/[a-z]{3}/.test(before);
+    if (after[0] === "]" || (isHeader && !isName && firstLevel === "")) return level;
+    firstLevel ||= level;
   }
-  return "";
+  return firstLevel;
+}
+
+/** In JSON, a level is a whole value or the header of a log line inside a string. */
+function isJsonLevel(before: string, isCapitals: boolean, after: string): boolean {
+  if (/^" ?:/.test(after)) return false;
+  if (before.endsWith('"') && /^[":]/.test(after)) return true;
+  const header = before.slice(before.lastIndexOf('"') + 1).replace(/\[[^\]]*\]/g, "");
+  return (isCapitals || after[0] === "]") && !/[a-z]{3}/.test(header);
+}
+
+function isDelimited(textBefore: string, word: string, textAfter: string): boolean {
+  const before = textBefore.at(-1) ?? " ";
+  const after = textAfter[0] ?? " ";
+  // `<warn>` and Celery's `ERROR/MainProcess`
+  if (before === "<" && textAfter.startsWith("> ")) return true;
+  if (after === "/") return word === word.toUpperCase() && textBefore.endsWith(": ");
+  if (!CLOSING.includes(after)) return false;
+  const isAlone = OPENING.includes(before);
+  if (isAlone && LEVEL_WORDS.has(word.toLowerCase())) return true;
+  // `[crit]`, `[proxy:error]`, `SEVERE`, `:ERROR:`, `production.ERROR:`
+  if (after === "]" && "[:".includes(before)) return true;
+  return (isAlone || (after === ":" && ":.".includes(before))) && word === word.toUpperCase();
 }

@@ -26,12 +26,17 @@ const CLOSE_BRACE = 0x7d;
 const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
 
-/** Passes the unquoted value of each timestamp field to `accept`, until it returns true. */
+/**
+ * Passes the value of each timestamp field, or of each field that `isName` selects, to `accept`
+ * until it returns true. The range of a string runs from its first character to the end of the
+ * line, which saves scanning it twice.
+ */
 export function findInJson(
   text: Uint8Array,
   start: number,
   end: number,
   accept: TimestampTest,
+  isName = isTimeName,
 ): boolean {
   let at = skipSpace(text, start, end);
   if (text[at] !== OPEN_BRACE) return false;
@@ -39,17 +44,23 @@ export function findInJson(
     at = skipSpace(text, at, end);
     if (text[at] !== QUOTE) return false;
     const keyEnd = quoteEnd(text, at, end);
-    const isTime = isTimeName(text, at + 1, keyEnd);
+    const isSelected = isName(text, at + 1, keyEnd);
     at = skipSpace(text, keyEnd + 1, end);
     if (text[at] !== COLON) return false;
     at = skipSpace(text, at + 1, end);
-    const valueEnd = skipJsonValue(text, at, end);
-    const quote = text[at] === QUOTE ? 1 : 0;
-    if (isTime && accept(text, at + quote, valueEnd - quote)) return true;
+    const isString = text[at] === QUOTE;
+    if (isSelected && isString && accept(text, at + 1, end)) return true;
+    const valueEnd = isString ? quoteEnd(text, at, end) + 1 : skipJsonValue(text, at, end);
+    if (isSelected && !isString && accept(text, at, valueEnd)) return true;
     at = skipSpace(text, valueEnd, end);
     if (text[at] !== COMMA) return false;
   }
   return false;
+}
+
+/** Whether a log begins with a JSON object that spans lines, as `jq` prints it. */
+export function isIndentedJson(head: Uint8Array): boolean {
+  return /^\{\r?\n[ \t]+"/.test(String.fromCharCode(...head.subarray(0, 16)));
 }
 
 /** Like `findInJson`, for `key=value` pairs. The line must start with one. */

@@ -5,11 +5,12 @@
 import { parseTimePrefix } from "../../lib/go/time-parse.ts";
 import { tokenizeLayout } from "../../lib/go/time-tokens.ts";
 import type { Zone } from "../../lib/go/zone.ts";
+import type { TimeCycle } from "./time-cycle.ts";
 
 /** Parses a leading timestamp. Returns Unix nanoseconds and the remaining text, or undefined. */
 export type TimePrefixParser = (
   text: string,
-) => { readonly ns: bigint; readonly rest: string } | undefined;
+) => { readonly ns: bigint; readonly rest: string; readonly cycle?: TimeCycle } | undefined;
 
 export interface TimeFormatOptions {
   /** The zone of timestamps that name none. */
@@ -52,7 +53,28 @@ export function createTimeParser(
   if (elements.length === 0) return undefined;
   if (elements.some((element) => /^(20)?06$/.test(element)))
     return (text) => parseTimePrefix(layout, text, zone);
-  return (text) => parseInferringYear(layout, text, { zone, nearMs });
+  if (!elements.some((element) => /^(?:Jan|0?1$|[0_]*2$)/.test(element)))
+    return createTimeOfDayParser(layout, { zone, nearMs });
+  return (text) => {
+    const found = parseInferringYear(layout, text, { zone, nearMs });
+    return found && { ns: found.ns, rest: found.rest, cycle: "year" };
+  };
+}
+
+/** A time is on the day of the reference time, unless that puts it over half a day ahead. */
+function createTimeOfDayParser(
+  layout: string,
+  { zone, nearMs }: TimeFormatOptions,
+): TimePrefixParser {
+  const wallMs = nearMs + 1000 * zone.at(Math.floor(nearMs / 1000)).seconds;
+  const days = [wallMs, wallMs - 86_400_000].map((ms) => new Date(ms).toISOString().slice(0, 10));
+  const latest = BigInt(Math.floor(nearMs)) * 1_000_000n + DAY_NS / 2n;
+  return (text) => {
+    const onDay = (day: string) => parseTimePrefix(`2006-01-02|${layout}`, `${day}|${text}`, zone);
+    let found = onDay(days[0]!);
+    if (found !== undefined && found.ns > latest) found = onDay(days[1]!);
+    return found && { ns: found.ns, rest: found.rest, cycle: "day" };
+  };
 }
 
 const INT64_MAX = 2n ** 63n - 1n;

@@ -9,7 +9,14 @@ import { loadZone, type Zone } from "../../lib/go/zone.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 
 /** An assumption that was needed because a timestamp is ambiguous. */
-export type TimeGuess = "zone" | "abbreviation" | "year" | "day-order" | "repeated-hour";
+export type TimeGuess =
+  | "zone"
+  | "abbreviation"
+  | "year"
+  | "date"
+  | "position"
+  | "day-order"
+  | "repeated-hour";
 
 export class TimeOfDayParser {
   readonly guesses = new Set<TimeGuess>();
@@ -86,10 +93,10 @@ export class TimeOfDayParser {
   protected readFraction(at: number): number {
     let nanos = 0;
     let end = at;
-    for (let unit = 100_000_000; end < this.stop && isDigit(this.text[end]!); end++) {
-      nanos += unit * (this.text[end]! - ZERO);
-      unit = Math.floor(unit / 10);
-    }
+    const { text, stop } = this;
+    for (; end < stop && isDigit(text[end]!); end++)
+      if (end < at + 9) nanos = 10 * nanos + text[end]! - ZERO;
+    for (let digits = end - at; digits < 9; digits++) nanos *= 10;
     this.nanos = nanos;
     return end;
   }

@@ -1,7 +1,7 @@
 /** Takes colours and the prefixes of CI systems and container runtimes off a line. */
 import type { Label } from "../../model/labels.ts";
 import { LEVEL_WORDS } from "../../model/levels.ts";
-import { SYSLOG_HEADER, WRAPPERS } from "./formats.ts";
+import { JSON_HEADER, WRAPPERS } from "./formats.ts";
 
 export interface Unwrapped {
   /** What the program printed. */
@@ -11,10 +11,16 @@ export interface Unwrapped {
   readonly labels: readonly Label[];
 }
 
+/** How a colour begins. `gh run view --log` and `cat -v` print the escape byte in caret notation. */
+export const COLOUR_STARTS = ["\x1b", "^[["];
+/** Few final letters are accepted, so that a regular expression such as `^[[:alpha:]]` stays. */
+const CARET_SEQUENCE = String.raw`\^\[\[(?:[0-9;]*[mK]|\??[0-9;]+[A-Jhl])`;
+const CARET_ESCAPES = new RegExp(CARET_SEQUENCE, "g");
+const CONTROL_SEQUENCE = String.raw`\x1b\[[0-9;:?]*[a-zA-Z]`;
 /** A colour or cursor sequence, for RegExp and RE2. */
-export const ESCAPE_SEQUENCE = String.raw`\x1b\[[0-9;:?]*[a-zA-Z]`;
+export const ESCAPE_SEQUENCE = `(?:${CONTROL_SEQUENCE}|${CARET_SEQUENCE})`;
 const ESCAPES = new RegExp(
-  String.raw`${ESCAPE_SEQUENCE}|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b\(B`,
+  String.raw`${CONTROL_SEQUENCE}|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b\(B`,
   "g",
 );
 /** Jenkins stores links in its raw logs as concealed text. */
@@ -23,7 +29,7 @@ const JENKINS_NOTE = /\x1b\[8mha:[^\x1b]*/g;
 /** Any one wrapper, for RegExp and RE2. */
 const WRAPPER_PREFIX = `(?:${WRAPPERS.map(({ prefix }) => prefix).join("|")})`;
 /** All that may precede the JSON of a line, for RegExp and RE2. */
-export const JSON_PREFIX = `^(?:${WRAPPER_PREFIX}|${SYSLOG_HEADER})+`;
+export const JSON_PREFIX = `^(?:${WRAPPER_PREFIX}|${JSON_HEADER})+`;
 const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
   groups,
   hint,
@@ -32,11 +38,14 @@ const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
 const UNHINTED = new RegExp(
   PREFIXES.flatMap(({ pattern, hint }) => (hint === undefined ? pattern.source : [])).join("|"),
 );
+/** How a line of Docker's json-file driver begins. */
+export const DOCKER_START = '{"log":"';
 const NESTING_MAX = 4;
 const NO_LABELS: readonly Label[] = [];
 
 export function stripColours(line: string): string {
-  return line.includes("\x1b") ? line.replace(JENKINS_NOTE, "").replace(ESCAPES, "") : line;
+  const text = line.includes("\x1b") ? line.replace(JENKINS_NOTE, "").replace(ESCAPES, "") : line;
+  return text.includes("^") ? text.replace(CARET_ESCAPES, "") : text;
 }
 
 export function unwrap(line: string): Unwrapped {
@@ -69,6 +78,7 @@ export function unwrap(line: string): Unwrapped {
 }
 
 function findWrapper(line: string): (typeof PREFIXES)[number] | undefined {
+  if (line.startsWith('{"')) return undefined;
   const hasUnhinted = UNHINTED.test(line);
   for (const row of PREFIXES)
     if ((row.hint === undefined ? hasUnhinted : line.includes(row.hint)) && row.pattern.test(line))
@@ -81,7 +91,7 @@ function findWrapper(line: string): (typeof PREFIXES)[number] | undefined {
  * field.
  */
 function dockerMessage(line: string): string | undefined {
-  if (!line.startsWith('{"log":"')) return undefined;
+  if (!line.startsWith(DOCKER_START)) return undefined;
   try {
     const { log, stream } = JSON.parse(line) as Record<string, unknown>;
     return typeof log === "string" && typeof stream === "string" ? log.trimEnd() : undefined;

@@ -1,0 +1,106 @@
+/** Learns where the lines of an unknown format have their timestamp. */
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { DAY_SECONDS } from "./calendar.ts";
+import { DateParser, type DateParserOptions } from "./date-parser.ts";
+import type { TimestampTest } from "./time-fields.ts";
+
+/** After fixed ASCII text, such as the name of a field, or after a number of words. */
+export type TimePosition = string | number;
+
+const SPACE = 0x20;
+const TEXT_BYTES = 256;
+const JSON_BYTES = 8192;
+const CONTEXT_BYTES = 48;
+const FIELD = /(?:"[\w@.$-]+" ?: ?|[\w.-]+=)"?$/;
+/** A number is a timestamp only in a field with such a name. */
+const TIME_NAME = /[tT]ime|TIME|[dD]ate|[cC]reated|(?:_at|At|_ts)\W/;
+const OTHER_DATE = /(?:expir|until|birth|deadline|valid|since|\bdue)[a-z_]*(?: at| on)?\W*$/i;
+
+/**
+ * Returns the position at which more than half of the lines have a full timestamp, roughly in
+ * order and not in the future. A date that fails these tests is part of a message.
+ */
+export function learnTimePosition(
+  lines: readonly Uint8Array[],
+  options: DateParserOptions,
+): TimePosition | undefined {
+  const date = new DateParser(options);
+  const votes = new Map<TimePosition, number[]>();
+  const unindented = lines.filter((line) => line[0]! > SPACE);
+  for (const line of unindented) {
+    for (const [position, seconds] of findCandidates(line, date)) {
+      if (seconds > options.near + DAY_SECONDS) continue;
+      if (!votes.has(position)) votes.set(position, []);
+      votes.get(position)!.push(seconds);
+    }
+  }
+  return [...votes]
+    .filter(([, times]) => 2 * times.length > unindented.length && isRoughlyOrdered(times))
+    .sort(([, a], [, b]) => b.length - a.length)[0]?.[0];
+}
+
+/** Passes the text at a position to `accept`. */
+export function findAtPosition(
+  text: Uint8Array,
+  start: number,
+  end: number,
+  position: TimePosition,
+  accept: TimestampTest,
+): boolean {
+  if (text[start]! <= SPACE) return false;
+  if (typeof position === "number") return accept(text, skipWords(text, start, end, position), end);
+  for (let at = start; at + position.length < end; at++) {
+    let same = 0;
+    while (same < position.length && text[at + same] === position.charCodeAt(same)) same++;
+    if (same === position.length && accept(text, at + same, end)) return true;
+  }
+  return false;
+}
+
+/** Maps each way to locate a timestamp of the line to its Unix seconds. */
+function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, number> {
+  const candidates = new Map<TimePosition, number>();
+  const isJson = line[0] === 0x7b;
+  const stop = Math.min(line.length, isJson ? JSON_BYTES : TEXT_BYTES);
+  let words = 0;
+  for (let at = 1; at < stop; at++) {
+    if (line[at - 1]! <= SPACE && line[at]! > SPACE) words++;
+    if (isAlphanumeric(line[at - 1]!) || !date.read(line, at, line.length)) continue;
+    const before = fromUtf8(line, Math.max(0, at - CONTEXT_BYTES), at);
+    const field = FIELD.exec(before)?.[0];
+    const isFull =
+      date.shape === "epoch"
+        ? TIME_NAME.test(field ?? "")
+        : date.cycle === undefined && /:\d\d:\d\d/.test(fromUtf8(line, at, date.end));
+    if (!isFull || OTHER_DATE.test(before) || (isJson && field === undefined)) continue;
+    if (field === undefined && skipWords(line, 0, line.length, words) === at)
+      candidates.set(words, date.seconds);
+    const anchor = field ?? /[\t -/:-~]{1,4}$/.exec(before)?.[0];
+    if (anchor?.trim() && !candidates.has(anchor)) candidates.set(anchor, date.seconds);
+  }
+  return candidates;
+}
+
+/** Also skips the brackets or quotes that open the next word. */
+function skipWords(text: Uint8Array, start: number, end: number, count: number): number {
+  let at = start;
+  for (let word = 0; word < count; word++) {
+    while (at < end && text[at]! > SPACE) at++;
+    while (at < end && text[at]! <= SPACE) at++;
+  }
+  while (at < end && text[at]! > SPACE && !isAlphanumeric(text[at]!)) at++;
+  return at;
+}
+
+/** In either direction. Requests are logged when they end, so small steps do not count. */
+function isRoughlyOrdered(times: readonly number[]): boolean {
+  const steps = times.slice(1).map((time, index) => time - times[index]!);
+  const forward = steps.filter((step) => step > 3600).length;
+  const backward = steps.filter((step) => step < -3600).length;
+  return Math.min(forward, backward) <= steps.length / 10;
+}
+
+function isAlphanumeric(byte: number): boolean {
+  return isDigit(byte) || isLetter(byte);
+}
