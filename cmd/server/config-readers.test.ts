@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { noteWarnings } from "../../core/config/ignored.ts";
+import { ignoredAndDeprecatedWarnings } from "../../core/config/ignored.ts";
 import { KEYS, type Key, keysBelow } from "../../core/config/keys.ts";
 import type { Value } from "../../core/config/value.ts";
 
@@ -380,7 +380,7 @@ function warns(key: Key): boolean {
   // Some keys warn when they are explicitly set to their default.
   const explicitDefault = [new Map([[key.path, key.initial ?? ""]])];
   return [layers, explicitDefault].some(
-    (set) => noteWarnings([...set, COMPANION_SETTINGS]).length > 0,
+    (set) => ignoredAndDeprecatedWarnings([...set, COMPANION_SETTINGS]).length > 0,
   );
 }
 

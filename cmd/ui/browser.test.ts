@@ -1,5 +1,6 @@
 /**
- * Runs the web UI in a real browser against a real server. The tests are in cases/ and share both.
+ * Runs the web UI in a real browser against a real server. The tests live in cases/ and are
+ * imported here so that they share one browser and one server.
  */
 import "./cases/accessibility.ts";
 import "./cases/investigation.ts";

@@ -1,3 +1,4 @@
+/** Checks that the gzipped web UI stays within its size budget. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { measureBundleSizes } from "./testing/bundle-size.ts";

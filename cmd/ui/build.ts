@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
+/** The contents of the bundled files, keyed by file name. */
 export type UiFiles = Readonly<Record<string, string>>;
 
 export async function buildUi(): Promise<UiFiles> {

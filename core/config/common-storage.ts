@@ -31,8 +31,8 @@ export function applyCommonStorage(
   problems: string[],
 ): void {
   const onDisk = !config.isDefaultBelow(FILESYSTEM);
-  const chosen = STORES.filter((store) => isConfigured(config, store));
-  if (chosen.length + (onDisk ? 1 : 0) > 1) {
+  const configuredStores = STORES.filter((store) => isConfigured(config, store));
+  if (configuredStores.length + (onDisk ? 1 : 0) > 1) {
     problems.push(
       "too many storage configs provided in the common config, please only define one storage backend",
     );
@@ -44,7 +44,7 @@ export function applyCommonStorage(
     set("ruler.storage.local.directory", config.text(`${FILESYSTEM}.rules_directory`));
     return;
   }
-  for (const { common, storage } of chosen) {
+  for (const { common, storage } of configuredStores) {
     set("ruler.storage.type", common);
     const copies = [
       [`common.storage.${common}`, `storage_config.${storage}`],
@@ -58,7 +58,8 @@ export function applyCommonStorage(
 function isConfigured(config: Config, { common, identifyingKeys }: Store): boolean {
   const path = `common.storage.${common}`;
   if (identifyingKeys === undefined) return !config.isDefaultBelow(path);
-  // A store without a client is a free-form block.
+  // A provider for which lokits has no client is defined as one untyped YAML block, so read its
+  // keys from that block.
   const block = KEYS.has(path) ? ((config.value(path) ?? {}) as Item) : undefined;
   const textAt = (key: string) => (block ? block[key] : config.value(`${path}.${key}`));
   return identifyingKeys.some((key) => (textAt(key) ?? "") !== "");

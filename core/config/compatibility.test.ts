@@ -1,3 +1,4 @@
+/** Tests which Loki release's defaults apply, with and without the `compatibility` setting. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeMissingDrilldownFeatures } from "./compatibility.ts";
@@ -25,7 +26,7 @@ async function loadDefaultServer(isNew: LoadOptions["isNew"]): Promise<LoadedCon
   });
 }
 
-const LABELS = "limits_config.discover_service_name";
+const SERVICE_NAME_KEY = "limits_config.discover_service_name";
 
 function missingFeatures({ config, isSet }: LoadedConfig): string {
   return describeMissingDrilldownFeatures(config, isSet) ?? "";
@@ -33,7 +34,7 @@ function missingFeatures({ config, isSet }: LoadedConfig): string {
 
 test("an older schema keeps 2.9.1's defaults and lists the missing Drilldown features", async () => {
   const loaded = await load("", "v12");
-  assert.deepEqual(loaded.config.list(LABELS), []);
+  assert.deepEqual(loaded.config.list(SERVICE_NAME_KEY), []);
   assert.equal(
     missingFeatures(loaded),
     'Logs Drilldown misses service names (discover_service_name), levels (discover_log_levels), volumes (volume_enabled), structured metadata (allow_structured_metadata), patterns (pattern_ingester.enabled); compatibility: "3" gives all defaults of Loki 3',
@@ -48,7 +49,7 @@ for (const release of ["3", '"3"', "3.7", "v3"]) {
   test(`compatibility: ${release} applies the defaults of Loki 3, and the file overrides them`, async () => {
     const loaded = await load(`compatibility: ${release}\nlimits_config: {max_line_size: 1MB}\n`);
     const { config } = loaded;
-    assert.equal(config.list(LABELS).length, 13);
+    assert.equal(config.list(SERVICE_NAME_KEY).length, 13);
     assert.equal(config.number("limits_config.max_label_names_per_series"), 15);
     assert.equal(config.bytes("limits_config.max_line_size"), 2 ** 20);
     assert.equal(config.ms("limits_config.query_timeout"), 60_000);
@@ -63,7 +64,7 @@ test("structured metadata stays off with a schema that lacks it", async () => {
   assert.equal(config.bool("limits_config.allow_structured_metadata"), false);
 });
 
-test("another release is rejected", async () => {
+test("an unknown compatibility release is rejected", async () => {
   await assert.rejects(load("compatibility: 4"), {
     message: 'compatibility is "4", want "2" or "3"',
   });
@@ -80,7 +81,7 @@ test("the default server enables Drilldown features only in a new data directory
   // The default server does not take Loki 3's stricter limits.
   assert.equal(fresh.config.bytes("limits_config.max_line_size"), 0);
   const older = await loadDefaultServer(async () => false);
-  assert.deepEqual(older.config.list(LABELS), []);
+  assert.deepEqual(older.config.list(SERVICE_NAME_KEY), []);
   assert.match(missingFeatures(older), /service names/);
 });
 
@@ -89,7 +90,7 @@ function features({ config, warnings }: LoadedConfig): string {
   const states = {
     metadata: config.bool("limits_config.allow_structured_metadata"),
     volumes: config.bool("limits_config.volume_enabled"),
-    services: config.list(LABELS).length > 0,
+    services: config.list(SERVICE_NAME_KEY).length > 0,
     levels: config.bool("limits_config.discover_log_levels"),
     warning: warnings.some((text) => /service_name.*compatibility/.test(text)),
   };
@@ -98,7 +99,7 @@ function features({ config, warnings }: LoadedConfig): string {
     .join(" ");
 }
 
-const ALL = "metadata volumes services levels";
+const ALL_FEATURES = "metadata volumes services levels";
 const LOKI_3 = "pattern_ingester: {enabled: false}\n";
 const LOKI_2 = "compactor: {shared_store: filesystem}\n";
 
@@ -107,10 +108,10 @@ for (const [text, version, expected] of [
   ["", "v12", ""],
   ["limits_config: {allow_structured_metadata: false}", "v12", "warning"],
   ["limits_config: {allow_structured_metadata: false, volume_enabled: false}", "v13", "warning"],
-  [LOKI_3, "v13", ALL],
-  ["bloom_compactor: {enabled: false}", "v13", ALL],
-  ["query_range: {series_results_cache: {cache: {default_validity: 1h}}}", "v13", ALL],
-  [`${LOKI_3}ruler: {remote_write: {client: {url: "http://a"}}}`, "v13", ALL],
+  [LOKI_3, "v13", ALL_FEATURES],
+  ["bloom_compactor: {enabled: false}", "v13", ALL_FEATURES],
+  ["query_range: {series_results_cache: {cache: {default_validity: 1h}}}", "v13", ALL_FEATURES],
+  [`${LOKI_3}ruler: {remote_write: {client: {url: "http://a"}}}`, "v13", ALL_FEATURES],
   ["limits_config: {discover_service_name: []}", "v13", "metadata volumes levels"],
   [LOKI_3, "v12", "volumes services levels"],
   [LOKI_2, "v13", "metadata volumes"],
@@ -138,7 +139,7 @@ test("metadata is accepted only once the v13 period has begun", async () => {
   assert.equal(features(await at("2024-01-01")), "metadata volumes warning");
 });
 
-test("a key of Loki 3 does not change the labels in an older default server's directory", async () => {
+test("a Loki 3 key does not enable label discovery in an existing default data directory", async () => {
   const loaded = await loadConfig({
     args: ["-config.file=x"],
     readFile: async () => LOKI_3,

@@ -1,8 +1,8 @@
 /**
- * Selects which Loki release's defaults apply. They are those of 2.9.1, so that an upgrade never
- * changes labels, unless `compatibility: "3"` is set. A default server with a new data directory
- * enables the features that Logs Drilldown needs. Without `compatibility`, a few defaults are
- * inferred from the file's schema and keys.
+ * Selects which Loki release's defaults apply. Unless `compatibility: "3"` is set, they are those
+ * of Loki 2.9.1, so that switching to lokits does not change stream labels. There are two
+ * exceptions: the built-in configuration enables the features of Grafana's Logs Drilldown in a new
+ * data directory, and a few defaults are inferred from the file if `compatibility` is unset.
  */
 import { quote } from "../lib/go/quote.ts";
 import { Config } from "./config.ts";
@@ -55,8 +55,10 @@ export interface InferredDefaults {
 export const NOTHING_INFERRED: InferredDefaults = { layer: new Map(), warnings: [] };
 
 /**
- * The defaults of Loki 3 that a file implies when `compatibility` is not set. Metadata and volumes change no labels, so
- * schema v13 is enough for them. Labels change only for a file that Loki 2 would reject. Limits and roles never change.
+ * Infers which Loki 3 defaults to enable when `compatibility` is not set. Structured metadata and
+ * volumes do not affect labels, so schema v13 is enough to enable them. Service name and level
+ * discovery add labels, so they are enabled only if the file has Loki 3 keys and no Loki 2 keys.
+ * Limits and targets are never affected.
  */
 export function inferDefaults(
   file: Layer,
@@ -92,7 +94,10 @@ export function inferDefaults(
   return { layer, warnings: [warning] };
 }
 
-/** Blocks that Loki 3 added. Their keys are shared with older blocks, and so are not marked as added. */
+/**
+ * Blocks that Loki 3 added. They reuse the key definitions of older blocks, so their keys lack the
+ * `added` mark.
+ */
 const LOKI_3_BLOCKS = [
   /^query_range\.(volume|instant_metric|series|label)_results_cache\./,
   /^frontend_worker\.query_(frontend|scheduler)_grpc_client\./,
@@ -120,7 +125,10 @@ export function readCompatibilityRelease(config: Config): string | undefined {
   return /^v?([23])(\.[\d.]*)?$/.exec(config.text("compatibility"))?.[1];
 }
 
-/** Loki hashes a sample's labels with its line since 3.6. Undefined unless `compatibility` has a minor version. */
+/**
+ * Returns whether a sample's hash includes its labels as well as its line, as in Loki 3.6 and
+ * later. Returns undefined unless `compatibility` names a minor version.
+ */
 export function hashesSampleLabels(config: Config): boolean | undefined {
   const [, major, minor] = /^v?([23])\.(\d+)/.exec(config.text("compatibility")) ?? [];
   return minor === undefined ? undefined : major === "3" && Number(minor) >= 6;

@@ -2,6 +2,7 @@
 import { GoError } from "../lib/go/go-error.ts";
 import { quote } from "../lib/go/quote.ts";
 
+/** Go's notation for the format YYYY-MM-DD. */
 const LAYOUT = '"2006-01-02"';
 
 const PARTS = [

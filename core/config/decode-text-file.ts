@@ -18,7 +18,7 @@ export function decodeTextFile(path: string, bytes: Uint8Array): string {
   throw new Error(`${path}: yaml: line ${line}: invalid UTF-8; ${hint}`);
 }
 
-/** By the byte order mark; without one it is UTF-8. */
+/** Detects the encoding from the byte order mark, and defaults to UTF-8. */
 function detectEncoding([first, second]: Uint8Array): string {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";

@@ -1,4 +1,7 @@
-/** From the default server to a configured one: files without a schema, and the shortcut flags. */
+/**
+ * Tests how files without `schema_config`, and shortcut flags such as `--data-dir`, extend the
+ * built-in configuration (the "default server").
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LoadedConfig, loadConfig } from "./load.ts";
@@ -18,7 +21,7 @@ function load(file: string | undefined, args: string[] = [], env = {}): Promise<
 const store = ({ config }: LoadedConfig) =>
   config.items("schema_config.configs")[0]!["object_store"];
 
-test("a file without a schema, shortcuts and variables all extend the default server alike", async () => {
+test("a file without a schema, shortcut flags and environment variables give the same configuration", async () => {
   const expected = await load(undefined, [
     "-common.path-prefix=/d",
     "-store.retention=30d",
@@ -74,7 +77,7 @@ test("the default server uses the bucket that is configured", async () => {
   );
 });
 
-test("bad shortcuts are rejected by name, without repeating credentials", async () => {
+test("an invalid shortcut flag is named in the error, which omits credentials", async () => {
   for (const flag of [
     "listen=host",
     "listen=:70000",

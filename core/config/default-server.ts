@@ -30,7 +30,7 @@ export const DEFAULT_SERVER_LAYER: Layer = new Map<string, Value>([
   ["common.path_prefix", DEFAULT_DATA_DIR],
   ["common.replication_factor", 1],
   ["common.instance_addr", "127.0.0.1"],
-  // load.ts moves these two along with the prefix.
+  // load.ts adjusts these two directories if `common.path_prefix` is changed.
   ["common.storage.filesystem.chunks_directory", `${DEFAULT_DATA_DIR}/chunks`],
   ["common.storage.filesystem.rules_directory", `${DEFAULT_DATA_DIR}/rules`],
   ["ruler.storage.local.writable", true],
@@ -56,8 +56,7 @@ export const DEFAULT_SERVER_LAYER: Layer = new Map<string, Value>([
   ["limits_config.query_timeout", 300n * SECOND_NS],
 ]);
 
-// Which object store the default server uses: without `schema_config`, the one that is configured.
-
+/** Maps each object store's name to its block in `storage_config`. */
 const BLOCKS = {
   s3: "aws",
   gcs: "gcs",
@@ -69,15 +68,15 @@ const BLOCKS = {
 };
 
 export interface DefaultStore {
-  /** As in `object_store` of a schema. */
+  /** The store's name, as used in a schema period's `object_store`. */
   readonly name: string;
-  /** Configured in `common.storage`, so it also holds the rules. */
+  /** Whether the store is configured in `common.storage`, in which case it also holds the rules. */
   readonly isCommon: boolean;
 }
 
 /**
- * Returns undefined for the local disk. Throws ConfigError if the choice is ambiguous without a
- * schema.
+ * Finds the object store to use when there is no `schema_config` to name one. Returns undefined for
+ * the local disk, and throws ConfigError if the choice is ambiguous.
  */
 export function configuredStore(config: Config): DefaultStore | undefined {
   const isConfigured = (path: string) =>

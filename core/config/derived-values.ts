@@ -96,7 +96,7 @@ function applyChunkFolder(config: Config, folder: string, set: SetValue): void {
 
 const CHUNK_DIRECTORY_KEY = "storage_config.filesystem.directory";
 
-/** Delete requests are kept where the newest index is. */
+/** By default, delete requests are kept in the object store of the newest index period. */
 function applyDeleteStore(config: Config, set: SetValue): void {
   const periods = config.items("schema_config.configs");
   const newest =
@@ -124,7 +124,7 @@ function applyCaches(config: Config, set: SetValue): void {
   }
   if (!config.isDefaultBelow(INDEX_CACHE)) {
     const validity = config.value("storage_config.index_cache_validity") as bigint;
-    // Flushed chunks stay in memory until no cached index can miss them.
+    // Keep flushed chunks in memory until the cached index results that predate them have expired.
     set("ingester.chunk_retain_period", validity + 60_000_000_000n);
   }
 }

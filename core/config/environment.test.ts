@@ -19,7 +19,7 @@ async function load(env: Record<string, string>, file = "", args: string[] = [])
 
 const PORT = "server.http_listen_port";
 
-test("every flag has a variable of its own, and so has every key without one", () => {
+test("no two settings share an environment variable name", () => {
   assert.equal(toVariableName("server.http-listen-port"), "LOKITS_SERVER_HTTP_LISTEN_PORT");
   const keys = [...KEYS.values()].filter((key) => getKeyVariable(key) !== undefined);
   const byVariable = new Map(keys.map((key) => [getKeyVariable(key), key.path]));
@@ -98,7 +98,7 @@ test("variables of Kubernetes and of other lokits commands cause no warning", ()
   assert.deepEqual(readEnvironment(env), { layer: new Map(), process: {}, warnings: [] });
 });
 
-test("every variable with a wrong value is named at once, without the value", () => {
+test("all invalid variables are reported together, without their values", () => {
   const env = { LOKITS_SERVER_HTTP_LISTEN_PORT: "abc", LOKITS_VERIFY_CONFIG: "maybe" };
   assert.throws(
     () => readEnvironment(env),

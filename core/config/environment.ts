@@ -30,8 +30,8 @@ export function toVariableName(flag: string): string {
 }
 
 /**
- * Returns undefined for blocks and lists of blocks, and if the name would collide with a flag's
- * variable.
+ * Returns the name of the environment variable for a key. Returns undefined for blocks and lists of
+ * blocks, and if the name would collide with a flag's variable.
  */
 export function getKeyVariable({ flag, path, type }: Key): string | undefined {
   if (!isScalar(type) && type !== "strings") return undefined;
@@ -47,7 +47,7 @@ function flagNames(): ReadonlySet<string> {
   return flagVariables;
 }
 
-/** Flags of the process that make no sense as a lasting setting. */
+/** Flags that run one action and exit. They cannot be set through the environment. */
 const ONE_SHOT_FLAGS: ReadonlySet<string> = new Set(["version", "help", "h", "health"]);
 
 /** Built lazily, since most processes have no such variable. */
@@ -81,7 +81,7 @@ export function readEnvironment(environment: Environment): EnvironmentSettings {
   for (const [name, text] of Object.entries(environment)) {
     if (!name.startsWith(PREFIX) || text === undefined) continue;
     const setting = variables().get(name);
-    // An empty variable is one that a manifest left blank: it sets nothing.
+    // Treat an empty variable as unset, because deployment manifests often leave values blank.
     if (text === "" && setting !== undefined) continue;
     try {
       if (setting === undefined) warnings.push(...unknownVariableWarnings(name));

@@ -1,3 +1,4 @@
+/** Tests the shell-style expansion of environment variables in configuration files. */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: such texts are what is expanded.
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -63,7 +64,7 @@ testExpands("$$NAME and $${NAME}", "$NAME and ${NAME}");
 testExpands("costs 5$", "costs 5$");
 testExpands("no variables", "no variables");
 
-// The form that Loki's documentation taught for a default, and what people write in its place.
+// `${VAR:default}`, which Loki's documentation used to recommend, and similar forms.
 testExpands("${NAME:/var/loki}", "loki");
 testExpands("${UNSET:/var/loki}", "/var/loki");
 testExpands("${EMPTY:/var/loki}", "");

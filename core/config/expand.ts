@@ -11,7 +11,10 @@ import { BadRequest } from "../model/errors.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Throws BadRequest: `missing closing brace: line 3 has ${NAME`. */
+/**
+ * Expands all variables in the text. Throws BadRequest for invalid syntax, such as a missing
+ * closing brace.
+ */
 export function expandEnvironment(
   text: string,
   environment: Environment,
@@ -20,7 +23,10 @@ export function expandEnvironment(
   return new Expander(text, environment, onWarning).all();
 }
 
-/** Each operator precedes those that are a prefix of it. */
+/**
+ * The operators, ordered so that longer ones such as `:-` are tried before their prefixes such as
+ * `:`.
+ */
 const OPERATORS = [
   ":-",
   ":=",
@@ -83,9 +89,9 @@ class Expander {
       return this.#text.slice(start, start + 1);
     }
     const value = this.#tryExpand();
-    const form = this.#text.slice(start, this.#offset);
-    // A line break would end the comment, and the rest of the value would be read.
-    if (value !== undefined && !(/[\r\n]/.test(value + form) && this.#isComment(start)))
+    const sourceText = this.#text.slice(start, this.#offset);
+    // Do not expand a multi-line value in a comment: its later lines would be parsed as YAML.
+    if (value !== undefined && !(/[\r\n]/.test(value + sourceText) && this.#isComment(start)))
       return value;
     if (!this.#isComment(start)) throw unclosedBraceError(this.#text, start);
     this.#offset = start + 2;
@@ -209,7 +215,7 @@ class Expander {
     this.#onWarning(`line ${lineNumberAt(this.#text, this.#offset)}: ${text}`);
   }
 
-  /** Stripping and replacing. */
+  /** Reads the arguments of a strip (`#`, `%`) or replace (`/`) operator and applies it. */
   #edit(operator: string, value: string): string {
     const argument = this.#readUntil(operator.startsWith("/") ? "/" : "}");
     const replacement = operator.startsWith("/") && this.#consume("/") ? this.#readUntil("}") : "";
@@ -291,23 +297,23 @@ function suffixStart(value: string, pattern: string, mode: MatchMode): number {
  * time.
  */
 function matchesPattern(text: string, pattern: string): boolean {
-  let at = 0;
-  let from = 0;
+  let textIndex = 0;
+  let patternIndex = 0;
   let star = -1;
   let resume = 0;
-  while (at < text.length) {
-    if (pattern[from] === "*") {
-      star = from++;
-      resume = at;
-    } else if (pattern[from] === "?" || pattern[from] === text[at]) {
-      from++;
-      at++;
+  while (textIndex < text.length) {
+    if (pattern[patternIndex] === "*") {
+      star = patternIndex++;
+      resume = textIndex;
+    } else if (pattern[patternIndex] === "?" || pattern[patternIndex] === text[textIndex]) {
+      patternIndex++;
+      textIndex++;
     } else if (star >= 0) {
-      from = star + 1;
-      at = ++resume;
+      patternIndex = star + 1;
+      textIndex = ++resume;
     } else return false;
   }
-  return /^\**$/.test(pattern.slice(from));
+  return /^\**$/.test(pattern.slice(patternIndex));
 }
 
 // Warns about variables in a file that is loaded without `-config.expand-env`.

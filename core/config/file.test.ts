@@ -26,8 +26,10 @@ testParses("comments only", "# nothing\n---\n", {});
 testParses("an empty block", "ingester:\nserver: ~\n", {});
 testParses("a key without a value", "ingester:\n  chunk_idle_period:\n", {});
 testParses("nested keys", "ingester: {wal: {dir: /wal}}", { "ingester.wal.dir": "/wal" });
-testParses("a number for a text", "ingester: {wal: {dir: 010}}", { "ingester.wal.dir": "010" });
-testParses("a number in quotes for a text", 'http_prefix: "1.0"', { http_prefix: "1.0" });
+testParses("a number for a string setting", "ingester: {wal: {dir: 010}}", {
+  "ingester.wal.dir": "010",
+});
+testParses("a quoted number for a string setting", 'http_prefix: "1.0"', { http_prefix: "1.0" });
 testParses("YAML 1.1's booleans", "auth_enabled: off", { auth_enabled: false });
 testParses("a list", "memberlist: {join_members: [a:1, dns+b]}", {
   "memberlist.join_members": ["a:1", "dns+b"],
@@ -48,12 +50,16 @@ testParses(
     "common.ring.heartbeat_period": 1_000_000_000n,
   },
 );
-testParses("two documents, of which the first counts", "target: a\n---\ntarget: b\n", {
+testParses("an ignored second document", "target: a\n---\ntarget: b\n", {
   target: "a",
 });
-testParses("any YAML where anything goes", "ruler: {external_labels: {a: b, n: 1, on: [yes, ~]}}", {
-  "ruler.external_labels": { a: "b", n: 1, on: [true, ""] },
-});
+testParses(
+  "arbitrary YAML in a free-form block",
+  "ruler: {external_labels: {a: b, n: 1, on: [yes, ~]}}",
+  {
+    "ruler.external_labels": { a: "b", n: 1, on: [true, ""] },
+  },
+);
 testParses(
   "a list of blocks",
   "limits_config:\n  retention_stream:\n    - {selector: '{a=\"b\"}', period: 24h}\n",
@@ -63,13 +69,9 @@ testParses(
     ],
   },
 );
-testParses(
-  "blocks by name",
-  "storage_config: {named_stores: {filesystem: {old: {directory: /a}}}}",
-  {
-    "storage_config.named_stores.filesystem": { old: { directory: "/a" } },
-  },
-);
+testParses("named blocks", "storage_config: {named_stores: {filesystem: {old: {directory: /a}}}}", {
+  "storage_config.named_stores.filesystem": { old: { directory: "/a" } },
+});
 
 testRejects("an unknown key", "ingester:\n  wal: {}\n  foo: 1\n", [
   "line 3: field foo not found in type ingester.Config",
@@ -86,7 +88,7 @@ testRejects("a mistyped block", "limit_config: {}", [
 testRejects("a key of another block", "querier: {chunk_target_size: 1}", [
   "line 1: field chunk_target_size not found in type querier.Config, did you mean `ingester.chunk_target_size`?",
 ]);
-testRejects("a key twice", "common: {}\ntarget: all\ncommon: {}\n", [
+testRejects("a duplicate key", "common: {}\ntarget: all\ncommon: {}\n", [
   "line 3: field common already set in type loki.Config",
 ]);
 testRejects("a wrong type", "server:\n  http_listen_port: abc\n", [
@@ -95,32 +97,30 @@ testRejects("a wrong type", "server:\n  http_listen_port: abc\n", [
 testRejects("a list for a number", "server: {http_listen_port: [1]}", [
   "line 1: cannot unmarshal !!seq into int",
 ]);
-testRejects("a block for a text", "target: {a: b}", ["line 1: cannot unmarshal !!map into string"]);
-testRejects("a text for a block", "ingester: fast", [
+testRejects("a map in place of a string", "target: {a: b}", [
+  "line 1: cannot unmarshal !!map into string",
+]);
+testRejects("a string in place of a map", "ingester: fast", [
   "line 1: cannot unmarshal !!str `fast` into ingester.Config",
 ]);
-testRejects("a text for a list", "memberlist: {join_members: a}", [
+testRejects("a string in place of a list", "memberlist: {join_members: a}", [
   "line 1: cannot unmarshal !!str `a` into []string",
 ]);
-testRejects("a wrong day", "schema_config:\n  configs:\n    - from: 2023-1-1\n", [
+testRejects("an invalid date", "schema_config:\n  configs:\n    - from: 2023-1-1\n", [
   'line 3: parsing time "2023-1-1" as "2006-01-02": cannot parse "1-1" as "01"',
 ]);
 testRejects("a wrong key in a list of blocks", "schema_config:\n  configs:\n    - stor: tsdb\n", [
   "line 3: field stor not found in type schema_config.configs.Config, did you mean `store`?",
 ]);
-testRejects(
-  "many mistakes, all of which are told",
-  "foo: 1\nserver:\n  http_listen_port: x\nauth_enabled: 3\n",
-  [
-    "line 1: field foo not found in type loki.Config",
-    "line 3: cannot unmarshal !!str `x` into int",
-    "line 4: cannot unmarshal !!int `3` into bool",
-  ],
-);
+testRejects("several errors", "foo: 1\nserver:\n  http_listen_port: x\nauth_enabled: 3\n", [
+  "line 1: field foo not found in type loki.Config",
+  "line 3: cannot unmarshal !!str `x` into int",
+  "line 4: cannot unmarshal !!int `3` into bool",
+]);
 testRejects("an unknown anchor", "target: *nowhere\n", [
   "line 1: unknown anchor referenced; a text that begins with * needs quotes",
 ]);
-testRejects("a merge of a text", "ingester:\n  <<: x\n", [
+testRejects("a merge key with a string value", "ingester:\n  <<: x\n", [
   "line 2: map merge requires map or sequence of maps as the value",
 ]);
 
@@ -160,29 +160,29 @@ testParses(
   },
 );
 testRejects(
-  "a name twice where anything goes",
+  "a duplicate key in a free-form block",
   "ruler: {external_labels: {a: 1, b: {c: 1, c: 2}}}",
   ['line 1: key "c" already set in map'],
 );
 testRejects(
-  "a store twice",
+  "a duplicate named store",
   "storage_config: {named_stores: {aws: {n: {region: a}, n: {region: b}}}}",
   ['line 1: key "n" already set in map'],
 );
-testRejects("blocks without end", `server: ${"{a: ".repeat(200)}1${"}".repeat(200)}`, [
+testRejects("too deeply nested maps", `server: ${"{a: ".repeat(200)}1${"}".repeat(200)}`, [
   "line 1: blocks are nested more than 64 deep",
 ]);
-testRejects("lists without end", `server: ${"[".repeat(100_000)}`, [
+testRejects("too deeply nested lists", `server: ${"[".repeat(100_000)}`, [
   "line 1: blocks are nested more than 64 deep",
 ]);
 testRejects("a control character", "server:\n  log_level: a\x00b\n", [
   "line 2: control characters are not allowed",
 ]);
-testParses("Windows' ends of lines", "server:\r\n  log_level: warn\r\ntarget: a\r\n", {
+testParses("CRLF line endings", "server:\r\n  log_level: warn\r\ntarget: a\r\n", {
   "server.log_level": "warn",
   target: "a",
 });
-testParses("a mark of byte order", "\ufefftarget: a\n", { target: "a" });
+testParses("a byte order mark", "\ufefftarget: a\n", { target: "a" });
 
 test("only the first 100 problems are reported", () => {
   const { problems } = readFileLayer(
@@ -192,12 +192,12 @@ test("only the first 100 problems are reported", () => {
   assert.equal(problems.at(-1)?.text, "too many problems, the rest is not read");
 });
 
-test("a second document is pointed out", () => {
+test("the position of a second YAML document is reported", () => {
   assert.equal(readFileLayer("target: a\n---\ntarget: b\n").rest?.line, 2);
   assert.equal(readFileLayer("---\ntarget: a\n---\n# nothing\n").rest, undefined);
 });
 
-test("the column of a mistake is kept", () => {
+test("an error includes its column", () => {
   const { problems } = readFileLayer("server: {http_listen_port: abc}");
   assert.deepEqual(
     problems.map(({ line, column }) => [line, column]),
@@ -205,13 +205,13 @@ test("the column of a mistake is kept", () => {
   );
 });
 
-testParses("old Macs' ends of lines", "server:\r  log_level: warn\rtarget: a\r", {
+testParses("CR line endings", "server:\r  log_level: warn\rtarget: a\r", {
   "server.log_level": "warn",
   target: "a",
 });
 const SPECIAL = "a special space, such as a no-break one; type a plain one";
 testRejects(
-  "a no-break space behind a colon",
+  "a no-break space after a colon",
   "server:\n  log_level:\u00a0warn\n  log_format: json\n",
   [`line 2: ${SPECIAL}`],
 );

@@ -1,6 +1,6 @@
 /**
- * Parses a configuration file into a layer. Every key is checked against the key tree, and all
- * errors are reported together with their lines.
+ * Parses a YAML configuration file into a layer, which is a map from key paths to values. Every key
+ * is checked against the key definitions, and all errors are reported together with their lines.
  */
 import { quote } from "../lib/go/quote.ts";
 import { nearest } from "../lib/text/nearest.ts";
@@ -27,13 +27,16 @@ export interface FileLayer {
   readonly problems: readonly Problem[];
   /** True for a YAML syntax error, as opposed to a wrong key or value. */
   readonly broken: boolean;
-  /** Lines of the keys that are set. */
+  /** The source position of each key that the file sets. */
   readonly places: ReadonlyMap<string, SourcePosition>;
   /** Where a second document begins, which is not read. */
   readonly rest?: SourcePosition | undefined;
 }
 
-/** More problems suggest the wrong file, and computing suggestions is slow. */
+/**
+ * Parsing stops after this many problems. So many suggest that it is the wrong file, and computing
+ * spelling suggestions is slow.
+ */
 const PROBLEMS_MAX = 100;
 
 export function readFileLayer(text: string, tree: BlockKeys = TREE): FileLayer {
@@ -156,7 +159,10 @@ class BlockParser {
     });
   }
 
-  /** A block inside a list: its keys by their path in the block, with the defaults of those not set. */
+  /**
+   * Parses one block of a list or map. Returns its values by relative path, with defaults for the
+   * unset keys.
+   */
   #parseItem(node: YamlNode, tree: BlockKeys): Item {
     const parser = new BlockParser(this.problems);
     parser.block(node, tree);

@@ -1,3 +1,4 @@
+/** Tests the parsing of command-line flags and their error messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readFlags } from "./flags.ts";

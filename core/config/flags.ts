@@ -9,7 +9,7 @@ import { FLAGS, isScalar, type Key } from "./keys.ts";
 import { flagError, SCALARS } from "./scalars.ts";
 import type { Layer, Value } from "./value.ts";
 
-/** Flags of the process itself and what each is for. */
+/** The flags that do not map directly to one configuration key, with their help texts. */
 export const PROCESS_FLAGS = {
   "data-dir": "directory for all data (default ./lokits-data)",
   listen: "HTTP address, such as 0.0.0.0:3100 (default 127.0.0.1:3100)",
@@ -30,7 +30,7 @@ export const PROCESS_FLAGS = {
 
 export type ProcessFlag = keyof typeof PROCESS_FLAGS;
 
-/** The flags that take a value, and what the help calls it. */
+/** The process flags that take a value, with the placeholder shown in the help. */
 export const VALUE_HINTS: Readonly<Record<string, string>> = {
   "data-dir": "DIR",
   listen: "[HOST:]PORT",
@@ -60,7 +60,7 @@ export interface ParsedFlags<Name extends string = ProcessFlag> {
   readonly process: Readonly<Partial<Record<Name, string>>>;
 }
 
-/** The compactor's flags have an older name each. */
+/** The legacy prefix of the compactor's flags, which is accepted in place of `compactor.`. */
 const OLD_COMPACTOR = /^boltdb\.shipper\.compactor\./;
 
 /** Throws a ConfigError of kind "flag", with the messages of Go's flag package. */
@@ -70,10 +70,10 @@ export function readFlags(args: readonly string[]): ParsedFlags {
 
 /** Like `readFlags`, for another program's flags. */
 export function readProgramFlags<Name extends string>(
-  known: KnownFlags<Name>,
+  flagSet: KnownFlags<Name>,
   args: readonly string[],
 ): ParsedFlags<Name> {
-  const { keys } = known;
+  const { keys } = flagSet;
   const layer = new Map<string, Value>();
   const process: Partial<Record<Name, string>> = {};
   for (let index = 0; index < args.length; index++) {
@@ -81,14 +81,14 @@ export function readProgramFlags<Name extends string>(
     const [, name, inlineValue] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
     if (name === undefined) throw flagProblem(badSyntax(arg));
     const key = keys.get(name) ?? keys.get(name.replace(OLD_COMPACTOR, "compactor."));
-    if (key === undefined && !Object.hasOwn(known.process, name))
-      throw flagProblem(unknownFlagMessage(name, known));
-    const boolean = key === undefined ? !known.texts.has(name) : key.type === "bool";
-    const text = inlineValue ?? (boolean ? "true" : args[++index]);
+    if (key === undefined && !Object.hasOwn(flagSet.process, name))
+      throw flagProblem(unknownFlagMessage(name, flagSet));
+    const isBoolean = key === undefined ? !flagSet.texts.has(name) : key.type === "bool";
+    const text = inlineValue ?? (isBoolean ? "true" : args[++index]);
     if (text === undefined) throw flagProblem(`flag needs an argument: -${name}`);
     if (key !== undefined) layer.set(key.path, flagValue(key, text, layer.get(key.path)));
     else {
-      if (boolean) checkBoolean(name, text);
+      if (isBoolean) checkBoolean(name, text);
       process[name as Name] = text;
     }
   }
@@ -99,7 +99,10 @@ export function isOn(value: string | undefined): boolean {
   return value !== undefined && SCALARS.bool.flag(value) === true;
 }
 
-/** A list's flag may come several times, and once with commas. Without a value it is empty. */
+/**
+ * Parses a flag's value. A list flag may be repeated or comma-separated; its items are appended to
+ * those in `before`.
+ */
 function flagValue({ flag, type }: Key, text: string, before: Value | undefined): Value {
   if (!isScalar(type)) return [...((before ?? []) as readonly string[]), ...splitList(text)];
   try {

@@ -35,39 +35,45 @@ function testWarnings(
   });
 }
 
-testWarnings("a cluster", "memberlist: {join_members: [a]}\ncommon: {replication_factor: 3}\n", []);
-testWarnings("replication to one", "common: {replication_factor: 1}", []);
+testWarnings(
+  "a memberlist cluster configuration",
+  "memberlist: {join_members: [a]}\ncommon: {replication_factor: 3}\n",
+  [],
+);
+testWarnings("a replication factor of 1", "common: {replication_factor: 1}", []);
 testWarnings("a ring in memory", "common: {ring: {kvstore: {store: inmemory}}}", []);
 testWarnings(
-  "how consul is watched",
+  "a Consul watch setting",
   "common: {ring: {kvstore: {consul: {watch_burst_size: 3}}}}",
   ["common.ring.kvstore.consul.watch_burst_size"],
 );
-testWarnings("the name of a ring's member", "common: {ring: {instance_addr: 10.0.0.1}}", []);
-testWarnings("the members by a flag", "", [], "-memberlist.join=a");
-testWarnings("a block with several", "memberlist: {rejoin_seed_nodes: [a], notify_interval: 3s}", [
-  "memberlist.notify_interval, memberlist.rejoin_seed_nodes",
-]);
+testWarnings("a ring instance address", "common: {ring: {instance_addr: 10.0.0.1}}", []);
+testWarnings("the -memberlist.join flag", "", [], "-memberlist.join=a");
 testWarnings(
-  "a default that is written down",
+  "a block with several ignored keys",
+  "memberlist: {rejoin_seed_nodes: [a], notify_interval: 3s}",
+  ["memberlist.notify_interval, memberlist.rejoin_seed_nodes"],
+);
+testWarnings(
+  "an explicitly set default",
   "query_range: {cache_results: false, max_retries: 5}",
   [],
 );
 testWarnings(
-  "a cache that is somewhere else",
+  "an external L2 chunk cache",
   "chunk_store_config:\n  chunk_cache_config_l2: {memcached_client: {addresses: a}}\n",
   ["chunk_store_config.chunk_cache_config_l2.memcached_client.addresses"],
 );
 testWarnings(
-  "a frontend that is somewhere else",
+  "a remote frontend address",
   "frontend: {tail_proxy_url: http://a, downstream_url: http://b}\nfrontend_worker: {frontend_address: c}\n",
   [],
 );
-testWarnings("a setting of the frontend that works", "frontend: {compress_responses: true}", []);
+testWarnings("a supported frontend setting", "frontend: {compress_responses: true}", []);
 testWarnings("the table manager", "table_manager: {retention_deletes_enabled: true}", [
   "table_manager.retention_deletes_enabled",
 ]);
-testWarnings("the ruler", "ruler: {alertmanager_url: http://a, flush_period: 5m}", [
+testWarnings("an ignored ruler setting", "ruler: {alertmanager_url: http://a, flush_period: 5m}", [
   "ruler.flush_period",
 ]);
 testWarnings(
@@ -76,22 +82,28 @@ testWarnings(
   ["table_manager.index_tables_provisioning"],
 );
 
-testWarnings("a store of the compactor's own", "compactor: {shared_store: s3}", [
+testWarnings("a compactor store that differs from the schema's", "compactor: {shared_store: s3}", [
   "compactor.shared_store",
 ]);
-testWarnings("the store of all periods", "compactor: {shared_store: filesystem}", []);
 testWarnings(
-  "keys of gRPC",
+  "a compactor store that matches the schema's",
+  "compactor: {shared_store: filesystem}",
+  [],
+);
+testWarnings(
+  "an ignored gRPC setting",
   "server: {grpc_server_max_recv_msg_size: 8938360, grpc_listen_conn_limit: 1}",
   ["server.grpc_listen_conn_limit"],
 );
-testWarnings("reports that are not wanted", "analytics: {reporting_enabled: false}", []);
-testWarnings("reports that are wanted", "analytics: {reporting_enabled: true}", [
+testWarnings("disabled usage reporting", "analytics: {reporting_enabled: false}", []);
+testWarnings("enabled usage reporting", "analytics: {reporting_enabled: true}", [
   "analytics.reporting_enabled",
 ]);
-testWarnings("a second listener", "internal_server: {enable: true, log_level: warn}", [
-  "internal_server.log_level",
-]);
+testWarnings(
+  "an ignored internal_server setting",
+  "internal_server: {enable: true, log_level: warn}",
+  ["internal_server.log_level"],
+);
 
 test("the default server starts without warnings", async () => {
   const { warnings } = await loadConfig({ args: [], readFile: async () => undefined, env: {} });

@@ -17,7 +17,10 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
     "the limits of a policy would not be enforced, so set ingestion limits per tenant",
 };
 
-/** These stop a server. Commands that only read a file's storage settings are not affected. */
+/**
+ * Returns an error for each unsupported setting. These errors prevent a server from starting, but
+ * do not affect commands that only read the storage settings.
+ */
 export function unsupportedProblems(config: Config): readonly string[] {
   return Object.entries(UNSUPPORTED).flatMap(([path, advice]) => {
     const value = config.value(path);
@@ -27,7 +30,7 @@ export function unsupportedProblems(config: Config): readonly string[] {
 }
 
 /** Returns one warning for each reason why set keys are ignored, and one for each deprecated key. */
-export function noteWarnings(
+export function ignoredAndDeprecatedWarnings(
   layers: readonly Layer[],
   keys: Iterable<Key> = KEYS.values(),
 ): readonly string[] {
@@ -62,21 +65,24 @@ function requestsFeature(key: Key, value: Value, config: Config): boolean {
   if (path.startsWith("internal_server.") && !config.bool("internal_server.enable")) return false;
   if (path === "analytics.reporting_enabled") return value === true;
   if (isDefaultOrDisabled(key, value)) return false;
-  // A file printed by Loki 3.x has its defaults. For a boolean, that value is the only possible
-  // request.
+  // A configuration printed by Loki 3.x contains that release's defaults, so do not warn about
+  // them. Booleans are the exception, because the 3.x default is their only other value.
   return key.type === "bool" || !sameValue(value, key.newer);
 }
 
 const NAMES_MAX = 5;
 
-/** A file that was printed by Loki may set hundreds. */
+/** Names only the first few keys, because a configuration printed by Loki may set hundreds. */
 function formatNoEffectWarning(paths: readonly string[], reason: string): string {
-  const more = paths.length - NAMES_MAX;
-  const names = `${paths.slice(0, NAMES_MAX).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+  const omittedCount = paths.length - NAMES_MAX;
+  const names = `${paths.slice(0, NAMES_MAX).join(", ")}${omittedCount > 0 ? ` and ${omittedCount} more` : ""}`;
   return `${names} ${paths.length === 1 ? "has" : "have"} no effect: ${reason}`;
 }
 
-/** Whether a value is what a key has without being set. */
+/**
+ * Returns whether the value is the key's default, a zero value of a key without a default, or a
+ * disabled block.
+ */
 function isDefaultOrDisabled({ initial }: Key, value: Value): boolean {
   return (
     sameValue(value, initial) ||

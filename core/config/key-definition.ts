@@ -12,21 +12,22 @@ export type ScalarType =
   | "bool"
   | "int"
   | "float"
-  | "duration" // Go's: 1h30m, and a bare number of nanoseconds.
-  | "span" // Prometheus's: 1d12h.
-  | "size" // 3MB, always by 1024.
-  | "window" // 63KiB1023B.
-  | "day" // 2023-10-31
+  | "duration" // A Go duration such as 1h30m, or a number of nanoseconds.
+  | "span" // A Prometheus duration such as 1d12h.
+  | "size" // A byte size such as 3MB; units are powers of 1024.
+  | "window" // A gRPC window size such as 63KiB1023B.
+  | "day" // A date such as 2023-10-31.
   | "strings"
   | "free"; // Any YAML, which lokits passes on or ignores.
 
-/** A scalar, a list of blocks, or blocks by names that the user chooses. */
+/** The type of a setting: a scalar, a list of blocks, or a map from user-chosen names to blocks. */
 export type KeyType =
   | ScalarType
   | { readonly list: readonly KeyDefinition[] }
   | { readonly map: readonly KeyDefinition[] };
 
-export interface Note {
+/** A setting's documentation and its compatibility with Loki's releases. */
+export interface KeyMetadata {
   /** What the setting does, for the reference and `serve -help`. Required unless it is ignored. */
   readonly description?: string;
   /** Added in Loki 3.x. */
@@ -51,13 +52,16 @@ export interface Note {
   readonly lokitsOnly?: true;
 }
 
-/** The default is written as a user would write it; undefined when the key has none. The flag is "" when there is none. */
+/**
+ * The definition of one setting. `initial` is its default, written as a user would write it, or
+ * undefined if it has none. `flag` is "" if it has no flag.
+ */
 export type KeyDefinition = readonly [
   key: string,
   type: KeyType,
   initial: string | readonly string[] | undefined,
   flag: string,
-  note?: Note,
+  note?: KeyMetadata,
 ];
 
 /** Declares a setting. */
@@ -66,7 +70,7 @@ export function setting(
   type: KeyType,
   initial: KeyDefinition[2],
   flag: string,
-  note: Note,
+  note: KeyMetadata,
 ): KeyDefinition {
   return [key, type, initial, flag, note];
 }
@@ -90,6 +94,6 @@ export function under(
 }
 
 /** Defines a free-form block that lokits accepts and ignores. */
-export function ignored(path: string, reason: string, note: Note = {}): KeyDefinition {
+export function ignored(path: string, reason: string, note: KeyMetadata = {}): KeyDefinition {
   return [path, "free", undefined, "", { ...note, ignored: reason }];
 }

@@ -14,7 +14,7 @@ const ROOT = resolve(import.meta.dirname, "../..");
 test("every setting mentioned in the source exists", () => {
   const keys = [...KEYS.keys()];
   // The agent's configuration shares some block names with Loki's.
-  const known = new Set(
+  const definedPaths = new Set(
     [...keys, ...[...keysIn(AGENT)].map(({ path }) => path)].flatMap((path) =>
       path.split(".").map((_, at, parts) => parts.slice(0, at + 1).join(".")),
     ),
@@ -34,7 +34,7 @@ test("every setting mentioned in the source exists", () => {
       if (!name.endsWith(".ts") || name.endsWith(".test.ts")) continue;
       const text = readFileSync(join(ROOT, folder, name), "utf8");
       for (const [key] of text.matchAll(keyPattern)) {
-        if (!known.has(key)) missing.push(`${folder}/${name}: ${key}`);
+        if (!definedPaths.has(key)) missing.push(`${folder}/${name}: ${key}`);
       }
     }
   }

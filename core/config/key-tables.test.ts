@@ -1,6 +1,6 @@
 /**
- * Checks every key's type, defaults and flag against the tables in
- * fixtures/config/key-tables.md.gz.
+ * Checks every key's type, defaults and flag against the specification of Loki's settings, a
+ * Markdown document with numbered sections in fixtures/config/key-tables.md.gz.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -86,13 +86,16 @@ const LOCATIONS: Readonly<Record<string, readonly (readonly BlockLocation[])[]>>
       },
       { path: "compactor_grpc_client", flags: "compactor.grpc-client." },
     ],
-    rings("consul"),
-    rings("etcd"),
+    ringLocations("consul"),
+    ringLocations("etcd"),
   ],
 };
 
-/** The ingester's ring has flags without a prefix; that of `common` is named after storage. */
-function rings(backend: string): readonly BlockLocation[] {
+/**
+ * Lists the KV store block of every ring. The flags of the ingester's ring have no prefix, and
+ * those of `common.ring` start with `common.storage.ring.`.
+ */
+function ringLocations(backend: string): readonly BlockLocation[] {
   return [
     { path: `ingester.lifecycler.ring.kvstore.${backend}`, flags: "" },
     { path: `common.ring.kvstore.${backend}`, flags: "common.storage.ring." },
@@ -107,7 +110,7 @@ function rings(backend: string): readonly BlockLocation[] {
   ];
 }
 
-/** The tables of keys below each `### 6.x`, as rows. */
+/** Parses the key tables under each `### 6.x` heading, and returns them by section number. */
 function readTables(text: string): ReadonlyMap<string, readonly (readonly SpecRow[])[]> {
   const tables = new Map<string, SpecRow[][]>();
   let section = "";
@@ -121,9 +124,9 @@ function readTables(text: string): ReadonlyMap<string, readonly (readonly SpecRo
     const key = /^`([^`]+)`$/.exec(cells[1] ?? "")?.[1];
     if (key === undefined || cells.length !== 7) continue;
     const [, , type = "", initial = "", last = "", flagCell = ""] = cells;
-    // A few rows have the flag behind the newer default.
-    const [, newer = "", behind] = /^(.*?)(?: \(flag (-.*)\))?$/.exec(last) ?? [];
-    const flag = (behind ?? flagCell).replace(/^`?-?(.*?)`?$/, "$1");
+    // A few rows give the flag in parentheses after the Loki 3 default.
+    const [, newer = "", inlineFlag] = /^(.*?)(?: \(flag (-.*)\))?$/.exec(last) ?? [];
+    const flag = (inlineFlag ?? flagCell).replace(/^`?-?(.*?)`?$/, "$1");
     list.at(-1)?.push({ key, type, initial, newer, flag });
   }
   return tables;
@@ -161,23 +164,24 @@ function difference(row: SpecRow, { path, flags = "" }: BlockLocation): string {
     return known === undefined ? `${full}: no such key (${row.type})` : "";
   }
   if (key === undefined) return `${full}: no such key`;
-  const found: string[] = [];
+  const mismatches: string[] = [];
   if (typeof key.type !== "string" || !types.includes(key.type))
-    found.push(`type ${JSON.stringify(key.type)}, want ${row.type}`);
+    mismatches.push(`type ${JSON.stringify(key.type)}, want ${row.type}`);
   // The row is that of 2.9.1; Loki 3 added this flag.
   const listed = full === "common.path_prefix" ? "common.path-prefix" : row.flag;
   const flag = listed.replace(/<prefix>\.(storage\.(?=s3))?/, flags);
-  if (key.flag !== flag) found.push(`flag ${key.flag}, want ${flag}`);
+  if (key.flag !== flag) mismatches.push(`flag ${key.flag}, want ${flag}`);
   const absent = row.initial === "absent";
   const initial = specifiedValue(
     DIFFERENT_DEFAULTS.has(full) ? "" : absent ? row.newer : row.initial,
   );
   if (initial !== undefined && formatDefault(key) !== canonical(key, initial))
-    found.push(`default ${formatDefault(key)}, want ${initial}`);
-  if ((key.note.added ?? false) !== absent) found.push(`added ${key.note.added}, want ${absent}`);
+    mismatches.push(`default ${formatDefault(key)}, want ${initial}`);
+  if ((key.note.added ?? false) !== absent)
+    mismatches.push(`added ${key.note.added}, want ${absent}`);
   const removed = row.newer === "removed";
   if ((key.note.removed ?? false) !== removed)
-    found.push(`removed ${key.note.removed}, want ${removed}`);
+    mismatches.push(`removed ${key.note.removed}, want ${removed}`);
   const specifiedNewer = unquote(row.newer);
   const hasNoNewerDefault =
     removed ||
@@ -186,9 +190,9 @@ function difference(row: SpecRow, { path, flags = "" }: BlockLocation): string {
     (absent && !DIFFERENT_DEFAULTS.has(full));
   const newer =
     hasNoNewerDefault || specifiedNewer === formatDefault(key) ? undefined : specifiedNewer;
-  const noted = key.note.newer === undefined ? undefined : unquote(key.note.newer);
-  if (noted !== newer) found.push(`newer ${noted}, want ${newer}`);
-  return found.length === 0 ? "" : `${full}: ${found.join("; ")}`;
+  const definedNewer = key.note.newer === undefined ? undefined : unquote(key.note.newer);
+  if (definedNewer !== newer) mismatches.push(`newer ${definedNewer}, want ${newer}`);
+  return mismatches.length === 0 ? "" : `${full}: ${mismatches.join("; ")}`;
 }
 
 function itemKeys(path: string): readonly Key[] {
@@ -197,7 +201,7 @@ function itemKeys(path: string): readonly Key[] {
   return [...keysIn(buildKeyTree(type.list))];
 }
 
-/** Undefined where the specification names no value. */
+/** Returns the value in a table cell, or undefined if the cell is empty or a dash. */
 function specifiedValue(text: string): string | undefined {
   return text === "—" || text === "" ? undefined : unquote(text);
 }
@@ -208,7 +212,7 @@ function unquote(text: string): string {
   return /^<.*>$/.test(inside) ? "" : inside;
 }
 
-/** `10m` and `10m0s` are one default. */
+/** Normalizes a value, so that `10m` and `10m0s` compare as equal. */
 function canonical({ type }: Key, text: string): string {
   return isScalar(type) ? String(SCALARS[type].print(SCALARS[type].flag(text))) : text;
 }
@@ -230,18 +234,18 @@ test("the specification has tables for exactly the sections that are compared", 
 
 for (const [section, tableLocations] of Object.entries(LOCATIONS)) {
   test(`keys of ${section} have the specification's types, defaults and flags`, () => {
-    const found = tableLocations.flatMap((locations, index) =>
+    const mismatches = tableLocations.flatMap((locations, index) =>
       ((tables.get(section)?.[index] ?? []) as SpecRow[]).flatMap((row) =>
         locations.map((location) => difference(row, location)).filter((text) => text !== ""),
       ),
     );
-    assert.deepEqual(found, []);
+    assert.deepEqual(mismatches, []);
   });
 }
 
 test("every root key exists, with the specified default and flag", () => {
   const section = SPEC.split("## 5. Root keys")[1]!.split("\n## ")[0]!;
-  const found: string[] = [];
+  const mismatches: string[] = [];
   let count = 0;
   for (const [, names, type, initial, note] of section.matchAll(
     /^\| (`[^|]+`|3\.x only) \| *([^|]*?) *\| *([^|]*?) *\| (.*) \|$/gm,
@@ -251,21 +255,24 @@ test("every root key exists, with the specified default and flag", () => {
     for (const [, name] of listed.matchAll(/`([a-z_0-9]+)(?:…|\*)?`/g)) {
       if (name === "loki") continue;
       count++;
-      if (keysBelow(name!).length === 0) found.push(`${name}: no such key`);
+      if (keysBelow(name!).length === 0) mismatches.push(`${name}: no such key`);
       const flag = /^`-([a-z.-]+)`/.exec(note!)?.[1];
       const key = KEYS.get(name!);
-      if (flag !== undefined && key?.flag !== flag) found.push(`${name}: flag ${key?.flag}`);
+      if (flag !== undefined && key?.flag !== flag) mismatches.push(`${name}: flag ${key?.flag}`);
       const value = /^`?([\w]+)`?/.exec(initial!)?.[1];
       if (type === "blocks" || names === "3.x only" || value === undefined) continue;
       if (formatDefault(key!) !== canonical(key!, value))
-        found.push(`${name}: default ${formatDefault(key!)}`);
+        mismatches.push(`${name}: default ${formatDefault(key!)}`);
     }
   }
-  assert.deepEqual(found, []);
+  assert.deepEqual(mismatches, []);
   assert.ok(count > 45, `only ${count} root keys were found in the specification`);
 });
 
-/** Blocks that the specification has in prose, or as another block once more. */
+/**
+ * Blocks that have no table, because the specification describes them in prose or by reference to
+ * another block.
+ */
 const SPECIFIED_ELSEWHERE = [
   /^[^.]*$/,
   /^limits_config\.bloom_/,

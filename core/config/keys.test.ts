@@ -1,4 +1,7 @@
-/** Checks the key definitions against the list in fixtures/config/keys.tsv. */
+/**
+ * Checks the key definitions against fixtures/config/keys.tsv, which specifies the path, flag and
+ * default of Loki's settings.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -23,7 +26,10 @@ const LISTED: readonly ListedKey[] = readFileSync(
 
 const PERIODS = "schema_config.configs";
 
-/** Keys of `schema_config.configs` are those of the items of a list. */
+/**
+ * Returns whether a key or block is defined. Paths under `schema_config.configs[]` are looked up
+ * among the keys of a list item.
+ */
 function isKnown(path: string): boolean {
   if (path.startsWith(`${PERIODS}[].`)) {
     const type = KEYS.get(PERIODS)?.type;
@@ -48,8 +54,8 @@ test("every flag of the specification sets its key", () => {
 /** Keys whose defaults deliberately differ from the list. */
 const OTHER_DEFAULTS = new Set([
   "ingester.chunk_encoding", // zstd is twice as quick as gzip.
-  "distributor.max_decompressed_size", // 5 GB in one request is more memory than most have.
-  "limits_config.discover_service_name", // Would change the streams of 2.9.1.
+  "distributor.max_decompressed_size", // Loki's 5 GB would exhaust most machines' memory.
+  "limits_config.discover_service_name", // It would add a label that 2.9.1 does not.
   "limits_config.discover_log_levels",
 ]);
 
@@ -98,7 +104,7 @@ function sameQuantity(text: string, value: unknown): boolean {
   return Math.abs(sum - Number(value)) <= sum * 1e-12;
 }
 
-test("no two keys have one flag", () => {
+test("no two keys share a flag", () => {
   const flags = [...keysIn(TREE)].map(({ flag }) => flag).filter((flag) => flag !== "");
   assert.deepEqual(
     flags.filter((flag, index) => flags.indexOf(flag) !== index),

@@ -1,7 +1,10 @@
-/** Indexes all keys by path, by flag and as the tree against which files are checked. */
+/**
+ * Indexes all configuration keys in three ways: by path, by flag name, and as a tree that mirrors
+ * the YAML structure.
+ */
 import { Bug } from "../model/errors.ts";
 import { ROOT } from "./blocks/root.ts";
-import type { KeyDefinition, KeyType, Note, ScalarType } from "./key-definition.ts";
+import type { KeyDefinition, KeyMetadata, KeyType, ScalarType } from "./key-definition.ts";
 import { SCALARS } from "./scalars.ts";
 import type { Value } from "./value.ts";
 
@@ -9,11 +12,12 @@ export interface Key {
   readonly kind: "key";
   readonly path: string;
   readonly type: KeyType;
+  /** The default value, if there is one. */
   readonly initial: Value | undefined;
   /** The default in Loki 3.7.6, if it differs. */
   readonly newer: Value | undefined;
   readonly flag: string;
-  readonly note: Note;
+  readonly note: KeyMetadata;
 }
 
 export interface BlockKeys {
@@ -70,7 +74,7 @@ function parseDefault(type: KeyType, initial: KeyDefinition[2]): Value | undefin
   throw new Bug(`the default ${initial} belongs to a non-scalar key`);
 }
 
-/** Hundreds of keys share the same default text. */
+/** Caches parsed defaults, because hundreds of keys share the same default text. */
 const PARSED_DEFAULTS = new Map<string, Value>();
 
 function parseScalarDefault(type: keyof typeof SCALARS, text: string): Value {
@@ -94,7 +98,10 @@ export function* keysIn(block: BlockKeys): Generator<Key> {
 
 export const TREE: BlockKeys = buildKeyTree(ROOT);
 
-/** The key at a path, or all keys below it; none when there is no such path. */
+/**
+ * Returns the key at a path, or all keys in the block at that path. The result is empty for an
+ * unknown path.
+ */
 export function keysBelow(path: string): readonly Key[] {
   let node: Key | BlockKeys | undefined = TREE;
   for (const name of path.split(".")) {
@@ -104,7 +111,7 @@ export function keysBelow(path: string): readonly Key[] {
   return node.kind === "key" ? [node] : [...keysIn(node)];
 }
 
-/** Every key by its path, in the order of the tables. */
+/** Every key by its path, in definition order. */
 export const KEYS: ReadonlyMap<string, Key> = new Map(
   [...keysIn(TREE)].map((key) => [key.path, key]),
 );

@@ -1,3 +1,4 @@
+/** Tests that renamed settings are accepted under both their old and new names. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Environment } from "./expand.ts";

@@ -19,8 +19,9 @@ const RENAMED_KEYS = [
 ];
 
 /**
- * Gives both names of a renamed key the same value within one layer, so that flags override the file
- * under either name. A printed configuration has both names, so a default yields to an edited value.
+ * Gives the old and new name of a renamed key the same value within one layer, so that a flag
+ * overrides the file under either name. If both are set, as in a printed configuration, a
+ * non-default value wins.
  */
 export function unifyRenamedKeys(layer: Layer): Layer {
   const unified = new Map(layer);

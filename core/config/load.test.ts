@@ -53,11 +53,11 @@ function testRejects(
 
 const IDLE = "ingester.chunk_idle_period";
 const HOUR = 3_600_000_000_000n;
-testValue("nobody sets it", "", IDLE, HOUR / 2n);
+testValue("by default", "", IDLE, HOUR / 2n);
 testValue("the file sets it", "ingester: {chunk_idle_period: 1h}", IDLE, HOUR);
 testValue("a flag sets it", "", IDLE, 2n * HOUR, "-ingester.chunks-idle-period=2h");
 testValue(
-  "a flag goes before the file",
+  "a flag overrides the file",
   "ingester: {chunk_idle_period: 1h}",
   IDLE,
   2n * HOUR,
@@ -65,19 +65,19 @@ testValue(
 );
 testValue("the path prefix", "common: {path_prefix: /loki/}", "ingester.wal.dir", "/loki/wal");
 testValue(
-  "the file goes before the path prefix",
+  "the file overrides the path prefix",
   "common: {path_prefix: /loki}\ningester: {wal: {dir: /w}}",
   "ingester.wal.dir",
   "/w",
 );
 testValue(
-  "a value that is the default goes before the path prefix",
+  "an explicit default overrides the path prefix",
   "common: {path_prefix: /loki}\ningester: {wal: {dir: wal}}",
   "ingester.wal.dir",
   "wal",
 );
 testValue(
-  "a flag goes before the path prefix",
+  "a flag overrides the path prefix",
   "common: {path_prefix: /loki}",
   "ingester.wal.dir",
   "/f",
@@ -134,19 +134,19 @@ testValue(
 );
 testValue("common.ring", "common: {ring: {instance_port: 9}}", "ingester.lifecycler.port", 9);
 testValue(
-  "a ring of its own goes before common.ring",
+  "a component's ring overrides common.ring",
   `common: {${KV}}\ndistributor: {ring: {kvstore: {store: etcd}}}`,
   "distributor.ring.kvstore.store",
   "etcd",
 );
 testValue(
-  "members to join",
+  "with join_members",
   "memberlist: {join_members: [a]}",
   "ruler.ring.kvstore.store",
   "memberlist",
 );
 testValue(
-  "common.ring goes before members to join",
+  "common.ring overrides join_members",
   `common: {${KV}}\nmemberlist: {join_members: [a]}`,
   "ruler.ring.kvstore.store",
   "inmemory",
@@ -158,7 +158,7 @@ testValue(
   "inmemory",
 );
 testValue(
-  "the ingester's ring leaves rings that were touched",
+  "the ingester's ring is not copied to a configured ring",
   `ingester: {lifecycler: {${KV}}}\ndistributor: {ring: {heartbeat_period: 1s}}`,
   "distributor.ring.kvstore.store",
   "consul",
@@ -207,21 +207,26 @@ testValue(
   "s3",
 );
 testValue(
-  "the store goes before common.storage",
+  "storage_config overrides common.storage",
   "common: {storage: {s3: {bucketnames: b}}}\nstorage_config: {aws: {bucketnames: own}}",
   "storage_config.aws.bucketnames",
   "own",
 );
 testValue("the newest period", "", "compactor.delete_request_store", "filesystem");
-testValue("no address of a queue", "", "query_scheduler.use_scheduler_ring", true);
 testValue(
-  "an address of a queue",
+  "without a frontend or scheduler address",
+  "",
+  "query_scheduler.use_scheduler_ring",
+  true,
+);
+testValue(
+  "with a frontend address",
   "frontend_worker: {frontend_address: a:1}",
   "query_scheduler.use_scheduler_ring",
   false,
 );
 testValue(
-  "no cache of chunks",
+  "without a chunk cache",
   "",
   "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
   true,
@@ -252,7 +257,7 @@ testValue(
   HOUR,
 );
 testValue(
-  "the old look-back",
+  "with the legacy max_look_back_period",
   "chunk_store_config: {max_look_back_period: 48h}\nlimits_config: {max_query_lookback: 1h}",
   "limits_config.max_query_lookback",
   48n * HOUR,
@@ -261,7 +266,7 @@ testValue(
 testRejects("an empty schema", "schema_config: {}", [
   "invalid schema config: must specify at least one schema configuration",
 ]);
-testRejects("tokens without a place", `${SCHEMA}common: {persist_tokens: true}`, [
+testRejects("persist_tokens without path_prefix", `${SCHEMA}common: {persist_tokens: true}`, [
   "if persist_tokens is true, path_prefix MUST be defined",
 ]);
 testRejects(
@@ -428,7 +433,7 @@ test("blocks without effect give one warning each", async () => {
   );
 });
 
-test("a file that Loki would have found by itself is pointed out", async () => {
+test("a file at Loki's default path causes a warning that it was not loaded", async () => {
   const loadWarnings = async (files: Record<string, string>, ...args: string[]) => {
     const readFile = async (path: string) => files[path];
     return (await loadConfig({ args, readFile, env: {} })).warnings;

@@ -17,7 +17,7 @@ import { readEnvironment } from "./environment.ts";
 import { type Environment, EXPAND_HINT, expandEnvironment, unexpandedWarnings } from "./expand.ts";
 import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
-import { noteWarnings } from "./ignored.ts";
+import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
 import { resolveLegacyAliases, unifyRenamedKeys } from "./legacy-aliases.ts";
 import { type PrintMode, printConfig } from "./print.ts";
 import { ineffectiveRetentionWarnings } from "./retention-warnings.ts";
@@ -29,7 +29,7 @@ import type { Layer } from "./value.ts";
 export interface LoadOptions {
   /** Flags as they came on the command line. */
   readonly args: readonly string[];
-  /** The text of a file; undefined, or an error whose code is ENOENT, when there is none. */
+  /** Reads a file's text. For a missing file it returns undefined or throws an ENOENT error. */
   readonly readFile: (path: string) => Promise<string | undefined>;
   readonly env: Environment;
   /** The current time in Unix milliseconds, which selects the active schema period. */
@@ -58,7 +58,10 @@ export interface LoadedConfig {
   readonly config: Config;
   /** The file that was read; undefined for the configuration that is built in. */
   readonly file: string | undefined;
-  /** True without a file, and for a file without `schema_config`: the built-in configuration applies below it. */
+  /**
+   * Whether the built-in configuration supplies the defaults. That is the case without a file, and
+   * with a file that has no `schema_config`.
+   */
   readonly isDefaultServer: boolean;
   readonly warnings: readonly string[];
   readonly target: string;
@@ -68,17 +71,20 @@ export interface LoadedConfig {
   readonly listTargets: boolean;
   /** `-health`: the URL to probe, "" for the server's own, or undefined without the flag. */
   readonly health: string | undefined;
-  /** Files of per-tenant overrides, the later over the earlier. */
+  /** The files of per-tenant overrides. Later files take precedence. */
   readonly overrideFiles: readonly string[];
   /** Whether the file or a flag sets a key. */
   isSet(path: string): boolean;
-  /** The values that a tenant with overrides has. */
+  /** Returns the configuration with one tenant's overrides applied. */
   withOverrides(overrides: Layer): Config;
-  /** As YAML, secrets masked. */
+  /** Prints the configuration as YAML, with secrets masked. */
   text(mode: PrintMode): string;
 }
 
-/** Throws ConfigError. */
+/**
+ * Reads, merges and validates the flags, environment and file. Throws ConfigError if any of them is
+ * invalid.
+ */
 export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const { process, layer: flags } = readFlags(options.args);
   const environment = readEnvironment(options.env);
@@ -98,10 +104,11 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     throw new ConfigError("flag", message, [{ text: message }]);
   }
   const explicitLayers = [...overrideLayers, file.layer];
-  // Storage flags alone have never moved the default server, and doing so would hide its data.
-  const mayMove =
+  // Only a file or `--store` can switch the built-in configuration to an object store. Storage
+  // flags alone never have, so honouring them now would hide existing local data.
+  const mayUseObjectStore =
     isDefaultServer && file.problems.length === 0 && (text ?? processFlags.store) !== undefined;
-  const store = mayMove ? configuredStore(new Config(explicitLayers)) : undefined;
+  const store = mayUseObjectStore ? configuredStore(new Config(explicitLayers)) : undefined;
   const defaults = isDefaultServer
     ? await buildDefaultServerLayer(explicitLayers, store, options)
     : NO_FILE;
@@ -143,7 +150,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ...defaults.warnings,
       ...secondDocumentWarnings(name, file),
       ...(name === undefined ? await ignoredFileWarnings(options.readFile) : []),
-      ...noteWarnings(set),
+      ...ignoredAndDeprecatedWarnings(set),
       ...ineffectiveRetentionWarnings(config),
       ...unusedObjectStoreWarnings(config),
       ...warnings,
@@ -332,9 +339,12 @@ function createParseError(name: string | undefined, file: FileLayer, expand: boo
 // Searching by trial means that checks need not declare which keys they read.
 
 /** Bounds the number of keys tried. Real files have fewer. */
-const TRIED_MAX = 2_000;
+const KEYS_TRIED_MAX = 2_000;
 
-/** `check` gives the problems of a file that sets these keys. */
+/**
+ * Adds a source position to each problem where possible. `check` validates a variant of the file
+ * and returns its problems.
+ */
 function locateProblems(
   problems: readonly string[],
   { layer, places }: FileLayer,
@@ -342,7 +352,7 @@ function locateProblems(
 ): readonly ConfigProblem[] {
   const unlocated = new Set(problems);
   const found = new Map<string, { readonly line: number; readonly column: number }>();
-  for (const path of [...layer.keys()].slice(0, TRIED_MAX)) {
+  for (const path of [...layer.keys()].slice(0, KEYS_TRIED_MAX)) {
     if (unlocated.size === 0) break;
     const position = places.get(path);
     if (position === undefined) continue;

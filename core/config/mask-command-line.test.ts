@@ -10,7 +10,7 @@ function check(args: readonly string[], want: readonly string[]): void {
   assert.deepEqual(maskCommandLine(args), want);
 }
 
-test("values of flags are shown, secrets are not, however they are given", () => {
+test("secret flag values are masked in every flag syntax, and other values are kept", () => {
   check(["bun", "lokits.ts", "serve"], ["bun", "lokits.ts", "serve"]);
   check(["-target=all", "-config.expand-env", "x"], ["-target=all", "-config.expand-env", "x"]);
   check(["-s3.secret-access-key=a=b"], [`-s3.secret-access-key=${MASK}`]);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MASK, maskFree, maskUrls } from "./mask.ts";
 
-test("maskFree() hides what is named as a secret, at any depth, and nothing else", () => {
+test("maskFree() masks only the values of secret-looking keys, at any depth", () => {
   assert.deepEqual(
     maskFree({
       account_name: "n",

@@ -8,20 +8,20 @@ export interface Overrides {
   /** Each tenant's overrides of `limits_config`, by full key path. */
   readonly limits: ReadonlyMap<string, Layer>;
   /** Each tenant's push logging options. */
-  readonly switches: ReadonlyMap<string, PushSwitches>;
-  /** The switches of tenants that have none of their own. */
-  readonly defaultSwitches: PushSwitches;
+  readonly switches: ReadonlyMap<string, PushLogOptions>;
+  /** The push logging options for tenants that do not set their own. */
+  readonly defaultSwitches: PushLogOptions;
   readonly warnings: readonly string[];
 }
 
-export interface PushSwitches {
+export interface PushLogOptions {
   readonly logStreamCreation: boolean;
   readonly logPushRequest: boolean;
   readonly logPushRequestStreams: boolean;
   readonly limitedLogPushErrors: boolean;
 }
 
-export const SILENT_PUSHES: PushSwitches = {
+export const DEFAULT_PUSH_LOG_OPTIONS: PushLogOptions = {
   logStreamCreation: false,
   logPushRequest: false,
   logPushRequestStreams: false,
@@ -31,6 +31,6 @@ export const SILENT_PUSHES: PushSwitches = {
 export const NO_OVERRIDES: Overrides = {
   limits: new Map(),
   switches: new Map(),
-  defaultSwitches: SILENT_PUSHES,
+  defaultSwitches: DEFAULT_PUSH_LOG_OPTIONS,
   warnings: [],
 };

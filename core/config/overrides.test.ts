@@ -1,3 +1,4 @@
+/** Tests the parsing and merging of per-tenant override files. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readOverrides } from "./overrides.ts";
@@ -23,7 +24,7 @@ test("readOverrides() returns each tenant's overridden keys", () => {
   assert.equal(limits.get("b")?.size, 0);
 });
 
-test("readOverrides() lets a later file win by tenant", () => {
+test("readOverrides() gives a later file precedence", () => {
   const { limits } = read(
     "overrides: {a: {max_query_series: 1}}",
     "overrides: {a: {max_query_series: 2}}",
@@ -42,7 +43,7 @@ test("readOverrides() merges a tenant's keys from several files", () => {
   });
 });
 
-test("readOverrides() warns of what has no effect", () => {
+test("readOverrides() warns about ignored settings", () => {
   const { warnings } = read(
     "configs: {c: {log_push_request: yes}}\nmulti_kv_config: {primary: consul}",
   );

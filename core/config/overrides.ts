@@ -8,16 +8,20 @@ import type { SourcePosition } from "../model/source-position.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { freeValue, type Problem, readBlock } from "./file.ts";
-import { noteWarnings } from "./ignored.ts";
+import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
 import { buildKeyTree, KEYS, TREE } from "./keys.ts";
-import { type Overrides, type PushSwitches, SILENT_PUSHES } from "./override-values.ts";
+import {
+  DEFAULT_PUSH_LOG_OPTIONS,
+  type Overrides,
+  type PushLogOptions,
+} from "./override-values.ts";
 import { limitsProblems } from "./validate-limits.ts";
 import type { Item, Layer } from "./value.ts";
 import { findDuplicateKeys, readYaml, type YamlNode } from "./yaml.ts";
 
 const LIMITS_BLOCK = TREE.children.get("limits_config");
 
-const SWITCHES_BLOCK = buildKeyTree([
+const PUSH_LOG_BLOCK = buildKeyTree([
   ["log_stream_creation", "bool", "false", ""],
   ["log_push_request", "bool", "false", ""],
   ["log_push_request_streams", "bool", "false", ""],
@@ -31,11 +35,14 @@ const GLOBAL_ONLY_KEYS: ReadonlyMap<string, string> = new Map([
   ["limits_config.per_tenant_override_period", "the file of overrides is read for all tenants"],
 ]);
 
-/** Of several files a later one wins, key by key. Throws ConfigError with every problem. */
+/**
+ * Parses and merges override files; for each key, the last file wins. Throws a ConfigError with all
+ * problems of the first invalid file.
+ */
 export function readOverrides(files: readonly { name: string; text: string }[]): Overrides {
-  const merged = { limits: new Map<string, Layer>(), switches: new Map<string, PushSwitches>() };
+  const merged = { limits: new Map<string, Layer>(), switches: new Map<string, PushLogOptions>() };
   const warnings: string[] = [];
-  let defaultSwitches = SILENT_PUSHES;
+  let defaultSwitches = DEFAULT_PUSH_LOG_OPTIONS;
   for (const { name, text } of files) {
     const reader = new OverridesParser(merged, warnings);
     reader.file(text);
@@ -57,12 +64,15 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
   return { ...merged, defaultSwitches, warnings };
 }
 
-/** Tenants with the same warning share one line: there may be thousands. */
+/**
+ * Warns about ignored keys. Tenants with the same warning share one message, because there may be
+ * thousands of tenants.
+ */
 function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
   const tenantsByWarning = new Map<string, string[]>();
   for (const [tenant, layer] of limits) {
     const keys = Array.from(layer.keys(), (path) => KEYS.get(path)!);
-    for (const warning of noteWarnings([layer], keys)) {
+    for (const warning of ignoredAndDeprecatedWarnings([layer], keys)) {
       if (!tenantsByWarning.has(warning)) tenantsByWarning.set(warning, []);
       tenantsByWarning.get(warning)!.push(tenant);
     }
@@ -76,22 +86,24 @@ function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
 const NAMES_MAX = 5;
 
 function formatTenants(tenants: readonly string[]): string {
-  const more = tenants.length - NAMES_MAX;
-  return tenants.slice(0, NAMES_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  const omittedCount = tenants.length - NAMES_MAX;
+  return (
+    tenants.slice(0, NAMES_MAX).join(", ") + (omittedCount > 0 ? ` and ${omittedCount} more` : "")
+  );
 }
 
-function enablesLogging(item: PushSwitches): boolean {
+function enablesLogging(item: PushLogOptions): boolean {
   return item.logStreamCreation || item.logPushRequest || item.logPushRequestStreams;
 }
 
 class OverridesParser {
   readonly problems: Problem[] = [];
-  defaultSwitches: PushSwitches | undefined;
-  readonly #merged: { limits: Map<string, Layer>; switches: Map<string, PushSwitches> };
+  defaultSwitches: PushLogOptions | undefined;
+  readonly #merged: { limits: Map<string, Layer>; switches: Map<string, PushLogOptions> };
   readonly #warnings: string[];
 
   constructor(
-    merged: { limits: Map<string, Layer>; switches: Map<string, PushSwitches> },
+    merged: { limits: Map<string, Layer>; switches: Map<string, PushLogOptions> },
     warnings: string[],
   ) {
     this.#merged = merged;
@@ -103,12 +115,12 @@ class OverridesParser {
     this.problems.push(...problems);
     if (root === undefined) return;
     for (const [name, node] of this.#entries(root)) {
-      if (name === "overrides") this.#overrides(node);
+      if (name === "overrides") this.#parseOverrides(node);
       else if (name === "configs") {
         for (const [tenant, item] of this.#entries(node)) {
-          this.#merged.switches.set(tenant, this.#switches(item));
+          this.#merged.switches.set(tenant, this.#parsePushLogOptions(item));
         }
-      } else if (name === "default") this.defaultSwitches = this.#switches(node);
+      } else if (name === "default") this.defaultSwitches = this.#parsePushLogOptions(node);
       // This block migrates a ring between stores. It is accepted and ignored.
       else if (name === "multi_kv_config") {
         freeValue(node);
@@ -117,7 +129,7 @@ class OverridesParser {
     }
   }
 
-  #overrides(node: YamlNode): void {
+  #parseOverrides(node: YamlNode): void {
     assert(LIMITS_BLOCK?.kind === "block", "limits_config is no block");
     for (const [tenant, item] of this.#entries(node)) {
       if (item.kind === "scalar" && item.tag === "null") {
@@ -131,19 +143,19 @@ class OverridesParser {
       }
       const before = this.#merged.limits.get(tenant) ?? [];
       this.#merged.limits.set(tenant, new Map([...before, ...layer]));
-      for (const path of layer.keys()) this.#warn(tenant, path);
+      for (const path of layer.keys()) this.#warnIfGlobalOnly(tenant, path);
     }
   }
 
-  #warn(tenant: string, path: string): void {
+  #warnIfGlobalOnly(tenant: string, path: string): void {
     const reason = GLOBAL_ONLY_KEYS.get(path);
     if (reason !== undefined) {
       this.#warnings.push(`${path} of tenant ${tenant} has no effect: ${reason}`);
     }
   }
 
-  #switches(node: YamlNode): PushSwitches {
-    const { layer, problems } = readBlock(node, SWITCHES_BLOCK);
+  #parsePushLogOptions(node: YamlNode): PushLogOptions {
+    const { layer, problems } = readBlock(node, PUSH_LOG_BLOCK);
     this.problems.push(...problems);
     const item: Item = Object.fromEntries(layer);
     return {
@@ -154,7 +166,10 @@ class OverridesParser {
     };
   }
 
-  /** Names and nodes of a map; a block that is not there has none. */
+  /**
+   * Returns the entries of a map node. A null node has no entries, and any other node is reported
+   * as an error.
+   */
   #entries(node: YamlNode): [string, YamlNode][] {
     if (node.kind === "map") {
       for (const { key, place } of findDuplicateKeys(node)) {

@@ -61,7 +61,7 @@ ruler:
   storage: {local: {writable: true}}
 `;
 
-test("the built-in configuration is what its text says, and survives printing and reading", () => {
+test("the built-in configuration equals its YAML form and round-trips through printing", () => {
   assert.deepEqual(DEFAULT_SERVER_LAYER, readFileLayer(DEFAULT_SERVER_YAML).layer);
   const config = new Config([DEFAULT_SERVER_LAYER]);
   assertSame(config, reread(config, "all"));
@@ -138,7 +138,7 @@ test("secrets are masked in every mode", () => {
   }
 });
 
-test("diff prints what differs, defaults what is not set", () => {
+test("diff mode prints only changed values, and defaults mode prints the defaults", () => {
   const config = new Config([
     readFileLayer("auth_enabled: false\nserver: {http_listen_port: 3100}").layer,
   ]);
@@ -178,7 +178,7 @@ function clearRecursively(tree: object): void {
   }
 }
 
-test("every scalar type has a value here or is a secret", () => {
+test("the round-trip test generates every scalar type except the masked ones", () => {
   const types = new Set([...KEYS.values()].map(({ type }) => type));
   const left = [...types].filter((type) => isScalar(type) && VALUES[type] === undefined);
   assert.deepEqual(left.sort(), ["secret", "url"]);

@@ -6,10 +6,13 @@ import { SCALARS } from "./scalars.ts";
 import type { Item, Value } from "./value.ts";
 import { writeYaml } from "./write-yaml.ts";
 
-/** Everything, what differs from the defaults, or the defaults. */
+/**
+ * Selects what to print: all effective values, only those that differ from the defaults, or the
+ * defaults themselves.
+ */
 export type PrintMode = "all" | "diff" | "defaults";
 
-/** A key that is not set and has no default is left out. */
+/** Returns the configuration as YAML. Unset keys without a default are omitted. */
 export function printConfig(config: Config, mode: PrintMode): string {
   return writeYaml(configTree(config, mode));
 }

@@ -12,7 +12,7 @@ import { writeYaml } from "./write-yaml.ts";
 
 const word = fc.stringMatching(/^[a-z][a-z0-9]{0,6}$/);
 
-/** As a user would write them. */
+/** Generators for each scalar type, in the form that a user would write in YAML. */
 const SCALAR_TEXTS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, fc.Arbitrary<Value>>> =
   {
     string: word,
@@ -38,7 +38,7 @@ function valueArbitrary(type: KeyType): fc.Arbitrary<Value> {
     : fc.dictionary(word, item, { maxKeys: 2 });
 }
 
-/** Some of these keys, as blocks in blocks. */
+/** Generates a nested object that sets a random subset of the keys. */
 function blockArbitrary(
   keys: readonly Key[],
   size = 4,
@@ -66,13 +66,13 @@ const SCHEMA = `schema_config:
     - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}
 `;
 
-const TOP = [...KEYS.values()].filter(({ path }) => !path.startsWith("schema_config."));
+const NON_SCHEMA_KEYS = [...KEYS.values()].filter(({ path }) => !path.startsWith("schema_config."));
 
 test("random known keys are read, and have the values that were written", async () => {
   let loaded = 0;
   const runs = 300;
   await fc.assert(
-    fc.asyncProperty(blockArbitrary(TOP, 12), async (root) => {
+    fc.asyncProperty(blockArbitrary(NON_SCHEMA_KEYS, 12), async (root) => {
       const text = writeYaml(root) + SCHEMA;
       const options = { args: ["-config.file=x"], readFile: async () => text, env: {} };
       const found = await loadConfig(options).catch((error: unknown) => {
@@ -81,7 +81,7 @@ test("random known keys are read, and have the values that were written", async 
       });
       if (found === undefined) return;
       loaded++;
-      for (const { path, type } of TOP) {
+      for (const { path, type } of NON_SCHEMA_KEYS) {
         const written = path.split(".").reduce<unknown>((at, name) => {
           return (at as Record<string, unknown> | undefined)?.[name];
         }, root);

@@ -1,17 +1,18 @@
+/** Checks that the generated settings reference in docs/reference/ is complete and up to date. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { FLAGS } from "./keys.ts";
 import { allSettings, describe, flagsPage, ignoredPage, referencePage } from "./reference.ts";
 
-const written = (name: string) =>
+const readReferencePage = (name: string) =>
   readFileSync(new URL(`../../docs/reference/${name}.md`, import.meta.url), "utf8");
 const settings = allSettings();
 const effective = settings.filter((key) => key.note.ignored === undefined);
 
 test("the settings reference is up to date: run scripts/generate/config-reference.ts", () => {
-  assert.equal(written("settings"), referencePage());
-  assert.equal(written("ignored-settings"), ignoredPage());
+  assert.equal(readReferencePage("settings"), referencePage());
+  assert.equal(readReferencePage("ignored-settings"), ignoredPage());
 });
 
 test("every setting with an effect has a description, and every description is used", () => {
@@ -27,8 +28,10 @@ test("every setting with an effect has a description, and every description is u
 });
 
 test("every setting is on exactly one of the two pages", () => {
-  const described = new Set(written("settings").match(/(?<=^- `)[^`]+/gm));
-  const ignored = [...written("ignored-settings").matchAll(/`([^`{]*)(?:\{(.*?)\})?`/g)].flatMap(
+  const described = new Set(readReferencePage("settings").match(/(?<=^- `)[^`]+/gm));
+  const ignored = [
+    ...readReferencePage("ignored-settings").matchAll(/`([^`{]*)(?:\{(.*?)\})?`/g),
+  ].flatMap(
     ([, parent, names]) => names?.split(", ").map((name) => parent + name) ?? parent!.split(", "),
   );
   const blocks = ignored.filter((name) => name.endsWith(".*")).map((name) => name.slice(0, -1));

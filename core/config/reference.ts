@@ -76,7 +76,8 @@ export function describe({ note }: Key): string {
 
 export function referencePage(): string {
   let out = HEAD;
-  for (const [name, what] of Object.entries(PROCESS_FLAGS)) out += `- \`-${name}\`: ${what}\n`;
+  for (const [name, description] of Object.entries(PROCESS_FLAGS))
+    out += `- \`-${name}\`: ${description}\n`;
   const effective = allSettings().filter((key) => key.note.ignored === undefined);
   for (const [block, keys] of groupBy(
     effective,
@@ -95,12 +96,12 @@ export function ignoredPage(): string {
   let out = IGNORED_HEAD;
   for (const [reason, group] of groupBy(settings, ({ reason }) => reason)) {
     if (reason === undefined) continue;
-    const mixed = new Set(
+    const blocksWithOtherKeys = new Set(
       settings.flatMap((other) => (other.reason === reason ? [] : blocksAbove(other.path))),
     );
     const names = group.map(({ path }) => {
-      const whole = blocksAbove(path).find((block) => !mixed.has(block));
-      return whole === undefined ? path : `${whole}*`;
+      const fullyIgnoredBlock = blocksAbove(path).find((block) => !blocksWithOtherKeys.has(block));
+      return fullyIgnoredBlock === undefined ? path : `${fullyIgnoredBlock}*`;
     });
     const byParent = groupBy(new Set(names), (name) => name.replace(/[^.]+(\.\*)?$/, ""));
     const cells = [...byParent].map(([parent, paths]) =>
@@ -113,11 +114,15 @@ export function ignoredPage(): string {
   return out;
 }
 
-/** What `serve -help` prints: the layout of Go's flag package, then the flags without effect by name only. */
+/**
+ * Returns the output of `serve -help`, in the layout of Go's flag package. Ignored flags are listed
+ * last, without descriptions.
+ */
 export function flagsPage(): string {
   const explain = (text: string) => wrap(text.replaceAll("`", ""), "    \t");
   let out = "All flags of lokits serve. For the common ones, see lokits serve --help.\n";
-  for (const [name, what] of Object.entries(PROCESS_FLAGS)) out += `  -${name}\n${explain(what)}`;
+  for (const [name, description] of Object.entries(PROCESS_FLAGS))
+    out += `  -${name}\n${explain(description)}`;
   const keys = [...KEYS.values()].filter(({ flag }) => flag !== "");
   let ignored = "";
   for (const key of keys.sort((left, right) => (left.flag < right.flag ? -1 : 1))) {
@@ -130,7 +135,9 @@ export function flagsPage(): string {
   return `${out}\nAccepted for compatibility with Loki, without effect:\n${ignored}`;
 }
 
-/** Lines of 80 columns after an indent of 8. A longer word stays whole. */
+/**
+ * Wraps text at 72 characters, which makes 80 columns with the indent. Longer words are not split.
+ */
 function wrap(text: string, indent: string): string {
   return text.replaceAll(/(.{1,72}|\S+)(?: |$)/g, `${indent}$1\n`);
 }

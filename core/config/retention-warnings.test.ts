@@ -1,3 +1,4 @@
+/** Tests the warnings for retention periods that are set while retention is disabled. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "./config.ts";

@@ -9,7 +9,7 @@ import type { Layer, Value } from "./value.ts";
 const HOUR_NS = 3_600_000_000_000n;
 const KEYS = ["limits_config.retention_period", "limits_config.retention_stream"];
 
-/** `limits_config.retention_period 720h deletes nothing: compactor.retention_enabled is false` */
+/** Returns a warning if the global limits set a retention period while retention is disabled. */
 export function ineffectiveRetentionWarnings(config: Config): readonly string[] {
   return formatWarning(
     config,
@@ -27,8 +27,8 @@ export function ineffectiveOverrideWarnings(
     return keys.length === 0 ? [] : [`${keys.join(", ")} of tenant ${tenant}`];
   });
   if (first === undefined) return [];
-  const more = others.length === 0 ? "" : ` and of ${others.length} more`;
-  return formatWarning(config, [first + more]);
+  const othersSuffix = others.length === 0 ? "" : ` and of ${others.length} more`;
+  return formatWarning(config, [first + othersSuffix]);
 }
 
 function formatWarning(config: Config, settings: readonly string[]): readonly string[] {
@@ -39,7 +39,7 @@ function formatWarning(config: Config, settings: readonly string[]): readonly st
 
 function describeSetting(path: string, value: Value | undefined): string[] {
   if (typeof value === "bigint") {
-    // Hours are how most people write it.
+    // Prefer hours, which is how most users write a retention period.
     const text = value % HOUR_NS === 0n ? `${value / HOUR_NS}h` : printPromDuration(value);
     return value > 0n ? [`${path} ${text}`] : [];
   }

@@ -61,7 +61,7 @@ function standardRing(path: string): Ring {
 export function applyRings(config: Config, set: (path: string, value: Value) => void): void {
   const copy = (source: Ring, target: Ring): void => {
     for (const { path } of keysBelow(source.kvstore)) {
-      // Each component keeps the prefix of its own keys.
+      // Do not copy the default KV prefix, because each component has its own default.
       const name = path.slice(source.kvstore.length);
       if (name !== ".prefix" || !config.isDefault(path)) setIfKey(target.kvstore + name, path);
     }
@@ -87,7 +87,7 @@ export function applyRings(config: Config, set: (path: string, value: Value) => 
   applyInstance(config, set);
 }
 
-/** `common.instance_addr` and `common.instance_interface_names` reach every ring. */
+/** Applies `common.instance_addr` and `common.instance_interface_names` to every ring. */
 function applyInstance(config: Config, set: (path: string, value: Value) => void): void {
   const address = config.text("common.instance_addr");
   const interfaces = config.list("common.instance_interface_names");
@@ -102,7 +102,10 @@ function applyInstance(config: Config, set: (path: string, value: Value) => void
   if (interfaces.length > 0) set("frontend.instance_interface_names", interfaces);
 }
 
-/** Where the tokens of each ring are kept when `common.persist_tokens` is on, below the path prefix. */
+/**
+ * The name of each ring's tokens file under `common.path_prefix`, used when `common.persist_tokens`
+ * is on.
+ */
 export const TOKEN_FILES: Readonly<Record<string, string>> = {
   "ingester.lifecycler.tokens_file_path": "ingester.tokens",
   "compactor.compactor_ring.tokens_file_path": "compactor.tokens",

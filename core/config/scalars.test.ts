@@ -5,7 +5,7 @@ import { resolveTag, SCALARS } from "./scalars.ts";
 
 type Name = keyof typeof SCALARS;
 
-/** A plain YAML scalar, and what is printed of its value. */
+/** Defines a test that parses an unquoted YAML scalar and checks how its value is printed. */
 function testParses(type: Name, text: string, expected: unknown): void {
   test(`${type} ${JSON.stringify(text)} is ${String(expected)}`, () => {
     const value = SCALARS[type].yaml({ text, tag: resolveTag(text) });

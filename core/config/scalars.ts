@@ -25,7 +25,7 @@ export interface ScalarText {
 export interface Scalar {
   /** Go's name of the type, for messages. */
   readonly go: string;
-  /** Throws GoError. */
+  /** Parses a value from a YAML file. Throws GoError. */
   yaml(scalar: ScalarText): Value;
   /** Parses a flag's value. Throws GoError. */
   flag(text: string): Value;
@@ -139,7 +139,7 @@ export const SCALARS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, S
   },
 };
 
-/** ``cannot unmarshal !!str `abc` into int`` */
+/** Builds the error that Go's YAML library reports for a value of the wrong type. */
 export function mismatch({ text, tag }: ScalarText, go: string): GoError {
   const short = text.length > 10 ? `${text.slice(0, 7)}...` : text;
   return new GoError(`cannot unmarshal !!${tag} \`${short}\` into ${go}`);

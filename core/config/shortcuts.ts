@@ -1,4 +1,7 @@
-/** The four settings that most servers need, as one flag each. Each stands for keys of the configuration. */
+/**
+ * Expands the shortcut flags `--data-dir`, `--listen`, `--store` and `--retention` into the
+ * configuration keys that they set.
+ */
 import { quote } from "../lib/go/quote.ts";
 import { ConfigError } from "./config-error.ts";
 import { isScalar, KEYS } from "./keys.ts";
@@ -36,7 +39,7 @@ export function withShortcuts(
         result.set(path, value);
       }
     } catch (error) {
-      // Without the value: a bucket address may contain credentials.
+      // The message omits the value, because a bucket URL may contain credentials.
       const message = `invalid value for --${name}: ${(error as Error).message}`;
       throw new ConfigError("flag", message, [{ text: message }]);
     }
@@ -44,7 +47,10 @@ export function withShortcuts(
   return result;
 }
 
-/** A port alone keeps the configured interface; `:3100` is all interfaces. */
+/**
+ * Expands `--listen`. A bare port keeps the configured listen address, whereas `:3100` listens on
+ * all interfaces.
+ */
 function listenSettings(address: string): Settings {
   const [, host, port] = /^(?:(\[[^\]]+\]|[\w.-]*):)?(\d{1,5})$/.exec(address) ?? [];
   if (port === undefined || Number(port) > 65_535)
@@ -56,10 +62,10 @@ function listenSettings(address: string): Settings {
 }
 
 interface BucketScheme {
-  /** Below `storage_config`. */
+  /** The name of the provider's block in `storage_config`. */
   readonly block: string;
   readonly bucketKey: string;
-  /** Keys of the block by parameter of the address. */
+  /** Maps each URL query parameter to the key that it sets in the block. */
   readonly parameters: Readonly<Settings>;
 }
 
@@ -88,9 +94,10 @@ const SCHEMES: ReadonlyMap<string, BucketScheme> = new Map(
   }),
 );
 
-/** The addresses that `--store` takes in other commands. */
+/** Expands `--store`, which is a directory or a bucket URL, as in the other commands. */
 function storeSettings(address: string): Settings {
-  // `s3:/logs` is a mistyped bucket. As a directory it would keep the logs on this machine unnoticed.
+  // Reject a mistyped URL such as `s3:/logs`. Treating it as a directory would silently keep the
+  // logs on the local disk.
   const isUrl = address.includes("://") || /^(?:s3|gc?s|azure)(?::|\/\/)/i.test(address);
   if (!isUrl || address.startsWith("file://")) {
     const path = address.startsWith("file://") ? decodeURIComponent(address.slice(7)) : address;
@@ -111,7 +118,8 @@ function storeSettings(address: string): Settings {
   const prefix = path.split("/").filter(Boolean).join("/");
   if (prefix !== "") settings["storage_config.object_prefix"] = `${prefix}/`;
   const parameters = new URLSearchParams(query);
-  // S3-compatible services seldom have a host name for each bucket.
+  // Use path-style URLs with a custom endpoint, because S3-compatible services rarely have a host
+  // name per bucket.
   if (scheme.block === "aws" && parameters.has("endpoint"))
     settings[`${block}.s3forcepathstyle`] = "true";
   for (const [parameter, value] of parameters) {

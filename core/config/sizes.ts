@@ -1,4 +1,7 @@
-/** Sizes of Loki's configuration. Unlike the sizes of LogQL every unit counts by 1024. */
+/**
+ * Parses and prints the byte sizes in Loki's configuration. Unlike in LogQL, every unit is a power
+ * of 1024.
+ */
 import { GoError } from "../lib/go/go-error.ts";
 import { quote } from "../lib/go/quote.ts";
 
@@ -13,7 +16,7 @@ const POWERS: ReadonlyMap<string, number> = new Map(
   ),
 );
 
-/** `3MB`, `800 mb`, `1024`. Throws GoError: `strconv.UnmarshalText: parsing "3XB": invalid syntax`. */
+/** Parses a size such as `3MB`, `800 mb` or `1024` into bytes. Throws GoError if it is invalid. */
 export function parseSize(text: string): number {
   if (text === "") return 0;
   const [, digits = "", unit = ""] = /^(\d+) ?([a-z]*)$/i.exec(text) ?? [];
@@ -24,7 +27,7 @@ export function parseSize(text: string): number {
   return bytes;
 }
 
-/** The biggest unit that divides it: `3MB`, `1536KB`, `0B`. */
+/** Formats a size in the largest unit that divides it evenly, such as `3MB` or `1536KB`. */
 export function printSize(bytes: number): string {
   let power = 0;
   while (bytes > 0 && bytes % 1024 === 0 && power < LETTERS.length - 1) {
@@ -36,7 +39,7 @@ export function printSize(bytes: number): string {
 
 const WINDOW_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 
-/** gRPC's windows: `63KiB1023B`, or bytes alone. */
+/** Parses a gRPC window size, which is a number of bytes or a sum of units such as `63KiB1023B`. */
 export function parseWindow(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   const parts = [...text.matchAll(/(\d{1,15})([KMGT]i)?B/gi)];

@@ -76,7 +76,10 @@ const START_ORDER = [...new Set([...ROLES["all"]!, ...BACKEND, "pattern-ingester
 
 const NO_BLOOMS = "index segments take the place of bloom filters";
 
-/** Targets with nothing to do, and why. They start all the same, so that a chart's rollout completes. */
+/**
+ * Loki targets that lokits does not need, with the reason. They still start, so that the rollout of
+ * a Helm chart completes.
+ */
 const UNNEEDED: ReadonlyMap<string, string> = new Map([
   ["ui", "the web UI is built in"],
   [
@@ -100,13 +103,16 @@ export function targetWarnings(targets: readonly string[]): string[] {
   );
 }
 
-/** The roles of these targets together, each once, in the order in which they start. `legacy` as for `targetsPage`. */
+/**
+ * Returns the distinct roles of the targets in start order. With `legacy`, the `read` target also
+ * runs the backend roles.
+ */
 export function rolesOf(targets: readonly string[], { legacy = false } = {}): readonly Role[] {
-  const wanted = new Set(targets.flatMap((target) => ROLES[target] ?? []));
-  if (legacy && targets.includes("read")) for (const role of BACKEND) wanted.add(role);
-  // An ingester finds the patterns of its own lines.
-  if (wanted.has("ingester")) wanted.delete("pattern-ingester");
-  return START_ORDER.filter((role) => wanted.has(role));
+  const roles = new Set(targets.flatMap((target) => ROLES[target] ?? []));
+  if (legacy && targets.includes("read")) for (const role of BACKEND) roles.add(role);
+  // An ingester detects patterns itself, so it needs no separate pattern ingester.
+  if (roles.has("ingester")) roles.delete("pattern-ingester");
+  return START_ORDER.filter((role) => roles.has(role));
 }
 
 /** Explains why these targets cannot start, or returns undefined. */
@@ -123,7 +129,10 @@ export function targetProblem(targets: readonly string[]): string | undefined {
   return `not implemented yet: -target=${missing.join(",")}, only ${SUPPORTED_TARGETS.join(", ")}`;
 }
 
-/** With `legacy` the target `read` stands for all that is not `write`. */
+/**
+ * Returns the output of `-list-targets`. With `legacy`, the `read` target also includes the backend
+ * components.
+ */
 export function targetsPage({ legacy }: { legacy: boolean }): string {
   const read = legacy ? TARGETS["read"]! : ["querier", "query-frontend"];
   return Object.entries({ ...TARGETS, read })

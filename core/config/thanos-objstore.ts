@@ -85,7 +85,7 @@ const OTHER_PROVIDERS = [
 /** Services that use virtual-hosted addressing. Others use path style. */
 const HOSTED = /\.(amazonaws|googleapis|aliyuncs)\.com(\.cn)?(:\d+)?$/;
 
-/** Empty unless `use_thanos_objstore` is on. */
+/** Returns the translated settings. The result is empty unless `use_thanos_objstore` is on. */
 export function objectStoreLayer(config: Config): Layer {
   const layer = new Map<string, Value>();
   if (!config.bool(ENABLED_KEY)) return layer;
@@ -163,7 +163,7 @@ function translateProvider(
   const item: Record<string, Value> = {};
   for (const [key, name] of Object.entries(names)) item[key] = read(name) ?? "";
   if (kind !== "azure") return item;
-  // Either counts only when there is no key.
+  // These two authentication modes take effect only if no account key is set.
   const isAssigned = Boolean(item["user_assigned_id"]);
   return { ...item, use_managed_identity: isAssigned, use_default_credentials: !isAssigned };
 }
@@ -173,11 +173,11 @@ function translateS3(read: (name: string) => Value | undefined): Item {
   for (const [key, name] of Object.entries(S3_KEY_NAMES)) bucket[key] = read(name) ?? "";
   const lookup = read("bucket_lookup_type");
   const endpoint = String(read("endpoint"));
-  const isInPath = lookup === "auto" && endpoint !== "" && !HOSTED.test(endpoint);
+  const defaultsToPathStyle = lookup === "auto" && endpoint !== "" && !HOSTED.test(endpoint);
   return {
     ...bucket,
     s3: "",
-    s3forcepathstyle: lookup === "path" || isInPath,
+    s3forcepathstyle: lookup === "path" || defaultsToPathStyle,
     storage_class: read("storage_class") || "STANDARD",
     signature_version: "v4",
     chunk_delimiter: "",
@@ -216,11 +216,11 @@ export function objectStoreProblems(config: Config): readonly string[] {
   return problems;
 }
 
-/** A warning where the block is set and not used. */
+/** Warns about each `object_store` block that is set while `use_thanos_objstore` is off. */
 export function unusedObjectStoreWarnings(config: Config): readonly string[] {
   if (config.bool(ENABLED_KEY)) return [];
-  const idle = [STORAGE, COMMON].filter((blockPath) =>
+  const unusedBlocks = [STORAGE, COMMON].filter((blockPath) =>
     keysBelow(blockPath).some(({ path, type }) => type !== "free" && !config.isDefault(path)),
   );
-  return idle.map((blockPath) => `${blockPath} has no effect: ${ENABLED_KEY} is false`);
+  return unusedBlocks.map((blockPath) => `${blockPath} has no effect: ${ENABLED_KEY} is false`);
 }

@@ -1,4 +1,7 @@
-/** Go's names of versions and suites as OpenSSL's (IANA's registry and OpenSSL's manual of ciphers). */
+/**
+ * Tests the mapping of Go's TLS version and cipher suite names to OpenSSL's. The expected names
+ * come from the IANA registry and OpenSSL's ciphers manual.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { suiteNames, tlsCiphers, tlsVersionMin } from "./tls.ts";
@@ -10,7 +13,7 @@ test("tlsVersionMin() accepts only TLS 1.2 and 1.3", () => {
     assert.equal(tlsVersionMin(name), undefined);
 });
 
-test("tlsCiphers() keeps the order, and leaves those of TLS 1.3 out", () => {
+test("tlsCiphers() keeps the order and omits TLS 1.3 suites", () => {
   const cases: [string, readonly string[] | undefined][] = [
     ["", undefined],
     ["TLS_AES_128_GCM_SHA256", undefined],
@@ -23,6 +26,6 @@ test("tlsCiphers() keeps the order, and leaves those of TLS 1.3 out", () => {
   for (const [names, want] of cases) assert.deepEqual(tlsCiphers(names), want, names);
 });
 
-test("suiteNames() takes commas with and without blanks", () => {
+test("suiteNames() splits on commas and trims whitespace", () => {
   assert.deepEqual(suiteNames(" a,b , ,c"), ["a", "b", "c"]);
 });

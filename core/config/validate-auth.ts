@@ -240,7 +240,7 @@ const CLIENT_AUTH_TYPES = ["", "NoClientCert", ...VERIFYING];
 function tlsProblems(config: Config, block: ListenerBlock): string[] {
   const text = (key: string) => config.text(`${block}.http_tls_config.${key}`);
   const problems: string[] = [];
-  const [cert, key, authority] = ["cert", "key", "client_ca"].map((name) => {
+  const [cert, key, hasClientCa] = ["cert", "key", "client_ca"].map((name) => {
     const inline = text(name) !== "";
     if (inline && text(`${name}_file`) !== "") {
       problems.push(`${block}.http_tls_config has ${name} and ${name}_file, want one`);
@@ -259,7 +259,7 @@ function tlsProblems(config: Config, block: ListenerBlock): string[] {
       `${block}.http_tls_config.client_auth_type is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: unverified certificates are not supported`,
     );
   }
-  if (VERIFYING.includes(type) && (!cert || !authority)) {
+  if (VERIFYING.includes(type) && (!cert || !hasClientCa)) {
     problems.push(
       `${block}.http_tls_config.client_auth_type ${type} needs cert_file, key_file and client_ca_file`,
     );
@@ -268,8 +268,8 @@ function tlsProblems(config: Config, block: ListenerBlock): string[] {
 }
 
 /**
- * Weak settings that Go accepts are rejected rather than silently raised, since some client
- * presumably needs them.
+ * Rejects weak TLS versions and cipher suites, which Go would accept. Silently using stronger ones
+ * could lock out the client for which they were configured.
  */
 function strengthProblems(config: Config, block: ListenerBlock): string[] {
   const problems: string[] = [];

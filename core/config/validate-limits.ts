@@ -42,7 +42,10 @@ export function limitsProblems(config: Config): readonly string[] {
 
 const OTLP_ACTIONS = ["structured_metadata", "drop"];
 
-/** Scope attributes cannot become labels. */
+/**
+ * Validates the attribute rules of `otlp_config`. Unlike other attributes, scope attributes cannot
+ * become index labels.
+ */
 function otlpProblems(config: Config): readonly string[] {
   const problems: string[] = [];
   for (const [key, actions] of [

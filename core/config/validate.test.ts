@@ -35,23 +35,23 @@ const BLOCK = "invalid schema config: ";
 testRejects("an old schema", period("chunks: {}").replace("v12", "v8"), [
   `${BLOCK}invalid schema version`,
 ]);
-testRejects("schema v14, by name", period("chunks: {}").replace("v12", "v14"), [
+testRejects("schema v14", period("chunks: {}").replace("v12", "v14"), [
   `${BLOCK}invalid schema version: v14 is not supported, lokits reads and writes v9 to v13`,
 ]);
 testRejects("a future schema", period("chunks: {}").replace("v12", "v15"), [
   `${BLOCK}invalid schema version`,
 ]);
-testRejects("a schema that is none", period("chunks: {}").replace("v12", "abc"), [
+testRejects("a non-numeric schema version", period("chunks: {}").replace("v12", "abc"), [
   `${BLOCK}invalid schema version: strconv.Atoi: parsing "abc": invalid syntax`,
 ]);
-testRejects("tables of tsdb that are not a day", period("chunks: {}").replace("24h", "7d"), [
+testRejects("a TSDB index period other than 24h", period("chunks: {}").replace("24h", "7d"), [
   `${BLOCK}tsdb must always have periodic config for index set to 24h`,
 ]);
 testRejects("no row shards", period("row_shards: 0"), [
   `${BLOCK}must have row_shards > 0 (current: 0) for schema (v12)`,
 ]);
 testRejects(
-  "tables of part of a day",
+  "an index period that is not a multiple of 24h",
   period("chunks: {}").replace("24h", "30h").replace("tsdb", "boltdb"),
   [`${BLOCK}the table period must be a multiple of 24h (1h for schema v1)`],
 );
@@ -179,9 +179,13 @@ test("all invalid values are reported together", async () => {
 });
 
 const STORAGE = "invalid storage config: ";
-testRejects("another library's buckets", `${SCHEMA}storage_config: {use_thanos_objstore: true}`, [
-  `${STORAGE}use_thanos_objstore is on, and storage_config.object_store.filesystem.dir is not set`,
-]);
+testRejects(
+  "use_thanos_objstore without a store",
+  `${SCHEMA}storage_config: {use_thanos_objstore: true}`,
+  [
+    `${STORAGE}use_thanos_objstore is on, and storage_config.object_store.filesystem.dir is not set`,
+  ],
+);
 test("a prefix without a slash and a chunk delimiter are accepted", async () => {
   for (const block of [
     "object_prefix: loki",
@@ -191,11 +195,9 @@ test("a prefix without a slash and a chunk delimiter are accepted", async () => 
     await assert.doesNotReject(load(`${SCHEMA}storage_config: {${block}}`));
 });
 
-testRejects(
-  "a ring's store that is none, once",
-  `${SCHEMA}common: {ring: {kvstore: {store: foo}}}`,
-  ["invalid KV store type: foo"],
-);
+testRejects("an unknown KV store type", `${SCHEMA}common: {ring: {kvstore: {store: foo}}}`, [
+  "invalid KV store type: foo",
+]);
 for (const [text, expected] of [
   ["server: {http_listen_port: 99999}", "server.http_listen_port is 99999, want 0 to 65535"],
   ["ingester: {concurrent_flushes: 0}", "ingester.concurrent_flushes is 0, want at least 1"],
@@ -231,7 +233,7 @@ test("problems from the check callback are reported with their position", async 
 testRejects("an address with a port", `${SCHEMA}server: {http_listen_address: "127.0.0.1:3100"}`, [
   'server.http_listen_address is "127.0.0.1:3100", want an address without a port',
 ]);
-testRejects("a collector of traces without a URL", `${SCHEMA}tracing: {otlp_endpoint: "a:4318"}`, [
+testRejects("a tracing endpoint that is not a URL", `${SCHEMA}tracing: {otlp_endpoint: "a:4318"}`, [
   "tracing.otlp_endpoint is not a URL, want one such as http://collector:4318/v1/traces",
 ]);
 test("IPv6 listen addresses are accepted", async () => {

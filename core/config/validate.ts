@@ -13,7 +13,10 @@ import { authProblems } from "./validate-auth.ts";
 import { limitsProblems } from "./validate-limits.ts";
 import type { Item } from "./value.ts";
 
-/** Every problem, in the order of Loki's checks, each with the name of its block in front. */
+/**
+ * Returns every validation error, in the order of Loki's checks. Errors of a specific block are
+ * prefixed with its name.
+ */
 export function configProblems(config: Config, nowMs: number | undefined): readonly string[] {
   const blocks: [string, readonly string[]][] = [
     ["invalid schema config: ", schemaProblems(config, nowMs)],
@@ -37,7 +40,7 @@ export function configProblems(config: Config, nowMs: number | undefined): reado
 
 function queryRangeProblems(config: Config): string[] {
   const problems: string[] = [];
-  // A printed configuration has it as 0s.
+  // Accept 0s, which appears in configurations printed by Loki.
   if (config.ms("query_range.split_queries_by_interval") !== 0) {
     problems.push(
       "the yaml flag `split_queries_by_interval` must now be set in the `limits_config` section instead of the `query_range` config section",
@@ -129,10 +132,14 @@ function compactorProblems(config: Config): string[] {
   if (config.number("compactor.max_compaction_parallelism") < 1) {
     problems.push("max compaction parallelism must be >= 1");
   }
-  const [every, retention] = ["compaction_interval", "apply_retention_interval"].map((key) =>
-    config.ms(`compactor.${key}`),
+  const [compactionMs, retentionMs] = ["compaction_interval", "apply_retention_interval"].map(
+    (key) => config.ms(`compactor.${key}`),
   );
-  if (config.bool("compactor.retention_enabled") && retention !== 0 && retention! % every! !== 0) {
+  if (
+    config.bool("compactor.retention_enabled") &&
+    retentionMs !== 0 &&
+    retentionMs! % compactionMs! !== 0
+  ) {
     problems.push(
       "interval for applying retention should either be set to a 0 or a multiple of compaction interval",
     );
@@ -144,7 +151,7 @@ function compactorProblems(config: Config): string[] {
 function addressProblems(config: Config): string[] {
   const problems: string[] = [];
   const address = config.text("server.http_listen_address");
-  // IPv6 has two colons at least.
+  // Exactly one colon means `host:port`, because an IPv6 address has at least two.
   if (/[\s/]/.test(address) || address.split(":").length === 2) {
     problems.push(
       `server.http_listen_address is ${quote(address)}, want an address without a port`,
@@ -283,8 +290,8 @@ function checkRange(
 
 // Validates `schema_config`.
 
-const OLDEST = 9;
-const NEWEST = 13;
+const SCHEMA_VERSION_MIN = 9;
+const SCHEMA_VERSION_MAX = 13;
 
 /** The index of the last period that has begun, or -1. */
 export function activePeriod(periods: readonly Item[], nowMs: number | undefined): number {
@@ -315,9 +322,9 @@ function versionProblems({ schema, row_shards: rowShards }: Item): string[] {
   const version = Number(digits);
   if (text === "v14")
     return ["invalid schema version: v14 is not supported, lokits reads and writes v9 to v13"];
-  if (!text.startsWith("v") || version < OLDEST || version > NEWEST)
+  if (!text.startsWith("v") || version < SCHEMA_VERSION_MIN || version > SCHEMA_VERSION_MAX)
     return ["invalid schema version"];
-  if (version > OLDEST && rowShards === 0) {
+  if (version > SCHEMA_VERSION_MIN && rowShards === 0) {
     return [`must have row_shards > 0 (current: 0) for schema (${text})`];
   }
   return [];
@@ -353,7 +360,10 @@ function tableProblems(
 /** The prefix and the table number together must fit in a directory name. */
 const PREFIX_MAX = 200;
 
-/** Rejects paths that stores would alter, which would make flushed data unfindable. */
+/**
+ * Rejects index prefixes that an object store would normalize, because queries could then not find
+ * the flushed data.
+ */
 function nameProblems(period: Item): string[] {
   const path = String(period["index.path_prefix"] ?? "");
   const prefix = String(period["index.prefix"]);

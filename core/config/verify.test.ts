@@ -30,10 +30,10 @@ async function loadExpectingError(args: readonly string[], text: string): Promis
     assert.ok(error instanceof ConfigError);
     return error;
   }
-  return assert.fail("it was taken");
+  return assert.fail("the invalid configuration was accepted");
 }
 
-test("-verify-config names each of seven problems with line, column and the nearest name", async () => {
+test("-verify-config reports all seven problems with their positions and spelling suggestions", async () => {
   const error = await loadExpectingError(["-verify-config"], FILE);
   assert.equal(
     error.message,
@@ -48,7 +48,7 @@ test("-verify-config names each of seven problems with line, column and the near
   );
 });
 
-test("a start without -verify-config keeps to Loki's text, which stops after the file", async () => {
+test("without -verify-config, only parse errors are reported, in Loki's format", async () => {
   const error = await loadExpectingError([], FILE);
   assert.match(
     error.message,

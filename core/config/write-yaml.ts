@@ -17,7 +17,7 @@ function isCollection(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-/** The entries of a list or block, each on lines of its own. */
+/** Formats a list or map in block style, with each entry starting on a new line. */
 function formatCollection(value: object, depth: number): string {
   const indent = "  ".repeat(depth);
   if (Array.isArray(value)) {

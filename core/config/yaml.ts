@@ -37,15 +37,15 @@ export interface YamlProblem extends SourcePosition {
 }
 
 export interface YamlLimits {
-  /** The parser needs about 200 bytes for each token. */
+  /** The maximum number of tokens. The parser uses about 200 bytes of memory per token. */
   readonly tokensMax: number;
-  /** Characters that aliases may repeat. */
+  /** The maximum number of characters that alias expansion may produce. */
   readonly aliasedTextMax: number;
 }
 
 const FILE_LIMITS: YamlLimits = { tokensMax: Number.POSITIVE_INFINITY, aliasedTextMax: 16 << 20 };
 
-/** No configuration nests deeper. */
+/** The nesting limit, which no real configuration reaches. */
 const DEPTH_MAX = 64;
 const TOO_DEEP = `blocks are nested more than ${DEPTH_MAX} deep`;
 /** The message omits the anchor name, which may be an unquoted password. */
@@ -64,7 +64,7 @@ export interface ParsedYaml {
   readonly rest: SourcePosition | undefined;
 }
 
-/** Spaces that editors and web pages put in, and that YAML takes for letters. */
+/** Unicode spaces that come from editors and web pages. YAML does not treat them as whitespace. */
 export const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 
 export const SPECIAL_SPACE = "a special space, such as a no-break one; type a plain one";
@@ -86,8 +86,8 @@ export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
   // Later parser errors are consequences of the first.
   const problems = (document?.errors ?? []).slice(0, 1).map(({ message, pos }) => {
     const place = positionAt(lines, pos[0]);
-    const odd = findSpecialSpace(text, place.line);
-    if (odd !== undefined) return odd;
+    const spaceProblem = findSpecialSpace(text, place.line);
+    if (spaceProblem !== undefined) return spaceProblem;
     const description = stripSourceText(message.charAt(0).toLowerCase() + message.slice(1));
     return { ...place, text: replaceTokenName(description) };
   });
@@ -98,7 +98,10 @@ export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
   return { root: reader.aborted ? undefined : root, problems: reader.problems, rest };
 }
 
-/** The package builds an Error with a stack for every mistake, a kilobyte for each stray comma, and has no option to stop. */
+/**
+ * Creates a composer that records only the first error. By default the `yaml` package builds an
+ * Error of about a kilobyte for every mistake, and it has no option to stop early.
+ */
 function firstErrorComposer(): Composer {
   const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
   const report = composer["onError"];
@@ -168,7 +171,7 @@ function stripSourceText(message: string): string {
   return message.replace(/(:\s|\s*["!]|\s*in YAML stream)[\s\S]*$/, "");
 }
 
-/** What the package's names of tokens look like in a file. */
+/** Maps the `yaml` package's token names to the characters that they stand for. */
 const TOKENS: Readonly<Record<string, string>> = {
   "flow-map-start": "{",
   "flow-map-end": "}",
@@ -189,16 +192,20 @@ function replaceTokenName(text: string): string {
   return token === undefined ? text : `unexpected "${token}"; a text that has one needs quotes`;
 }
 
+/**
+ * Converts the `yaml` package's tree to `YamlNode`s, resolving aliases and merge keys within the
+ * limits.
+ */
 class Reader {
   readonly problems: YamlProblem[] = [];
   /** True when reading had to stop. */
   aborted = false;
   readonly #lines: LineCounter;
-  /** The last node of each name so far: an alias means the one before it. */
+  /** The most recent node for each anchor name, which is the node that an alias refers to. */
   readonly #anchors = new Map<string, Node>();
-  readonly #open = new Set<Node>();
-  #aliased = 0;
-  #aliases = 0;
+  readonly #ancestors = new Set<Node>();
+  #aliasedNodeCount = 0;
+  #aliasDepth = 0;
   #aliasedText = 0;
   readonly #limits: YamlLimits;
 
@@ -215,22 +222,22 @@ class Reader {
     const place = node?.range == null ? at : positionAt(this.#lines, node.range[0]);
     if (node == null) return { kind: "scalar", text: "", tag: "null", ...place };
     if (this.aborted || depth > DEPTH_MAX) return this.#stop(place, TOO_DEEP);
-    if (this.#aliases > 0 && ++this.#aliased > ALIASED_MAX)
+    if (this.#aliasDepth > 0 && ++this.#aliasedNodeCount > ALIASED_MAX)
       return this.#stop(place, `${TOO_MANY}: the limit is ${ALIASED_MAX} nodes`);
     if (isAlias(node)) return this.#alias(node.source, depth, place);
-    if (this.#aliases === 0 && node.anchor !== undefined) this.#anchors.set(node.anchor, node);
+    if (this.#aliasDepth === 0 && node.anchor !== undefined) this.#anchors.set(node.anchor, node);
     if (isSeq(node) || isMap(node)) {
-      this.#open.add(node);
+      this.#ancestors.add(node);
       const read: YamlNode = isSeq(node)
         ? { kind: "list", items: this.#items(node, depth, place), ...place }
         : { kind: "map", entries: this.#entries(node, depth, place), ...place };
-      this.#open.delete(node);
+      this.#ancestors.delete(node);
       return read;
     }
     if (!isScalar(node)) return { kind: "scalar", text: "", tag: "null", ...place };
     const text = String(node.value ?? "");
     const { aliasedTextMax } = this.#limits;
-    if (this.#aliases > 0) this.#aliasedText += text.length;
+    if (this.#aliasDepth > 0) this.#aliasedText += text.length;
     if (this.#aliasedText > aliasedTextMax)
       return this.#stop(place, `${TOO_MANY}: the limit is ${aliasedTextMax} characters`);
     const plain = node.type === "PLAIN" || node.type == null;
@@ -240,10 +247,10 @@ class Reader {
   #alias(name: string, depth: number, place: SourcePosition): YamlNode {
     const target = this.#anchors.get(name);
     if (target === undefined) this.problems.push({ ...place, text: UNKNOWN_ANCHOR });
-    else if (this.#open.has(target)) return this.#stop(place, "anchor value contains itself");
-    this.#aliases++;
+    else if (this.#ancestors.has(target)) return this.#stop(place, "anchor value contains itself");
+    this.#aliasDepth++;
     const node = this.node(target, depth + 1, place);
-    this.#aliases--;
+    this.#aliasDepth--;
     return node;
   }
 
@@ -260,7 +267,7 @@ class Reader {
   }
 
   #entries(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlEntry[] {
-    const own: YamlEntry[] = [];
+    const explicitEntries: YamlEntry[] = [];
     const merged: YamlEntry[] = [];
     for (const pair of node.items as { key: Node; value: Node | null }[]) {
       const key = this.node(pair.key, depth + 1, at);
@@ -268,12 +275,12 @@ class Reader {
       const value = this.node(pair.value, depth + 1, place);
       if (key.kind !== "scalar") this.problems.push({ ...place, text: `invalid map key` });
       else if (key.text === "<<" && key.tag === "str") merged.push(...this.#merge(value));
-      else own.push({ key: key.text, place, value });
+      else explicitEntries.push({ key: key.text, place, value });
     }
     // A map's own keys take precedence over merged keys.
-    const names = new Set(own.map(({ key }) => key));
-    const fresh = merged.filter(({ key }) => !names.has(key) && names.add(key));
-    return [...own, ...fresh];
+    const names = new Set(explicitEntries.map(({ key }) => key));
+    const inheritedEntries = merged.filter(({ key }) => !names.has(key) && names.add(key));
+    return [...explicitEntries, ...inheritedEntries];
   }
 
   /** Returns the entries that `<<` merges. In a list of maps, earlier ones take precedence. */

@@ -1,3 +1,4 @@
+/** Tests the rules HTTP API: limits, concurrent edits, and invalid names, bodies and files. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RulerHarness } from "../../fixtures/ruler/harness.ts";

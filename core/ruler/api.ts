@@ -17,14 +17,19 @@ export interface RuleApiDeps {
   readonly store: RuleStore;
   getTenantSettings(tenant: Tenant): TenantRulerSettings;
   status(tenant: Tenant, signal: AbortSignal): Promise<TenantStatus>;
+  /** Called after a group has been written or deleted. */
   changed(): void;
 }
 
-/** The names are empty in Loki's message too, and Grafana matches its ending. */
+/**
+ * Loki's error for a missing group, including its empty names. Grafana matches the end of this
+ * text.
+ */
 const NO_GROUP = 'get rule group user="", namespace="", name="": group does not exist';
 
 const GROUP_LABELS_MAX = 1 << 20;
 
+/** Loki's message for an unparsable group, including its typo. */
 const NOT_DECODED = "unable to decoded rule group";
 
 export function createRuleApi(deps: RuleApiDeps): RuleApi {

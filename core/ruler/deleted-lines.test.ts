@@ -1,3 +1,4 @@
+/** Tests that log lines quoted in alert annotations are removed after a delete request. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";

@@ -51,7 +51,7 @@ test("the webhook is sent the resolution of alerts that a restart does not resto
   }
 });
 
-test("a rule keeps its alert when another with its name and labels is put before it", async () => {
+test("a rule keeps its alert when a rule with the same name and labels is inserted before it", async () => {
   const harness = new RulerHarness().setRules(ALWAYS);
   await harness.start({ ruler });
   await harness.advanceTo(1.5);

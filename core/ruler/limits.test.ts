@@ -1,3 +1,4 @@
+/** Tests the limits on the memory that rule groups and their alerts may use. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RulerHarness } from "../../fixtures/ruler/harness.ts";
@@ -6,7 +7,7 @@ import { literalTenant } from "../model/tenant.ts";
 import { createRuleApi, type RuleApiDeps } from "./api.ts";
 import { TextBudget } from "./evaluation/text-budget.ts";
 
-test("a group that would expand in memory is rejected with the limit, before the store is used", async () => {
+test("a group that would use too much memory is rejected before it is stored", async () => {
   const api = createRuleApi({} as RuleApiDeps);
   const long = "x".repeat(100_000);
   for (const [body, limit] of [
@@ -25,7 +26,7 @@ test("a group that would expand in memory is rejected with the limit, before the
     await assert.rejects(api.set(literalTenant("t"), "n", utf8(body)), limit);
 });
 
-test("a tenant's rules share a text limit, and a deleted rule frees its part", async () => {
+test("a tenant's rules share one text limit, and deleting a rule frees its share", async () => {
   const rule = (alert: string) => ({
     alert,
     expr: "vector(1)",

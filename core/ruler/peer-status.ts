@@ -55,7 +55,10 @@ export async function collectStatus(
   return { groups: mergeGroups([...local, ...(await Promise.all(responses)).flat()]), warnings };
 }
 
-/** A group's rules may be spread over several rulers, and two rulers report it while it moves. */
+/**
+ * Merges reports of the same group, preferring the most recent. A group's rules may be spread over
+ * several rulers, and two rulers may report the same rule during a handover.
+ */
 function mergeGroups(groups: readonly GroupStatus[]): GroupStatus[] {
   const byKey = new Map<string, GroupStatus>();
   for (const group of groups.toSorted((a, b) => (b.evaluatedAtMs ?? 0) - (a.evaluatedAtMs ?? 0))) {

@@ -108,7 +108,7 @@ test("notifications match Loki with API v2, external labels, a data source and r
   await harness.start({ ruler: parse(config!) });
   await harness.advanceTo(12);
   const [early, ...actual] = harness.postsTo("am.test");
-  assert.equal(early!.at, -11, "the one that Loki dropped");
+  assert.equal(early!.at, -11, "lokits also sends the first notification, which Loki dropped");
   assert.deepEqual(
     actual.map(({ url, headers, body }, at) => [
       new URL(url).pathname,

@@ -20,9 +20,10 @@ interface Tenant {
 }
 
 const { tenants } = loadRecording<{ tenants: Record<string, Tenant> }>("behaviour");
-const CHANGED = 12.4;
-const STOPPED = 26.04;
-const RESTARTED = 27.54;
+/** The seconds into the recording at which the rules changed, Loki stopped, and Loki restarted. */
+const CHANGED_AT = 12.4;
+const STOPPED_AT = 26.04;
+const RESTARTED_AT = 27.54;
 const ALERT = { alert: "A", expr: 'sum(count_over_time({app="probe"}[1h])) > 0' };
 const RECORD = { record: "r", expr: "vector(1)" };
 
@@ -43,13 +44,13 @@ async function replay(
         Math.round(1000 * (group.namespace === "r.yaml" ? writes[0]!.first : posts[2]!.at)),
     });
   const { stop } = await start();
-  await harness.advanceTo(CHANGED);
+  await harness.advanceTo(CHANGED_AT);
   change(harness);
-  await harness.advanceTo(STOPPED);
+  await harness.advanceTo(STOPPED_AT);
   const sent = harness.postsTo("am.test").flatMap(decodeAlerts);
   await stop();
-  await harness.advanceTo(RESTARTED);
-  return { harness, start, sent, expected: posts.filter(({ at }) => at < STOPPED), writes };
+  await harness.advanceTo(RESTARTED_AT);
+  return { harness, start, sent, expected: posts.filter(({ at }) => at < STOPPED_AT), writes };
 }
 
 const rename = ({ files }: RulerHarness) =>
@@ -80,7 +81,7 @@ for (const [name, rule, options] of [
       assert.deepEqual(sent[index]!.annotations, post.annotations);
     });
     await start();
-    await harness.advanceTo(RESTARTED + 1.1);
+    await harness.advanceTo(RESTARTED_AT + 1.1);
     const after = harness.postsTo("am.test").flatMap(decodeAlerts).slice(sent.length);
     assert.deepEqual(
       after.map(({ startsAt }) => startsAt),

@@ -34,11 +34,11 @@ interface Recorded {
 }
 
 /** The seconds at which Loki loaded the rules, received the corpus, and the recording ended. */
-const BEGAN = -24.5;
-const CORPUS = -9.2;
-const END = 45.5;
+const RULES_LOADED_AT = -24.5;
+const LINES_PUSHED_AT = -9.2;
+const ENDED_AT = 45.5;
 /** Loki had not discovered an Alertmanager before this time. */
-const DISCOVERED_AT = BEGAN + 5;
+const DISCOVERED_AT = RULES_LOADED_AT + 5;
 
 const LINES = [
   ...[...corpus({ seed: 41, lines: 300, pods: 1, span: 240 })].map((entry) => ({
@@ -58,13 +58,13 @@ const API_ALERT = /\{"labels":\{"alertname".*?"value":"[^"]*"\}/g;
 
 for (const record of loadRecording<Recorded[]>("files")) {
   test(`evaluation matches Loki: ${record.name}`, async () => {
-    const harness = new RulerHarness({ from: BEGAN });
+    const harness = new RulerHarness({ from: RULES_LOADED_AT });
     for (const [name, text] of Object.entries(record.files)) harness.files.set(`t/${name}`, text);
     const { request, stop } = await harness.start({
       ruler: { evaluation_interval: "2s", poll_interval: "1m", resend_delay: "10s" },
       offsetOf: ({ group }) => Math.round(findEvaluationTime(record, group.name) * 1000),
     });
-    await harness.advanceTo(CORPUS);
+    await harness.advanceTo(LINES_PUSHED_AT);
     harness.setLines(LINES);
     for (const [at, responses] of Object.entries(record.api)) {
       // Loki was queried slightly after the second under which its response is recorded.
@@ -111,8 +111,8 @@ function sortAlerts(json: string): string {
 }
 
 function assertSameAlerts(harness: RulerHarness, { alertmanager }: Recorded): void {
-  const actual = harness.postsTo("am.test").filter(({ at }) => at > DISCOVERED_AT && at < END);
-  const expected = alertmanager.filter(({ at }) => Number(at) < END);
+  const actual = harness.postsTo("am.test").filter(({ at }) => at > DISCOVERED_AT && at < ENDED_AT);
+  const expected = alertmanager.filter(({ at }) => Number(at) < ENDED_AT);
   const alerts = actual.flatMap(({ at, url, body }) =>
     fromUtf8(body)
       .match(SENT_ALERT)!
@@ -143,8 +143,10 @@ function assertSameSeries(harness: RulerHarness, record: Recorded): void {
     const key = JSON.stringify(labels);
     // Loki writes no series of alerts for its first two evaluations.
     const first =
-      Number(from) < DISCOVERED_AT + 2 && "alertname" in labels ? Number(from) - 0.1 : BEGAN;
-    const last = values.at(-1)![0] === "stale" ? END : Number(to) + 0.1;
+      Number(from) < DISCOVERED_AT + 2 && "alertname" in labels
+        ? Number(from) - 0.1
+        : RULES_LOADED_AT;
+    const last = values.at(-1)![0] === "stale" ? ENDED_AT : Number(to) + 0.1;
     const actual = samples.filter(
       (sample) => sample.key === key && sample.at > first && sample.at < last,
     );

@@ -1,3 +1,7 @@
+/**
+ * Tests the scheduling and evaluation of rule groups, including slow queries, failed queries and
+ * broken files.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
@@ -66,7 +70,7 @@ test("a query that fails neither resolves an alert nor ends a series", async () 
   assert.equal(harness.sumMetric("evaluation_failures_total"), 3);
 });
 
-test("the offset is the same after a restart, and for groups over the same streams", async () => {
+test("a group's evaluation offset survives a restart and is shared by groups over the same streams", async () => {
   const harness = new RulerHarness();
   const groups = ["x", "x", "y"].map((app, at) => ({
     name: `g${at}`,

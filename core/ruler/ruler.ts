@@ -42,16 +42,18 @@ export class Ruler {
   readonly #controller = new AbortController();
   #wakeup = new AbortController();
   /**
-   * The IDs of all shards on any ruler. Undefined until it is known which existed before startup.
+   * The IDs of all shards (groups or single rules) at the last assignment, whichever ruler owns
+   * them. They are used to recognize newly created groups. Undefined before the first assignment,
+   * unless the store started empty.
    */
   #knownIds: ReadonlySet<string> | undefined;
 
   constructor(deps: RulerDeps) {
     const { settings, clock, objects, getTenantSettings } = deps;
-    const queries = new Semaphore(settings.queryConcurrency);
-    const calls = new Semaphore(OBJECT_CONCURRENCY);
+    const querySemaphore = new Semaphore(settings.queryConcurrency);
+    const storeSemaphore = new Semaphore(OBJECT_CONCURRENCY);
     const runQuery: RunQuery = (tenant, request) =>
-      queries.run(async () => {
+      querySemaphore.run(async () => {
         // Yield first: in-memory queries never block, and thousands in a row would starve requests.
         await clock.sleep(0);
         this.#controller.signal.throwIfAborted();
@@ -69,9 +71,9 @@ export class Ruler {
           ? scans.evaluate(tenant, ...args)
           : scans.evaluateSeparately(tenant, ...args),
       objects: {
-        get: (key) => calls.run(() => objects.get(key, { impatient: true })),
-        put: (key, bytes) => calls.run(() => objects.put(key, bytes, { impatient: true })),
-        delete: (key) => calls.run(() => objects.delete(key, { impatient: true })),
+        get: (key) => storeSemaphore.run(() => objects.get(key, { impatient: true })),
+        put: (key, bytes) => storeSemaphore.run(() => objects.put(key, bytes, { impatient: true })),
+        delete: (key) => storeSemaphore.run(() => objects.delete(key, { impatient: true })),
       },
       budget: new TextBudget(settings),
       jitterMaxMs: settings.jitterMaxMs,

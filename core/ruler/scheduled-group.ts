@@ -15,7 +15,10 @@ export interface ScheduleDeps extends EvaluationDeps {
   readonly jitterMaxMs: number;
   /** Whether metrics have a `rule_group` label. */
   readonly hasGroupLabel: boolean;
-  /** Another ruler may still write the alerts of a group that was just taken over. */
+  /**
+   * Whether groups are sharded across rulers. If so, saved alerts are loaded again before the first
+   * evaluation, because the previous owner may still have been writing them.
+   */
   readonly isShared: boolean;
   readonly offsetOf?: ((state: GroupState) => number) | undefined;
   getDelayMs(tenant: Tenant): number;
@@ -34,7 +37,7 @@ export class ScheduledGroup {
   readonly #saved: SavedAlerts;
   readonly #controller = new AbortController();
   #wakeup = new AbortController();
-  #next: StoredGroup | undefined;
+  #pendingUpdate: StoredGroup | undefined;
 
   /**
    * `isNew` means that the group was just created, so its alerts wait their full `for` duration.
@@ -56,9 +59,9 @@ export class ScheduledGroup {
   }
 
   update(group: StoredGroup): void {
-    const current = this.#next ?? this.state.group;
+    const current = this.#pendingUpdate ?? this.state.group;
     if (group === current || JSON.stringify(group) === JSON.stringify(current)) return;
-    this.#next = group;
+    this.#pendingUpdate = group;
     this.#wakeup.abort();
   }
 
@@ -67,7 +70,7 @@ export class ScheduledGroup {
     for (const { account } of this.state.rules) account?.close();
     this.#controller.abort();
     this.#wakeup.abort();
-    for (const name of RULE_COUNTS) this.#deps.meter.gauge(name, 0, this.#labels());
+    for (const name of RULE_COUNT_METRICS) this.#deps.meter.gauge(name, 0, this.#labels());
   }
 
   /** Saves the alerts for a restart or the group's next owner. */
@@ -93,9 +96,9 @@ export class ScheduledGroup {
     if (!isNew) state.restore(undefined, afterMs);
     const isRestored = await this.#restore(isNew);
     while (!this.#controller.signal.aborted) {
-      if (this.#next !== undefined) {
-        state.update(this.#next);
-        [this.#next, this.#wakeup] = [undefined, new AbortController()];
+      if (this.#pendingUpdate !== undefined) {
+        state.update(this.#pendingUpdate);
+        [this.#pendingUpdate, this.#wakeup] = [undefined, new AbortController()];
         afterMs = Math.max(afterMs, clock.nowMs() - state.intervalMs);
       }
       const { intervalMs } = state;
@@ -151,7 +154,8 @@ export class ScheduledGroup {
     if (signal.aborted) return;
     this.#recordMetrics(timeMs, missed);
     const saving = this.save();
-    // Save first, so that after a crash no receiver knows a start time that the bucket lacks.
+    // Save before notifying, so that an alert restored after a crash has the start time that
+    // receivers were given.
     if (result.notifications.length > 0)
       await withTimeout({ clock, ms: SAVE_TIMEOUT_MS, signal }, () => saving).catch(() => {});
     // Once the group has moved to another ruler, this one must not write its state.
@@ -174,7 +178,7 @@ export class ScheduledGroup {
     );
     meter.count("loki_prometheus_rule_group_iterations_total", 1 + missed, labels);
     meter.count("loki_prometheus_rule_group_iterations_missed_total", missed, labels);
-    for (const name of RULE_COUNTS) meter.gauge(name, rules.length, labels);
+    for (const name of RULE_COUNT_METRICS) meter.gauge(name, rules.length, labels);
     meter.gauge("loki_prometheus_rule_group_interval_seconds", intervalMs / 1000, labels);
     meter.gauge("loki_prometheus_rule_group_last_duration_seconds", tookMs / 1000, labels);
     meter.gauge(
@@ -193,5 +197,10 @@ export class ScheduledGroup {
   }
 }
 
-/** The dashboards of Loki 3 still select the older name. */
-const RULE_COUNTS = ["loki_prometheus_rule_group_rules", "cortex_prometheus_rule_group_rules"];
+/**
+ * The rule count is exported under two names, because Loki 3's dashboards still use the older one.
+ */
+const RULE_COUNT_METRICS = [
+  "loki_prometheus_rule_group_rules",
+  "cortex_prometheus_rule_group_rules",
+];

@@ -135,7 +135,8 @@ function readLimits(config: Config): Omit<TenantRulerSettings, "alertTargets" | 
     groupsMax: number("ruler_max_rule_groups_per_tenant"),
     shardSize:
       config.text("ruler.sharding_strategy") === "default" ? 0 : number("ruler_tenant_shard_size"),
-    // Blocked queries are matched by their text, and a frontend would split a combined query again.
+    // Do not combine rule queries if the tenant has blocked queries, which are matched by their
+    // text, or in remote mode, where the frontend would split them again.
     sharesScans:
       config.text("ruler.evaluation.mode") === "local" &&
       config.items("limits_config.blocked_queries").length === 0,

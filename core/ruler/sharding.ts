@@ -43,8 +43,8 @@ function createShard(names: readonly string[], group: StoredGroup): RuleShard {
 }
 
 /**
- * A shard belongs to the next healthy ruler on the ring, so it moves before a dead ruler is
- * forgotten.
+ * Returns the shards that this ruler owns. A shard belongs to the next healthy ruler on the ring,
+ * so it is taken over even while a dead ruler is still listed there.
  */
 export function selectOwnedShards(
   shards: readonly RuleShard[],
@@ -65,8 +65,9 @@ export function selectOwnedShards(
 }
 
 /**
- * The offset is the same across restarts and rulers. Groups with the same first selector are due
- * together and share scans; others are spread over the interval.
+ * Returns when a group is evaluated within its interval. The offset is a hash, so it is the same
+ * across restarts and rulers. Groups with the same first selector get the same offset and can share
+ * a query; others are spread over the interval.
  */
 export function computeOffsetMs({ group, rules, intervalMs }: GroupState): number {
   const streams = rules.find(({ expression }) => expression?.streams)?.expression?.streams;

@@ -66,8 +66,10 @@ function createCluster(seed: number, { isByRule = false, size = 0, heartbeatTime
   return { harness, random, rulers, join, leave };
 }
 
-/** Each alert with its start, and its end once it has one. */
-function episodes(harness: RulerHarness, host: string): string[] {
+/**
+ * Lists the alerts that a host received, each as its name, start time and, if resolved, end time.
+ */
+function listReceivedAlerts(harness: RulerHarness, host: string): string[] {
   return harness
     .alerts(host)
     .map(
@@ -81,7 +83,7 @@ test("alerts start and end at the same times when rulers are stopped, killed or 
   const baseline = createCluster(0);
   await baseline.join("only");
   await baseline.harness.advanceTo(19);
-  const expected = episodes(baseline.harness, "hook.test");
+  const expected = listReceivedAlerts(baseline.harness, "hook.test");
   assert.equal(expected.length, 28);
   for (const seed of [1, 2, 3, 4]) {
     const { harness, random, rulers, join, leave } = createCluster(seed, { isByRule: seed > 2 });
@@ -97,9 +99,13 @@ test("alerts start and end at the same times when rulers are stopped, killed or 
       if (rulers.size === 0 || random.chance(0.4)) await join(`r${second}`);
     }
     await harness.advanceTo(19);
-    assert.deepEqual([...new Set(episodes(harness, "am.test"))], expected, `seed ${seed}`);
     assert.deepEqual(
-      episodes(harness, "hook.test"),
+      [...new Set(listReceivedAlerts(harness, "am.test"))],
+      expected,
+      `seed ${seed}`,
+    );
+    assert.deepEqual(
+      listReceivedAlerts(harness, "hook.test"),
       expected,
       `seed ${seed}: the webhook hears nothing twice`,
     );

@@ -6,6 +6,7 @@ import { createStream, push } from "../testing/server.ts";
 
 const COLOURED = [1, 2, 3, 4, 5, 6, 7].map((hue) => `\x1b[3${hue}mhue`).join(" ");
 
+/** Each sample is the text to push and, if it differs, the text that the UI must display. */
 const SAMPLES: readonly (readonly [sent: string, shown?: string])[] = [
   // UTF-8 has no lone surrogates, so the server stores U+FFFD. A JSON escape can still put one in a
   // field.

@@ -64,7 +64,7 @@ taskTest("compare an error spike with the rest of the range", async ({ page, use
   await user.waitForText(/^new .*payment failed.*order=<_>/, "dialog tr");
   if (!user.byKeyboard) await checkAccessibility(page, "difference");
   await user.activate("Only lines with level error");
-  // Half of them are JSON, half logfmt.
+  // Half of the error lines are JSON and half are logfmt; the filter must match both.
   await user.waitForText(/^204 lines/, ".result-bar");
 });
 

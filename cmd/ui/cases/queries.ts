@@ -27,7 +27,7 @@ taskTest("an expensive query shows its cost before it runs", async ({ page, user
 });
 
 uiTest(
-  "words become LogQL; a query is completed and checked; a filter is undone",
+  "the query box translates plain words to LogQL, completes and validates queries, and supports undo",
   async ({ page, user, open }) => {
     await open("certificate -renewed");
     const query = page.locator("#query");
@@ -95,7 +95,7 @@ uiTest("saved searches persist, and their filters combine", async ({ user, open 
 });
 
 uiTest(
-  "shared commands return the same lines",
+  "the commands in the Share dialog return the same lines as the search",
   async ({ page, user, open }) => {
     await open(`{app="database"} |= "'A-1420'"`);
     await user.activate("Share");

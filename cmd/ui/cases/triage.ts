@@ -1,5 +1,6 @@
 /**
- * Browser tests of triage: from the overview to the cause, with filters that lose no matching line.
+ * Browser tests of incident triage: navigating from the overview to the cause, counting field
+ * values, and finding an ID across all streams.
  */
 import assert from "node:assert/strict";
 import { checkAccessibility } from "../testing/accessibility.ts";

@@ -1,4 +1,7 @@
-/** Alerting and recording rules, their state, and the lines behind each alert. */
+/**
+ * The alerts screen: lists alerting and recording rules with their state, and links each alert to
+ * the log lines that triggered it.
+ */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { getJson } from "../state/api.ts";
@@ -34,6 +37,7 @@ interface Rule {
   readonly lastEvaluation: string;
 }
 
+/** The rule states, in the order in which rules are listed. */
 const STATES = ["firing", "error", "pending", "inactive", "recording"];
 const BADGES: LabelMap = { firing: "error", error: "error", pending: "warn", recording: "debug" };
 const REFRESH_MS = 5000;
@@ -57,7 +61,7 @@ async function loadRules(signal: AbortSignal) {
   };
 }
 
-/** A banner for the overview. */
+/** A banner on the overview screen that names the firing alerts. */
 export function FiringAlerts({ refreshCount }: { refreshCount: number }) {
   const { value } = useAsync(
     async (signal) => (hasMultipleTenants() ? undefined : await loadRules(signal)),
@@ -145,8 +149,8 @@ function AlertRow({ rule, alert }: { rule: Rule; alert: Alert }) {
 }
 
 /**
- * Links to the lines of the last evaluation. Labels added by the rule are omitted: no line has
- * them.
+ * Links to the log lines that the rule's last evaluation read. Labels that the rule itself adds are
+ * left out of the query, because log lines do not have them.
  */
 function LinesLink({ rule, labels }: { rule: Rule; labels: LabelMap }) {
   const seriesLabels = Object.entries(labels).filter(([name]) => !Object.hasOwn(rule.labels, name));

@@ -34,7 +34,7 @@ const COMPACT_FORMAT = new Intl.NumberFormat("en-US", {
   maximumSignificantDigits: 3,
 });
 
-/** Returns a function that destroys the chart. */
+/** Draws the chart into `container` and returns a function that destroys the chart. */
 export function drawChart(
   container: HTMLElement,
   { times, series, shape, zone, colours, point, tooltip, zoom }: ChartOptions,
@@ -75,7 +75,8 @@ export function drawChart(
     const { left, width } = plot.select;
     if (width > 0) zoom(plot.posToVal(left, "x"), plot.posToVal(left + width, "x"));
   };
-  // The highest sum is drawn first, and the others over it.
+  // Stacked series are cumulative, so the tallest is drawn first and the lower ones are painted
+  // over it.
   const data: uPlot.AlignedData = [
     times,
     ...(shape === "Line" ? series : stackSeries(series)).toReversed(),

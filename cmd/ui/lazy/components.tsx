@@ -12,6 +12,7 @@ import { Button, ErrorMessage } from "../view/controls.tsx";
 import { LineText } from "../view/line-text.tsx";
 import type { AsyncResult } from "../view/use-async.ts";
 
+/** Renders the value of a `useAsync` result, or else its error or a loading message. */
 export function AsyncContent<T>({
   result,
   children,
@@ -53,7 +54,10 @@ export function Card({
   );
 }
 
-/** A header prefixed with `#` marks a numeric column; one with `_` is for screen readers only. */
+/**
+ * A scrollable table. A header prefixed with `#` marks a numeric column; a header prefixed with `_`
+ * is visible only to screen readers.
+ */
 export function Table({
   name,
   headers,
@@ -144,7 +148,7 @@ export function LineExcerpt({
   marked?: Line | undefined;
 }) {
   const first = lines[0]?.labels.stream ?? {};
-  const differing = Object.keys(first).find((name) =>
+  const distinguishingLabel = Object.keys(first).find((name) =>
     lines.some(({ labels }) => labels.stream[name] !== first[name]),
   );
   return (
@@ -157,8 +161,8 @@ export function LineExcerpt({
         >
           <time>{formatClock(BigInt(line.time), zone.value)}</time>
           <b>{LEVEL_LETTERS[line.level]}</b>
-          {differing && (
-            <span class="source">{abbreviate(line.labels.stream[differing] ?? "")}</span>
+          {distinguishingLabel && (
+            <span class="source">{abbreviate(line.labels.stream[distinguishingLabel] ?? "")}</span>
           )}
           <span class="text">
             <LineText text={line.text} isOpen />
@@ -191,7 +195,10 @@ export function Form({
   );
 }
 
-/** Shows a notice on success. On failure it stores the message, so that it stays on screen. */
+/**
+ * Waits for an operation and returns whether it succeeded. Success shows a brief notice. A
+ * failure's message is stored in the given signal, so that it stays on screen.
+ */
 export async function reportOutcome(
   work: Promise<unknown>,
   successMessage: string,

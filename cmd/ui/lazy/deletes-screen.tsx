@@ -1,4 +1,7 @@
-/** The delete requests screen: preview a delete, cancel it in time, and copy its receipt. */
+/**
+ * The delete requests screen. The user can preview and create a request, cancel it before it
+ * becomes final, and copy its receipt (the counts of what was removed).
+ */
 
 import { useSignal } from "@preact/signals";
 import { ALL_LABEL } from "../../../core/model/matcher.ts";
@@ -51,16 +54,16 @@ export function DeletesScreen() {
 
 function Deletes() {
   const isAdding = useSignal(false);
-  const changes = useSignal(0);
+  const refreshCount = useSignal(0);
   const problem = useSignal("");
-  const result = useAsync(listDeletes, [changes.value]);
+  const result = useAsync(listDeletes, [refreshCount.value]);
   const undo = async (request: DeleteRequest) => {
     await reportOutcome(undoDelete(request), "delete cancelled; the lines are restored", problem);
-    changes.value++;
+    refreshCount.value++;
   };
   const close = () => {
     isAdding.value = false;
-    changes.value++;
+    refreshCount.value++;
   };
   return (
     <Card

@@ -1,4 +1,4 @@
-/** Recent queries, and examples of what the search box accepts. */
+/** The dialog that lists recent queries and examples of the search syntax. */
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { setQuery } from "../state/actions.ts";
 import { clearHistory, queryHistory } from "../state/history.ts";
@@ -15,10 +15,10 @@ const EXAMPLES = {
 };
 
 export function HistoryDialog() {
-  const entry = (query: string, about?: string) => (
+  const renderEntry = (query: string, description?: string) => (
     <Button key={query} kind="entry" onClick={() => setQuery(query)}>
       <code>{abbreviate(query, 400)}</code>
-      {about && <small>{about}</small>}
+      {description && <small>{description}</small>}
     </Button>
   );
   return (
@@ -31,11 +31,13 @@ export function HistoryDialog() {
       </div>
       <div>
         {queryHistory.value.length > 0
-          ? queryHistory.value.map((query) => entry(query))
+          ? queryHistory.value.map((query) => renderEntry(query))
           : "None yet."}
       </div>
       <h3>Examples</h3>
-      <div>{Object.entries(EXAMPLES).map(([query, about]) => entry(query, about))}</div>
+      <div>
+        {Object.entries(EXAMPLES).map(([query, description]) => renderEntry(query, description))}
+      </div>
     </Dialog>
   );
 }

@@ -1,4 +1,7 @@
-/** An expanded line: its labels and fields, with their actions. */
+/**
+ * The detail panel of an expanded log line. It lists the line's labels and fields, with buttons to
+ * filter by them or copy them.
+ */
 
 import { useMemo, useState } from "preact/hooks";
 import { toggleColumn } from "../state/actions.ts";
@@ -50,7 +53,10 @@ export function LineDetail({ line }: { line: Line }) {
   );
 }
 
-/** Request ids, hashes and IP addresses in the text that no field offers already. */
+/**
+ * Finds words that look like request IDs, hashes or IP addresses, skipping those that are already
+ * listed as a field value.
+ */
 function findIdentifiers(text: string, fields: readonly Field[]): string[] {
   const words = text.slice(0, 2000).match(/\d+(\.\d+){3}|\w[\w-]{5,}\w/g) ?? [];
   const isDate = (word: string) => /^\d{4}-\d\d-\d\d/.test(word);

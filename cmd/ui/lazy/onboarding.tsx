@@ -85,7 +85,10 @@ async function pollForLines(signal: AbortSignal): Promise<void> {
   if (names.length > 0) setQuery("");
 }
 
-/** Mounted on request, since it may take hundreds of index queries. */
+/**
+ * Searches backwards in time for any log line. This can take hundreds of index queries, so the
+ * component is mounted only when the user asks for it.
+ */
 function OlderLines() {
   const month = useSignal("");
   const { isFresh, value, problem } = useAsync(async (signal) => {

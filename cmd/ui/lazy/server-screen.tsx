@@ -17,16 +17,16 @@ const REFRESH_MS = 3000;
 export function ServerScreen() {
   const refreshCount = useSignal(0);
   const autoRefresh = useSignal(true);
-  const last = useRef<ServerMetrics>(undefined);
+  const previousMetrics = useRef<ServerMetrics>(undefined);
   const ready = useAsync(
     (signal) => fetchText("ready", signal).catch(errorMessage),
     [refreshCount.value],
   ).value;
   const metrics = useAsync(
     async (signal) => {
-      const before = last.current;
+      const before = previousMetrics.current;
       const now = await fetchServerMetrics(signal);
-      last.current = now;
+      previousMetrics.current = now;
       const rate = (key: "lines" | "bytes") =>
         Math.round((1000 * Math.max(0, now[key] - before![key])) / (now.atMs - before!.atMs));
       return { ...now, rates: before && { lines: rate("lines"), bytes: rate("bytes") } };
@@ -100,8 +100,6 @@ function RejectionTable({ metrics: { rejected } }: { metrics: ServerMetrics }) {
   );
 }
 
-// Cards of the server screen: module states, ring members, and operator actions.
-
 const fetchText = async (path: string, signal: AbortSignal) =>
   (await (await apiFetch(path, { signal })).text()).trim();
 
@@ -165,14 +163,14 @@ function ModulesCard({ refreshCount }: { refreshCount: number }) {
 
 function OperationsCard() {
   const problem = useSignal("");
-  const changes = useSignal(0);
+  const refreshCount = useSignal(0);
   const level = useAsync(
     (signal) => getJson<{ message: string }>("log_level", signal),
-    [changes.value],
+    [refreshCount.value],
   );
   const setLevel = async (log_level: string) => {
     await reportOutcome(post("log_level", { log_level }), `log level is ${log_level}`, problem);
-    changes.value++;
+    refreshCount.value++;
   };
   return (
     <Card title="Administration">

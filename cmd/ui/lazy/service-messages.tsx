@@ -10,7 +10,7 @@ import { formatCount, pluralize } from "../text/format-number.ts";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, LineExcerpt } from "./components.tsx";
 
-const SHOWN = 4;
+const MESSAGES_SHOWN = 4;
 
 interface Props {
   readonly service: Service;
@@ -21,23 +21,26 @@ export function ServiceMessages(props: Props) {
   const { incident, errors, warnings } = props.service;
   const hasProblems = incident?.kind !== "silence" && [...errors, ...warnings].some(Boolean);
   return (
-    <div class="messages">{hasProblems ? <Problems {...props} /> : <LastLines {...props} />}</div>
+    <div class="messages">
+      {hasProblems ? <TopMessages {...props} /> : <LastLines {...props} />}
+    </div>
   );
 }
 
 function LastLines({ service, overview: { start, end } }: Props) {
   const result = useAsync(
-    (signal) => fetchLines({ query: service.selector, start, end, limit: SHOWN }, signal),
+    (signal) => fetchLines({ query: service.selector, start, end, limit: MESSAGES_SHOWN }, signal),
     [service],
   );
   return <AsyncContent result={result}>{(lines) => <LineExcerpt lines={lines} />}</AsyncContent>;
 }
 
-function Problems({ service, overview }: Props) {
+function TopMessages({ service, overview }: Props) {
   const { selector, incident, errors } = service;
-  // Warnings may announce an incident; without one they would only crowd out the errors.
-  const hasWarnings = incident !== undefined || !errors.some(Boolean);
-  const query = withLevels(selector, hasWarnings ? ["error", "warn"] : ["error"]);
+  // Warnings often precede an incident, so include them if there is one, or if there are no errors.
+  // Otherwise they would crowd out the errors.
+  const includesWarnings = incident !== undefined || !errors.some(Boolean);
+  const query = withLevels(selector, includesWarnings ? ["error", "warn"] : ["error"]);
   const window = incident
     ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
     : overview;
@@ -49,7 +52,7 @@ function Problems({ service, overview }: Props) {
           {patterns
             .patterns()
             .filter(({ count }) => count > 0)
-            .slice(0, SHOWN)
+            .slice(0, MESSAGES_SHOWN)
             .map(({ pattern, example, level, count }) => (
               <a
                 class={`message ${level}`}
@@ -64,7 +67,7 @@ function Problems({ service, overview }: Props) {
             ))}
           <small>
             The most frequent messages in a sample of {pluralize(here.length, "line")}.{" "}
-            <a href={searchUrl(query)}>All errors{hasWarnings && " and warnings"}</a>
+            <a href={searchUrl(query)}>All errors{includesWarnings && " and warnings"}</a>
           </small>
         </>
       )}

@@ -48,23 +48,24 @@ export function StorageScreen() {
 function UsageCard() {
   const span = useSignal<keyof typeof SPANS>("7d");
   const selectedLabel = useSignal("");
-  const within = useSignal<LabelMap>({});
+  const drilldownLabels = useSignal<LabelMap>({});
   const range = { from: `now-${span.value}`, to: "now" };
   const result = useAsync(
     async (signal) => {
       const bounds = resolveRange(range, nowNs());
-      const query = Object.keys(within.value).length > 0 ? formatSelector(within.value) : "";
+      const query =
+        Object.keys(drilldownLabels.value).length > 0 ? formatSelector(drilldownLabels.value) : "";
       const labels = (await fetchLabelNames({ ...bounds, query }, signal)).filter(
-        (name) => !Object.hasOwn(within.value, name),
+        (name) => !Object.hasOwn(drilldownLabels.value, name),
       );
       const label = labels.includes(selectedLabel.value) ? selectedLabel.value : (labels[0] ?? "");
       return {
         labels,
         label,
-        usages: label ? await fetchUsageByLabel(label, within.value, bounds, signal) : [],
+        usages: label ? await fetchUsageByLabel(label, drilldownLabels.value, bounds, signal) : [],
       };
     },
-    [span.value, selectedLabel.value, within.value],
+    [span.value, selectedLabel.value, drilldownLabels.value],
   );
   const detected = useAsync(
     (signal) =>
@@ -83,9 +84,9 @@ function UsageCard() {
       title="Bytes by label"
       actions={
         <>
-          {Object.keys(within.value).length > 0 && (
-            <Button icon="x" onClick={() => (within.value = {})}>
-              Within {abbreviate(formatSelector(within.value), 30)}
+          {Object.keys(drilldownLabels.value).length > 0 && (
+            <Button icon="x" onClick={() => (drilldownLabels.value = {})}>
+              Within {abbreviate(formatSelector(drilldownLabels.value), 30)}
             </Button>
           )}
           <select
@@ -116,7 +117,7 @@ function UsageCard() {
               headers={[` ${label}`, "_Share", "#Size", "Over time", "#Growth", "_Split"]}
             >
               {usages.map((usage) => {
-                const rowLabels = { ...within.value, [label]: usage.value };
+                const rowLabels = { ...drilldownLabels.value, [label]: usage.value };
                 return (
                   <tr key={usage.value}>
                     <td>
@@ -145,7 +146,7 @@ function UsageCard() {
                         <Button
                           icon="listTree"
                           name={`Split ${abbreviate(usage.value, 40)} by the next label`}
-                          onClick={() => (within.value = rowLabels)}
+                          onClick={() => (drilldownLabels.value = rowLabels)}
                         />
                       )}
                     </td>

@@ -1,4 +1,7 @@
-/** Filters for a piece of a line's text: a selection, or an identifier. */
+/**
+ * Buttons that include, exclude or search for a piece of a log line, such as the user's text
+ * selection or a request ID.
+ */
 import { quote } from "../../../core/lib/go/quote.ts";
 import { addStage } from "../state/actions.ts";
 import { findEverywhere } from "../state/find-everywhere.ts";

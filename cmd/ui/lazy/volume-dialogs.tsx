@@ -22,7 +22,9 @@ const PATTERNS_SHOWN = 8;
 interface Row {
   readonly kind: string;
   readonly text: string;
+  /** The fraction of sampled lines inside the selection that match this row. */
   readonly here: number;
+  /** The same fraction for the lines outside the selection. */
   readonly elsewhere: number;
   readonly filters: ComponentChildren;
 }

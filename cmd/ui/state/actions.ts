@@ -25,7 +25,7 @@ import { COLUMN_WIDTH } from "./url-fragment.ts";
 import { updateView, view } from "./view.ts";
 import { loadStreamLabels, loadVolume } from "./volume.ts";
 
-/** The text in the query box. It reaches the URL when it is run. */
+/** The text in the query box. It is copied to the URL only when the user runs the search. */
 export const draft = signal(view.value.query);
 /** The stack of ranges from which the user has zoomed in. */
 export const zoomHistory = signal<readonly TimeRange[]>([]);
@@ -39,7 +39,10 @@ interface RunOptions {
   readonly live?: boolean;
 }
 
-/** An empty query selects every line. */
+/**
+ * Translates the search box's text to LogQL and runs it, asking for confirmation first if the query
+ * is expensive. An empty query selects every line.
+ */
 export async function runSearch({
   fromUrl = false,
   ignoreCost = false,
@@ -82,8 +85,8 @@ export async function toLogQl(text: string, signal?: AbortSignal): Promise<strin
   return await translateSearch(input, async (name) => {
     const query = extractSelector(input.logql)!;
     if (!(await fetchLabelNames({ ...bounds, query }, signal)).includes(name)) return false;
-    const lacking = `{${name}="", ${query.slice(1)}`;
-    return (await fetchLabelNames({ ...bounds, query: lacking }, signal)).length === 0;
+    const withoutLabelSelector = `{${name}="", ${query.slice(1)}`;
+    return (await fetchLabelNames({ ...bounds, query: withoutLabelSelector }, signal)).length === 0;
   });
 }
 
@@ -99,8 +102,8 @@ export function addFieldFilter(field: Field, options: { without?: boolean } = {}
 }
 
 /**
- * Edits through the text field so that native undo works, except on touch devices, where that opens
- * the keyboard.
+ * Replaces the query and runs it. The text is inserted through the textarea so that the browser's
+ * undo works. Touch devices skip that step, because it would open the on-screen keyboard.
  */
 export function setQuery(text: string): void {
   const field = document.querySelector<HTMLTextAreaElement>("#query");

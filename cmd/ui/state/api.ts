@@ -21,7 +21,10 @@ export interface RequestOptions {
 
 export type Parameters = Readonly<Record<string, string | number | bigint | boolean | undefined>>;
 
-/** Throws an ApiError with the server's message if the request fails. */
+/**
+ * Sends a request with the current tenant and credentials. Throws an ApiError with the server's
+ * message if the request fails.
+ */
 export async function apiFetch(path: string, options: RequestOptions = {}): Promise<Response> {
   const { tenant } = view.value;
   const headers = {
@@ -38,7 +41,7 @@ export async function apiFetch(path: string, options: RequestOptions = {}): Prom
     throw new ApiError(0, "the server is not responding");
   });
   if (response.ok) return response;
-  // A proxy's HTML error page adds nothing to its status.
+  // An HTML body is a proxy's error page, so report only the status code.
   const isHtml = response.headers.get("content-type")?.startsWith("text/html");
   const text =
     (isHtml ? "" : (await response.text()).trim()) ||

@@ -9,7 +9,9 @@ import type { Bounds } from "./time-range.ts";
 const SAMPLE_SLICES = 5;
 
 export interface Comparison {
+  /** The sampled lines inside the window. */
   readonly here: readonly Line[];
+  /** The sampled lines from the rest of the time range. */
   readonly elsewhere: readonly Line[];
   readonly patterns: PatternComparison;
 }

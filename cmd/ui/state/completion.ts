@@ -1,5 +1,6 @@
 /**
- * Determines what is valid at the caret, using the parser table behind the server's syntax errors.
+ * Determines which completions are valid at the caret in the query box. It uses the same LogQL
+ * parser table as the server's syntax error messages.
  */
 
 import { quote } from "../../../core/lib/go/quote.ts";
@@ -21,7 +22,7 @@ export interface CompletionContext {
   readonly from: number;
   readonly to: number;
   /** The part that has been typed already. */
-  readonly begun: string;
+  readonly typedPrefix: string;
   /** The LogQL keywords and operators that are valid here. */
   readonly words: readonly string[];
   /**
@@ -35,7 +36,7 @@ export interface CompletionContext {
   };
 }
 
-const CALLS = new Map(
+const FUNCTION_COMPLETIONS = new Map(
   [...FUNCTIONS, ...EXTENSION_FUNCTIONS].map(([word, kind]) => [kind, `${word}(`]),
 );
 const RANGES = ["[1m]", "[5m]", "[15m]", "[1h]", "[1d]"];
@@ -51,7 +52,7 @@ export function getCompletionContext(text: string, caret: number): CompletionCon
   const to = caret + (openString ? /^([^",}=|]*")?/ : /^\w*\]?/).exec(text.slice(caret))![0].length;
   const tokens = lex(text.slice(0, from)).tokens.filter(({ kind }) => kind !== END);
   const kinds = parserTable.following(tokens);
-  const context = { from, to, begun: before.slice(openString ? from + 1 : from), words: [] };
+  const context = { from, to, typedPrefix: before.slice(openString ? from + 1 : from), words: [] };
   const brace = tokens.findLastIndex((token) => ["{", "}"].includes(tokenName(token)));
   const of = tokenName(tokens[brace]) === "{" ? "labels" : "fields";
   const selector = of === "labels" ? buildSelector(tokens.slice(brace + 1)) : "";
@@ -70,7 +71,7 @@ export function getCompletionContext(text: string, caret: number): CompletionCon
 
 function keywordsForToken(kind: number): readonly string[] {
   if (kind === RANGE) return RANGES;
-  const name = CALLS.get(kind) ?? TOKEN_NAMES[kind]!;
+  const name = FUNCTION_COMPLETIONS.get(kind) ?? TOKEN_NAMES[kind]!;
   return /^[a-z|!]|^=~?$/.test(name) ? [name] : [];
 }
 

@@ -31,12 +31,15 @@ export async function estimateCost(
   return { streams: sum("streams"), bytes: sum("bytes") };
 }
 
-/** Call this only for a query that scanned all of its bytes. */
+/**
+ * Records the scan speed for later time estimates. Call this only for a query that scanned all of
+ * its estimated bytes.
+ */
 export function recordThroughput({ bytes }: Cost, ms: number): void {
   if (bytes >= THROUGHPUT_SAMPLE_BYTES_MIN) bytesPerMs = bytes / ms;
 }
 
-/** `3 streams, 3.8 GB, about 12 s` */
+/** Formats an estimate, for example `3 streams, 3.8 GB, about 12 s`. */
 export function formatCost({ streams, bytes }: Cost): string {
   const ms = bytesPerMs && bytes / bytesPerMs;
   const time = ms === undefined ? "" : ms < 1000 ? ", <1 s" : `, about ${formatDuration(ms)}`;

@@ -1,4 +1,7 @@
-/** Counts over the whole time range, from the server. */
+/**
+ * Fetches line, field and value counts from the server. They cover the whole time range, including
+ * lines that the browser has not loaded.
+ */
 import { type Parameters, postJson } from "./api.ts";
 import { warnings } from "./search.ts";
 import type { Bounds } from "./time-range.ts";
@@ -28,8 +31,8 @@ interface Responses {
 }
 
 /**
- * Adds the response's warnings, such as unreadable chunks, to those on screen: the counts are then
- * too low.
+ * Calls one of the counting routes. Warnings in the response, such as unreadable chunks, are shown
+ * to the user because they mean that the counts are too low.
  */
 export async function fetchCounts<Route extends keyof Responses>(
   route: Route,

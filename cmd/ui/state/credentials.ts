@@ -6,7 +6,7 @@ import { signal } from "@preact/signals";
 
 const KEY = "lokits.authorization";
 
-/** The header `Authorization`, or "". */
+/** The value of the `Authorization` header, or "" if the user is not signed in. */
 export const credentials = signal(loadCredentials());
 /** What the server requires before it serves requests: credentials ("name") or a tenant. */
 export const needsSignIn = signal<"" | "name" | "tenant">("");

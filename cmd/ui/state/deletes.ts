@@ -1,6 +1,6 @@
 /**
- * The client for delete requests. A request is built only from a preview, so it covers what was
- * counted.
+ * The API client for delete requests. A request can be created only from a preview, so it uses
+ * exactly the query and time range that the user reviewed.
  */
 import { formatRfc3339 } from "../text/format-time.ts";
 import { apiFetch, encodeForm, getJson } from "./api.ts";
@@ -31,7 +31,7 @@ export interface DeletePreview extends Bounds {
 }
 
 const PATH = "loki/api/v1/delete";
-const MS = 1_000_000n;
+const NS_PER_MS = 1_000_000n;
 
 /** Returns the newest request first. */
 export async function listDeletes(signal: AbortSignal): Promise<DeleteRequest[]> {
@@ -45,7 +45,11 @@ export async function previewDelete(
 ): Promise<DeletePreview> {
   // Delete requests have millisecond precision and cannot end in the future.
   const now = nowNs();
-  const request = { query, start: start - (start % MS), end: end > now ? now : end - (end % MS) };
+  const request = {
+    query,
+    start: start - (start % NS_PER_MS),
+    end: end > now ? now : end - (end % NS_PER_MS),
+  };
   const lines = await fetchLines({ ...request, limit: 10 }, signal);
   let count = 0;
   for await (const steps of streamHistogram(request, signal)) {
@@ -57,7 +61,7 @@ export async function previewDelete(
 export async function requestDelete({ query, start, end }: DeletePreview): Promise<void> {
   // The end of a delete is inclusive, whereas the end of a query is exclusive.
   await apiFetch(
-    `${PATH}?${encodeForm({ query, start: formatRfc3339(start), end: formatRfc3339(end - MS) })}`,
+    `${PATH}?${encodeForm({ query, start: formatRfc3339(start), end: formatRfc3339(end - NS_PER_MS) })}`,
     {
       method: "POST",
     },

@@ -1,4 +1,4 @@
-/** Which dialog is open: one at a time. */
+/** Tracks which dialog is open. At most one dialog is open at a time. */
 import { signal } from "@preact/signals";
 import type { Line } from "./line.ts";
 import { type LineRef, toLineRef } from "./line-ref.ts";

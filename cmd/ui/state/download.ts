@@ -12,7 +12,7 @@ export const DOWNLOAD_BYTES_MAX = 500e6;
 export interface DownloadOptions {
   readonly format: FileFormat;
   readonly gzip: boolean;
-  /** Fields that have a column in a table. */
+  /** The fields that get their own column in CSV output. */
   readonly columns: readonly string[];
   readonly progress: (lines: number, bytes: number) => void;
   readonly signal: AbortSignal;

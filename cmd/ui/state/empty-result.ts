@@ -8,13 +8,13 @@ import { type Bounds, nowNs } from "./time-range.ts";
 type LogQuery = Bounds & { readonly query: string };
 
 export type EmptyReason =
-  /** The server has no lines at all. */
+  /** The server has no lines from the last 30 days, which suggests that this is its first use. */
   | { readonly kind: "first" }
   /** No stream of the last month has these labels. */
   | { readonly kind: "unknown"; readonly selector: string }
-  /** There are lines, at another time. */
+  /** The selected streams have lines, but only outside the time range. */
   | { readonly kind: "outside-range"; readonly newest: string }
-  /** There are lines, and the stages of the query leave none. */
+  /** The selected streams have lines in the range, but the query's filters drop all of them. */
   | { readonly kind: "filtered"; readonly stages: readonly StageLines[] };
 
 export interface StageLines {
@@ -38,7 +38,8 @@ export async function diagnoseEmptyResult(
   if (selector === undefined) return undefined;
   const stages = await fetchStageCounts(request, signal);
   if ((stages[0]?.lines ?? 0) > 0) return { kind: "filtered", stages };
-  // Index segments may have let the query skip every line.
+  // A scan of zero lines does not prove that the range is empty, because the index may have ruled
+  // out every line. Check again without filters.
   if (await fetchNewestTimestamp(selector, request, signal))
     return { kind: "filtered", stages: [] };
   const end = nowNs();
@@ -91,7 +92,10 @@ async function hasStreams(signal: AbortSignal): Promise<boolean> {
   return (await fetchLabelNames({ start: end - LOOK_BACK, end }, signal)).length > 0;
 }
 
-/** The day up to the newest line, looking back month by month through the index; undefined if there is none. */
+/**
+ * Searches backwards, 30 days at a time, for the newest line. Returns the 24 hours that end just
+ * after that line, or undefined if there is no line.
+ */
 export async function findOlderLines(
   progress: (time: bigint) => void,
   signal: AbortSignal,

@@ -5,14 +5,17 @@ import { summarizeFields } from "./loaded-fields.ts";
 import type { Bounds } from "./time-range.ts";
 
 export interface Difference extends Field {
-  /** Shares of lines, from 0 to 1. */
+  /**
+   * The fraction of lines (0 to 1) that have this value, in the selected set (`here`) and in the
+   * baseline set (`elsewhere`).
+   */
   readonly here: number;
   readonly elsewhere: number;
 }
 
 /**
- * The standard errors by which two shares must differ. Among hundreds of values, some reach 2 or 3
- * by chance.
+ * The threshold of the two-proportion z-test. It is high because, among hundreds of values, some
+ * reach a score of 2 or 3 by chance.
  */
 const Z_SCORE_MIN = 3.5;
 

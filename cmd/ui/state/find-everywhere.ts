@@ -12,23 +12,27 @@ import { isWithinBudget } from "./session.ts";
 import { nowNs, resolveRange } from "./time-range.ts";
 import { view } from "./view.ts";
 
-/** OpenTelemetry's names are always tried: other shippers spell them in many ways. */
+/**
+ * Runs a search for `value` in the line text and in the label `name`. OpenTelemetry's `trace_id`
+ * and `span_id` are always searched too, because services store the same ID under different names.
+ */
 export async function findEverywhere(value: string, name = "trace_id"): Promise<void> {
   const signal = resetSearch();
-  const inLabels = [...new Set([name, "trace_id", "span_id"])]
+  const labelFilter = [...new Set([name, "trace_id", "span_id"])]
     .filter((item) => !RESERVED.has(item.toLowerCase()))
     .map((item) => `${item}=${quote(value)}`)
     .join(" or ");
   try {
-    // A line filter is much faster, and enough if no line has the value only outside its text.
+    // A plain line filter is much faster. It is sufficient unless some line has the value in a
+    // label but not in its text, so probe for such a line first.
     const bounds = resolveRange(view.value.range, nowNs());
-    const query = `${ALL_STREAMS} | ${inLabels} != ${quote(value)}`;
+    const query = `${ALL_STREAMS} | ${labelFilter} != ${quote(value)}`;
     const isTextEnough =
       isWithinBudget(await estimateCost(query, bounds, signal)) &&
       (await fetchLines({ ...bounds, query, limit: 1 }, signal)).length === 0;
     const stages = isTextEnough
       ? `|= ${quote(value)}`
-      : `| regexp ${quote(`(?P<in_text>${escapeRegex(value)})`)} | in_text!="" or ${inLabels}`;
+      : `| regexp ${quote(`(?P<in_text>${escapeRegex(value)})`)} | in_text!="" or ${labelFilter}`;
     setQuery(`${ALL_STREAMS} ${stages}`);
   } catch (error) {
     if (!signal.aborted) failSearch(errorMessage(error));

@@ -33,7 +33,8 @@ export const highlightPattern = computed(() => {
     if (kind !== STRING && TOKEN_NAMES[kind] !== "or") operator = TOKEN_NAMES[kind]!;
     if (kind !== STRING || text === "") return [];
     if (operator === "|=") return escapeRegex(text);
-    // Only alternatives of literals: any other expression could make the browser backtrack forever.
+    // Highlight a regex filter only if it is a list of literals, such as `a|b`. Other patterns
+    // could cause catastrophic backtracking in the browser.
     const literals = text.replace("(?i)", "");
     if (
       operator !== "|~" ||

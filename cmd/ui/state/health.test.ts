@@ -1,3 +1,4 @@
+/** Tests the detection of error spikes and silent services for the overview screen. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
@@ -16,7 +17,7 @@ function simulateService(
   return assessHealth({ lines, errors, warnings: lines.map(() => 0) });
 }
 
-test("a small outage outranks steady errors of any volume, which are no incident", () => {
+test("a short outage ranks above a constant error rate, which is not reported as an incident", () => {
   const outage = simulateService(
     0,
     () => 4,

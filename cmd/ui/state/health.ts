@@ -1,4 +1,8 @@
-/** Rates a service from its counts per time step, so that a small failing service outranks a large noisy one. */
+/**
+ * Scores the health of a service for the overview screen, from its line counts per time step. It
+ * looks for an incident: a spike of errors or warnings, or logs that stopped. Scores use error
+ * rates, so a small failing service ranks above a large noisy one.
+ */
 
 export interface StepCounts {
   readonly lines: readonly number[];
@@ -8,7 +12,7 @@ export interface StepCounts {
 
 export interface Incident {
   readonly kind: "errors" | "warnings" | "silence";
-  /** Steps; `to` is exclusive. */
+  /** The range of time step indexes; `to` is exclusive. */
   readonly from: number;
   readonly to: number;
 }
@@ -19,29 +23,39 @@ export interface Health {
   readonly incident?: Incident;
 }
 
-/** Log-likelihood ratio that chance hardly reaches among the 2,000 windows of each of 100 services. */
-const EVIDENCE_MIN = 14;
-const RISE_MIN = 2;
+/**
+ * The log-likelihood ratio that a spike must exceed. Random noise rarely reaches it, even with 100
+ * services and 2,000 candidate windows each.
+ */
+const LOG_LIKELIHOOD_RATIO_MIN = 14;
+/** The rate inside a spike must be at least this many times the rate outside it. */
+const RATE_RATIO_MIN = 2;
 const INCIDENT_BONUS = 0.25;
-/** The last step is incomplete, and shippers lag. */
+/**
+ * The number of empty steps after which a service counts as silent. It allows for the incomplete
+ * last step and for shipper lag.
+ */
 const SILENT_STEPS_MIN = 4;
 
 export const sum = (counts: readonly number[]) => counts.reduce((a, b) => a + b, 0);
 
-/** Lines are expected up to step `to`. */
+/**
+ * Returns a service's severity and incident, if any. Empty steps from index `to` onwards do not
+ * count as silence.
+ */
 export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines.length): Health {
-  const failing = findSpike(errors, lines);
-  if (failing)
+  const errorSpike = findSpike(errors, lines);
+  if (errorSpike)
     return {
-      severity: INCIDENT_BONUS + failing.share,
-      incident: { ...failing.steps, kind: "errors" },
+      severity: INCIDENT_BONUS + errorSpike.share,
+      incident: { ...errorSpike.steps, kind: "errors" },
     };
   const share = smoothedShare(sum(errors), sum(lines));
-  const warning = findSpike(warnings, lines);
-  if (warning)
+  const warningSpike = findSpike(warnings, lines);
+  if (warningSpike)
     return {
-      severity: share + (INCIDENT_BONUS + warning.share) / 3,
-      incident: { ...warning.steps, kind: "warnings" },
+      severity: share + (INCIDENT_BONUS + warningSpike.share) / 3,
+      incident: { ...warningSpike.steps, kind: "warnings" },
     };
   const from = lines.findLastIndex(Boolean) + 1;
   // A job that runs only occasionally is not reported as silent.
@@ -51,38 +65,45 @@ export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines
     : { severity: share };
 }
 
-/** The window whose share of hits most clearly exceeds that of the other steps (a Bernoulli scan statistic). */
+/**
+ * Finds the window of steps in which the rate of hits (errors or warnings per line) most clearly
+ * exceeds the rate outside it, using a Bernoulli scan statistic.
+ */
 function findSpike(hits: readonly number[], lines: readonly number[]) {
   const allHits = sum(hits);
   const allLines = sum(lines);
-  let best = likelihood(allHits, allLines) + EVIDENCE_MIN;
+  let best = logLikelihood(allHits, allLines) + LOG_LIKELIHOOD_RATIO_MIN;
   let spike: { steps: { from: number; to: number }; share: number } | undefined;
   for (let from = 0; from < hits.length; from++) {
-    let inHits = 0;
-    let inLines = 0;
+    let windowHits = 0;
+    let windowLines = 0;
     for (let at = from; at < hits.length && hits[from]; at++) {
-      inHits += hits[at]!;
-      inLines += lines[at]!;
+      windowHits += hits[at]!;
+      windowLines += lines[at]!;
       const evidence =
-        likelihood(inHits, inLines) + likelihood(allHits - inHits, allLines - inLines);
+        logLikelihood(windowHits, windowLines) +
+        logLikelihood(allHits - windowHits, allLines - windowLines);
       if (
         evidence > best &&
-        inHits * (allLines - inLines) >= RISE_MIN * (allHits - inHits) * inLines
+        windowHits * (allLines - windowLines) >=
+          RATE_RATIO_MIN * (allHits - windowHits) * windowLines
       ) {
         best = evidence;
-        spike = { steps: { from, to: at + 1 }, share: smoothedShare(inHits, inLines) };
+        spike = { steps: { from, to: at + 1 }, share: smoothedShare(windowHits, windowLines) };
       }
     }
   }
   return spike;
 }
 
-function likelihood(hits: number, lines: number): number {
+function logLikelihood(hits: number, lines: number): number {
   const term = (count: number) => count && count * Math.log(count / lines);
   return term(hits) + term(lines - hits);
 }
 
-/** One error in one line is not a share of 100%. */
+/**
+ * Returns the hit rate, damped for small samples so that one error in one line does not score 100%.
+ */
 function smoothedShare(hits: number, lines: number): number {
   return hits / (lines + 20);
 }

@@ -1,9 +1,9 @@
-/** Names of stream labels. */
+/** Fetches the names of stream labels from the server. */
 import { RESERVED } from "../../../core/logql/syntax/tokens.ts";
 import { fetchData } from "./api.ts";
 import type { Bounds } from "./time-range.ts";
 
-/** Labels that agents commonly attach, the most likely last. */
+/** Labels that log shippers commonly attach, in ascending order of priority. */
 const COMMON_LABELS = ["host", "container", "namespace", "job", "app", "service_name"];
 
 /** Returns the names that a selector can use, common ones first. */

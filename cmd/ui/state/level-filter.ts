@@ -1,4 +1,7 @@
-/** The stage that filters by level. It uses the level that the chart counts and the list shows. */
+/**
+ * Adds, removes and recognizes the LogQL stages that filter a query by log level. They determine a
+ * line's level in the same way as the volume chart and the line list.
+ */
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../../core/model/levels.ts";
 import { DETECT_LEVEL_STAGE } from "../../../core/model/line-level.ts";
 import { type Level, parseLevel, SHOWN_LEVELS } from "../text/level.ts";
@@ -14,7 +17,7 @@ export function selectedLevels(query: string): readonly Level[] {
   return SUBSETS.find((levels) => query.includes(filterStages(levels))) ?? SHOWN_LEVELS;
 }
 
-/** Replaces the level filter; all levels, or none, remove it. */
+/** Replaces the query's level filter. Passing all levels or no levels removes the filter. */
 export function withLevels(query: string, levels: readonly Level[]): string {
   const bare = query.replace(` ${filterStages(selectedLevels(query))}`, "");
   if (levels.length === 0 || levels.length === SHOWN_LEVELS.length) return bare;
@@ -22,11 +25,13 @@ export function withLevels(query: string, levels: readonly Level[]): string {
 }
 
 /**
- * Always detects missing levels, because the query outlives the lines on screen: it is widened, saved and tailed.
- * The first filter spares detection the lines whose stored level rules them out.
+ * Builds three stages: a cheap filter on the stored level, level detection for the remaining lines,
+ * and the final filter. Detection is included even if all lines on screen have a stored level,
+ * because the query may later be run on other lines.
  */
 function filterStages(levels: readonly Level[]): string {
-  // "No level" is any other value, so a set that has it is written as the exclusion of the rest.
+  // The level "none" stands for any unrecognized value, so a selection that includes it is written
+  // as an exclusion of the unselected levels.
   const excludes = levels.includes("none");
   const names = (all: Iterable<string>) =>
     [...all].filter((name) => levels.includes(parseLevel(name)) !== excludes).join("|");

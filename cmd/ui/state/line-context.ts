@@ -1,6 +1,6 @@
 /**
- * Fetches the context of a line, from its own stream or from all streams that share a label with
- * it.
+ * Fetches the lines before and after a given line, either from its own stream or from all streams
+ * that share a label with it.
  */
 import { fetchData } from "./api.ts";
 import { fetchLines } from "./fetch-lines.ts";
@@ -9,6 +9,7 @@ import { type LineRef, matchesLineRef } from "./line-ref.ts";
 import { flattenStreams, type Stream } from "./streams.ts";
 
 export interface ContextRequest {
+  /** The line whose context is requested. */
   readonly place: LineRef;
   /** Selects the streams in which to find the line. */
   readonly selector: string;

@@ -3,7 +3,10 @@ import { isJson, scanLogfmtPairs } from "../../../core/analysis/logfile/line-fie
 import { joinNames, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import type { Line } from "./line.ts";
 
-/** Where a field comes from, which says how a query filters for it; `both` is JSON in some lines and logfmt in others. */
+/**
+ * Where a field comes from, which determines how a query must filter on it. `both` means that the
+ * field is JSON in some lines and logfmt in others.
+ */
 export type Origin = "stream" | "metadata" | "parsed" | "json" | "logfmt" | "both";
 
 export interface Field {
@@ -16,7 +19,7 @@ export interface Field {
 export const PARSED_LENGTH_MAX = 50_000;
 const FIELDS_MAX = 200;
 
-/** Returns stream labels first. */
+/** Returns the line's labels, followed by the fields parsed from its text. */
 export function extractFields(line: Line): readonly Field[] {
   const { stream, metadata, parsed } = line.labels;
   const labelFields = [
@@ -42,8 +45,8 @@ export function parseFields(text: string): readonly Field[] {
 }
 
 /**
- * Keeps the source text of numbers that would print differently (long ids, `1.50`): filters compare
- * that text.
+ * Parses JSON, but keeps numbers as strings if the text has any that would print differently (long
+ * IDs, `1.50`). Label filters compare against the original text.
  */
 export function parseJsonLossless(text: string): unknown {
   if (!/[:,[]\s*-?(\d{16}|\d+[.eE])/.test(text)) return JSON.parse(text);

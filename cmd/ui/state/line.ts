@@ -10,12 +10,12 @@ export interface LineLabels {
   /** The indexed stream labels. */
   readonly stream: LabelMap;
   readonly metadata: LabelMap;
-  /** Found by the query's parsers. */
+  /** The labels that the query's parser stages extracted. */
   readonly parsed: LabelMap;
 }
 
 export interface Line {
-  /** Nanoseconds, as digits. */
+  /** The Unix timestamp in nanoseconds, as a decimal string. */
   readonly time: string;
   readonly text: string;
   readonly labels: LineLabels;
@@ -24,6 +24,7 @@ export interface Line {
   readonly isMark?: true;
 }
 
+/** The metadata that follows the last line of a streamed response. */
 export interface Trailer {
   readonly cursor?: string;
   readonly warnings?: readonly string[];
@@ -31,8 +32,8 @@ export interface Trailer {
 }
 
 /**
- * This occurs once per record: a label named `line` follows a quote, and quotes in strings are
- * escaped.
+ * Marks where the line text starts in a JSON record. The marker cannot occur elsewhere: a label
+ * named `line` is never preceded by `},`, and quotes inside strings are escaped.
  */
 const LINE_START = '},"line":"';
 const TIME_START = ',"timestamp":"';
@@ -66,7 +67,7 @@ export class LineReader {
         parsed?: LabelMap;
       };
       cached = splitLabels(labels, structuredMetadata ?? {}, parsed ?? {});
-      // Parsed fields may differ from line to line.
+      // Bound the cache, because parsed labels may be different on every line.
       if (this.#labels.size >= LABEL_CACHE_MAX) this.#labels.clear();
       this.#labels.set(json, cached);
     }
@@ -102,15 +103,15 @@ export class LazyLevelLine implements Line {
 }
 
 /** Caches the last second: lines arrive in time order, so most share it with the previous line. */
-let last = { second: "none", digits: "" };
+let cachedSecond = { second: "none", digits: "" };
 
-/** `2026-12-18T14:05:02.113Z` as nanoseconds. */
+/** Converts a timestamp such as `2026-12-18T14:05:02.113Z` to Unix nanoseconds. */
 function parseTimestamp(timestamp: string): string {
-  if (!timestamp.startsWith(last.second)) {
+  if (!timestamp.startsWith(cachedSecond.second)) {
     const second = timestamp.slice(0, 19);
-    last = { second, digits: String(Date.parse(`${second}Z`) / 1000) };
+    cachedSecond = { second, digits: String(Date.parse(`${second}Z`) / 1000) };
   }
-  return last.digits + timestamp.slice(20, -1).padEnd(9, "0");
+  return cachedSecond.digits + timestamp.slice(20, -1).padEnd(9, "0");
 }
 
 export function compareByTime({ time: a }: Line, { time: b }: Line): number {

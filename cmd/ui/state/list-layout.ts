@@ -36,7 +36,10 @@ export const showsDay = computed(() => {
   );
 });
 
-/** The label with the most values among the first lines, and the length of the longest; "" when all are of one stream. */
+/**
+ * The list's source column, which tells streams apart. It shows the label with the most distinct
+ * values among the first lines. The name is "" if no label varies; the width is in characters.
+ */
 export const source = computed(() => {
   const values = new Map<string, Set<string>>();
   for (const stream of new Set(

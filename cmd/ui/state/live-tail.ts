@@ -24,8 +24,9 @@ interface Frame {
 }
 
 const BACKOFF = { minMs: 500, maxMs: 15_000 };
-/** Render ticks between updates of the fields and rate, and between screen reader announcements. */
+/** The number of render ticks between updates of the sidebar's fields and the line rate. */
 const SAMPLE_TICKS = 20;
+/** The number of render ticks between screen reader announcements. */
 const ANNOUNCE_TICKS = 100;
 /** A backfill extends this far past its gap, because agents batch lines and clocks differ. */
 const BACKFILL_MARGIN_NS = 30_000_000_000n;
@@ -40,7 +41,7 @@ export class Tail {
   readonly dropped = signal<(Bounds & { count: number }) | undefined>(undefined);
   readonly #query: string;
   readonly #controller = new AbortController();
-  readonly #timer = setInterval(() => this.#draw(), RENDER_INTERVAL_MS);
+  readonly #timer = setInterval(() => this.#render(), RENDER_INTERVAL_MS);
   #socket: WebSocket | undefined;
   #buffer = new TailBuffer();
   /** A backfill starts no earlier than this: the start of the tail, or the last Clear. */
@@ -51,7 +52,7 @@ export class Tail {
   #gapStart: bigint | undefined;
   #failures = 0;
   #ticks = 0;
-  #undrawn = 0;
+  #unrenderedLines = 0;
   #recent = { lines: 0, sinceMs: Date.now() };
   #unannounced = { lines: 0, errors: 0 };
 
@@ -69,7 +70,7 @@ export class Tail {
   clear(): void {
     this.#buffer = new TailBuffer();
     this.#since = nowNs();
-    this.#undrawn = 0;
+    this.#unrenderedLines = 0;
     this.dropped.value = undefined;
     lines.value = [];
     isPaused.value = false;
@@ -80,12 +81,12 @@ export class Tail {
     this.#buffer.add([
       { time: String(nowNs()), text: "your mark", labels, level: "none", isMark: true },
     ]);
-    this.#undrawn++;
+    this.#unrenderedLines++;
   }
 
   async fetchDropped(): Promise<void> {
     const { value: bounds } = this.dropped;
-    // More may have been dropped meanwhile.
+    // Keep the warning if the server dropped more lines during the backfill.
     if (bounds && (await this.#backfill(bounds)) && this.dropped.value === bounds)
       this.dropped.value = undefined;
   }
@@ -97,7 +98,7 @@ export class Tail {
         { query: this.#query, start, end, limit: LIVE_LINES_MAX },
         signal,
       );
-      this.#count(this.#buffer.add(found.reverse(), { areLate: true }));
+      this.#recordAdded(this.#buffer.add(found.reverse(), { areLate: true }));
       return true;
     } catch (error) {
       if (!signal.aborted) notify(`lines are missing: ${errorMessage(error)}`);
@@ -144,7 +145,7 @@ export class Tail {
   }: Frame): void {
     this.#lastActivity = nowNs();
     this.#failures = 0;
-    this.#count(this.#buffer.add(flattenStreams(streams)));
+    this.#recordAdded(this.#buffer.add(flattenStreams(streams)));
     if (listed.length + unlisted === 0) return;
     const { value: before } = this.dropped;
     const times = listed.map(({ timestamp }) => BigInt(timestamp));
@@ -158,22 +159,23 @@ export class Tail {
     };
   }
 
-  #count(added: readonly Line[]): void {
-    this.#undrawn += added.length;
+  #recordAdded(added: readonly Line[]): void {
+    this.#unrenderedLines += added.length;
     this.#recent.lines += added.filter(({ time }) => BigInt(time) >= this.#since).length;
     this.#unannounced.lines += added.length;
     this.#unannounced.errors += added.filter(({ level }) => level === "error").length;
   }
 
-  #draw(): void {
+  #render(): void {
     if (document.hidden) return;
     batch(() => {
-      if (this.#undrawn > 0 && !isPaused.value) {
+      if (this.#unrenderedLines > 0 && !isPaused.value) {
         lines.value = this.#buffer.all();
-        this.#undrawn = 0;
+        this.#unrenderedLines = 0;
       }
-      this.unseen.value = this.#undrawn;
-      if (++this.#ticks % SAMPLE_TICKS === 0 || sample.value.length === 0) this.#sample();
+      this.unseen.value = this.#unrenderedLines;
+      if (++this.#ticks % SAMPLE_TICKS === 0 || sample.value.length === 0)
+        this.#updateSampleAndRate();
       if (this.#ticks % ANNOUNCE_TICKS !== 0) return;
       const { lines: count, errors } = this.#unannounced;
       this.announcement.value =
@@ -182,7 +184,7 @@ export class Tail {
     });
   }
 
-  #sample(): void {
+  #updateSampleAndRate(): void {
     if (sample.value.at(-1) !== lines.value.at(-1)) sample.value = lines.value.slice(-SAMPLE_LINES);
     this.perSecond.value = Math.round(
       this.#recent.lines / Math.max(1, (Date.now() - this.#recent.sinceMs) / 1000),

@@ -1,4 +1,7 @@
-/** Every service with its lines and errors over time. Each stream belongs to exactly one row. */
+/**
+ * Loads the data of the overview screen: line, error and warning counts over time for every
+ * service. Each stream is counted under exactly one service.
+ */
 import { quote } from "../../../core/lib/go/quote.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { parseLevel } from "../text/level.ts";
@@ -16,11 +19,11 @@ export interface Service extends StepCounts, Health {
 export interface Overview extends Bounds {
   readonly labels: readonly string[];
   readonly steps: readonly Bounds[];
-  /** The worst first. */
+  /** The services, ordered by descending severity. */
   readonly services: readonly Service[];
 }
 
-/** The first of these that a stream has names its service. */
+/** A stream's service name is the value of the first label in this list that the stream has. */
 const SERVICE_LABELS = [
   "service_name",
   "service",
@@ -34,7 +37,10 @@ const SERVICE_LABELS = [
 const UNNAMED = "unknown_service";
 const STEPS_MAX = 72;
 
-/** `by` is a label to group by in place of the service. */
+/**
+ * Runs one count query per service label, each excluding the streams that an earlier label covers,
+ * and one for the remaining streams. A non-empty `by` groups by that label instead.
+ */
 export async function loadOverview(
   bounds: Bounds,
   by: string,
@@ -45,39 +51,46 @@ export async function loadOverview(
   const names = by ? [by] : serviceLabels.length > 0 ? serviceLabels : labels.slice(0, 1);
   const step = stepSeconds(bounds, STEPS_MAX);
   const steps = createBars(bounds, secondsToNs(step));
-  const first = Number(bounds.start / secondsToNs(step));
+  const firstStep = Number(bounds.start / secondsToNs(step));
   const groups = [...names, ""].map(async (name, index) => {
-    const unclaimed = names
+    const exclusionMatchers = names
       .slice(0, index)
       .map((item) => (item === "service_name" ? `${item}=~"|${UNNAMED}"` : `${item}=""`));
-    const select = (matcher: string) =>
-      `{${[name ? name + matcher : ALL_STREAMS.slice(1, -1), ...unclaimed].join(", ")}}`;
-    const query = select(name === "service_name" ? `=~".+", ${name}!="${UNNAMED}"` : '=~".+"');
+    const buildSelector = (matcher: string) =>
+      `{${[name ? name + matcher : ALL_STREAMS.slice(1, -1), ...exclusionMatchers].join(", ")}}`;
+    const query = buildSelector(
+      name === "service_name" ? `=~".+", ${name}!="${UNNAMED}"` : '=~".+"',
+    );
     const { series } = await fetchCounts("line_counts", bounds, { query, step, by: name }, signal);
     const byValue = new Map<string, typeof series>();
     for (const item of series) byValue.set(item.value, [...(byValue.get(item.value) ?? []), item]);
     return Array.from(byValue, ([value, valueSeries]) => {
-      const perStep = (wanted?: string) => {
+      const countPerStep = (levelFilter?: string) => {
         const totals = steps.map(() => 0);
         for (const { level, counts } of valueSeries) {
-          if (wanted && parseLevel(level) !== wanted) continue;
-          for (const [ms, lines] of counts) totals[ms / 1000 / step - first]! += lines;
+          if (levelFilter && parseLevel(level) !== levelFilter) continue;
+          for (const [ms, lines] of counts) totals[ms / 1000 / step - firstStep]! += lines;
         }
         return totals;
       };
-      const counts = { lines: perStep(), errors: perStep("error"), warnings: perStep("warn") };
+      const counts = {
+        lines: countPerStep(),
+        errors: countPerStep("error"),
+        warnings: countPerStep("warn"),
+      };
       return {
         name: value || "(other streams)",
-        selector: select(`=${quote(value)}`),
+        selector: buildSelector(`=${quote(value)}`),
         ...counts,
       };
     });
   });
   const counted = (await Promise.all(groups)).flat();
-  // Where all logs end, such as at the present moment, no single service has fallen silent.
-  const length = steps.findLastIndex((_, at) => counted.some(({ lines }) => lines[at])) + 1;
+  // Trailing steps in which no service has any lines must not count as one service going silent.
+  const activeStepCount =
+    steps.findLastIndex((_, at) => counted.some(({ lines }) => lines[at])) + 1;
   const services = counted
-    .map((service) => ({ ...service, ...assessHealth(service, length) }))
+    .map((service) => ({ ...service, ...assessHealth(service, activeStepCount) }))
     .sort((a, b) => b.severity - a.severity || sum(b.lines) - sum(a.lines));
   return { ...bounds, labels, steps, services };
 }

@@ -15,7 +15,7 @@ import { settingToEnable } from "./session.ts";
 export interface Pattern {
   readonly pattern: string;
   readonly share: number;
-  /** Lines over time. */
+  /** The number of matching lines in each time step. */
   readonly counts: readonly number[];
 }
 

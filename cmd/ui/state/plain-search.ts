@@ -1,4 +1,7 @@
-/** Translates the search box's input into LogQL: `{app="shop"} timeout OR expired -debug status>=500`. */
+/**
+ * Translates the search box's input into LogQL. The input is an optional LogQL query followed by
+ * plain search terms, for example `{app="shop"} timeout OR expired -debug status>=500`.
+ */
 import { quote } from "../../../core/lib/go/quote.ts";
 import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
 import { EXTENSION_FUNCTIONS, FUNCTIONS } from "../../../core/logql/syntax/tokens.ts";
@@ -8,7 +11,7 @@ import { checkQuery, isLogQuery } from "./query-syntax.ts";
 
 export interface SearchInput {
   readonly logql: string;
-  /** What follows the LogQL; "" if the input is LogQL alone. */
+  /** The plain search terms after the LogQL; "" if there are none. */
   readonly words: string;
 }
 
@@ -22,13 +25,21 @@ interface Term {
 
 const STRINGS = /"(?:[^"\\]|\\.)*"|`[^`]*`/g;
 const STAGE_START = /^(\||![=~>])/;
+/**
+ * Matches one search term: an optional `-`, an optional field name and operator, and a quoted or
+ * bare value.
+ */
 const TERM =
   /(-?)(?:([a-z_][\w.]*)(?:(=~|!~|[!<>=]=|[=<>])| (=~|!~|[!<>=]=|[=<>]) ))?(?:"((?:[^"\\]|\\.)*)"|(\S+))/gi;
+/** Adjacent pairs of operators negate each other, so `index ^ 1` finds the opposite. */
 const OPPOSITES = ["=", "!=", "=~", "!~", ">", "<=", "<", ">="];
-/** Each candidate boundary between LogQL and words costs a parse. */
+/** Limits the split positions that are tried, because each one requires parsing the query. */
 const BOUNDARIES_MAX = 50;
 
-/** `connect()` is a word to look for, `rate(` is LogQL. */
+/**
+ * Returns whether the text has no LogQL in it. For example, `connect()` is a search term, whereas
+ * `rate(` starts a LogQL query.
+ */
 export function isPlainSearch(text: string): boolean {
   const call = /^[\s(]*(\w+)\s*(?:(?:by|without)\s*)?\(/.exec(text)?.[1] ?? "";
   return (
@@ -38,19 +49,23 @@ export function isPlainSearch(text: string): boolean {
   );
 }
 
-/** `previous` is the query that the box held before the user typed on. */
+/**
+ * Splits the input into its LogQL prefix and the search terms after it. `previous` is the last
+ * query that was run, to which the user may have appended terms.
+ */
 export function splitInput(input: string, previous = ""): SearchInput {
   const text = input.trim();
   if (STAGE_START.test(text)) return splitInput(`${ALL_STREAMS} ${text}`);
   if (isPlainSearch(text)) return { logql: ALL_STREAMS, words: text };
-  // LogQL would take `status>=500` for more of a preceding label filter, and find nothing without a parser.
-  const continues = previous.endsWith('"') && text.startsWith(`${previous} `);
-  const blanks = checkQuery(text).problem
+  // An appended `status>=500` would also parse as part of a preceding label filter, and would then
+  // match nothing without a parser stage. So try to split after the previous query first.
+  const extendsPrevious = previous.endsWith('"') && text.startsWith(`${previous} `);
+  const splitOffsets = checkQuery(text).problem
     ? Array.from(text.matchAll(/\s+|(?<=\})/g), ({ index }) => index)
     : [];
   const boundaries = [
-    ...(continues ? [previous.length] : []),
-    ...blanks.slice(-BOUNDARIES_MAX).reverse(),
+    ...(extendsPrevious ? [previous.length] : []),
+    ...splitOffsets.slice(-BOUNDARIES_MAX).reverse(),
   ];
   for (const at of isLogQuery(text) ? boundaries : []) {
     const logql = text.slice(0, at);
@@ -63,14 +78,17 @@ export function splitInput(input: string, previous = ""): SearchInput {
   return { logql: text, words: "" };
 }
 
-/** `isLabel` tells whether all selected streams have a label, so that the index can answer for it. */
+/**
+ * Appends the search terms to the query as LogQL filters. `isLabel` reports whether all selected
+ * streams have a label, in which case a comparison can become a stream matcher.
+ */
 export async function translateSearch(
   { logql, words }: SearchInput,
   isLabel: (name: string) => Promise<boolean>,
 ): Promise<string> {
   const groups = parseTerms(words);
   let query = logql;
-  // Line filters first: they spare the parsers most lines.
+  // Add line filters first, so that the parser stages see fewer lines.
   for (const group of groups) {
     if (group[0]!.name === undefined) query = withStage(query, lineFilter(group));
   }
@@ -86,32 +104,38 @@ export async function translateSearch(
   return query;
 }
 
-/** All groups must match; the terms within a group are alternatives. */
+/**
+ * Parses search terms into groups. Groups are combined with AND, and the terms within a group with
+ * OR.
+ */
 function parseTerms(words: string): Term[][] {
   const groups: Term[][] = [];
   const matches = [...words.matchAll(TERM)];
-  let joins = false;
-  let negates = false;
-  for (const [index, [text, minus, name, tight, spaced, quoted, bare]] of matches.entries()) {
+  let afterOr = false;
+  let afterNot = false;
+  for (const [
+    index,
+    [text, minus, name, tightOperator, spacedOperator, quoted, bare],
+  ] of matches.entries()) {
     const hasNext = index < matches.length - 1;
     if (text === "*" || text === '""' || (text === "AND" && hasNext)) continue;
-    if (text === "OR" && hasNext && groups.length > 0) joins = true;
-    else if (text === "NOT" && hasNext) negates = true;
+    if (text === "OR" && hasNext && groups.length > 0) afterOr = true;
+    else if (text === "NOT" && hasNext) afterNot = true;
     else {
-      const isNegated = negates !== (minus === "-");
-      const written = (tight ?? spaced ?? "=").replace("==", "=");
+      const isNegated = afterNot !== (minus === "-");
+      const typedOperator = (tightOperator ?? spacedOperator ?? "=").replace("==", "=");
       const value = quoted?.replace(/\\(["\\])/g, "$1") ?? bare!;
-      // `List<String>` is no comparison.
-      const isText = /[<>]/.test(written) && !/^-?\d[\w.µ]*$/.test(value);
+      // `<` and `>` are operators only before a number, so `List<String>` is plain text.
+      const isText = /[<>]/.test(typedOperator) && !/^-?\d[\w.µ]*$/.test(value);
       const term = {
         isNegated,
         name: isText ? undefined : name?.replaceAll(".", "_"),
-        operator: isNegated ? OPPOSITES[OPPOSITES.indexOf(written) ^ 1]! : written,
+        operator: isNegated ? OPPOSITES[OPPOSITES.indexOf(typedOperator) ^ 1]! : typedOperator,
         value: isText ? text.slice(minus!.length) : value,
       };
-      if (joins) groups.at(-1)!.push(term);
+      if (afterOr) groups.at(-1)!.push(term);
       else groups.push([term]);
-      joins = negates = false;
+      afterOr = afterNot = false;
     }
   }
   for (const group of groups) {
@@ -125,7 +149,10 @@ function parseTerms(words: string): Term[][] {
   return groups;
 }
 
-/** Lower-case text matches any case. Identifiers stay exact, which the skip index answers fastest. */
+/**
+ * Lower-case terms match case-insensitively. Hexadecimal IDs are matched exactly, which is the
+ * fastest lookup in the index.
+ */
 function ignoresCase({ value }: Term): boolean {
   return (
     value === value.toLowerCase() &&
@@ -138,7 +165,7 @@ function lineFilter(terms: readonly Term[]): string {
   const sign = terms[0]!.isNegated ? "!" : "|";
   if (!terms.some(ignoresCase))
     return `${sign}= ${terms.map(({ value }) => quote(value)).join(" or ")}`;
-  // The flag holds for the alternatives after it.
+  // `(?i)` applies to everything after it, so the case-sensitive alternatives come first.
   const exact = terms
     .filter((term) => !ignoresCase(term))
     .map(({ value }) => `${escapeRegex(value)}|`);
@@ -158,6 +185,7 @@ function withComparisons(base: string, terms: readonly Term[]): string {
       return parsed.label + term.operator + (isNumeric(term) ? term.value : quote(term.value));
     });
   const stage = `| ${filters.join(" or ")}`;
-  // A numeric filter lets lines with errors pass: those of the other parser, and values that are not numbers.
+  // A numeric filter passes lines that have an error label. Clear the parsers' errors before it,
+  // and drop lines with non-numeric values after it.
   return withStage(query, terms.some(isNumeric) ? `${DROP_ERRORS} ${stage} | __error__=""` : stage);
 }

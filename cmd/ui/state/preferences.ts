@@ -1,7 +1,10 @@
-/** The user's display preferences. They are not part of links. */
+/**
+ * The user's display preferences. They are kept in localStorage and are not included in shared
+ * links.
+ */
 import { persistedBoolean, persistedString } from "./local-storage.ts";
 
-/** "" follows the system. */
+/** The colour theme: "light", "dark", or "" to follow the operating system. */
 export const theme = persistedString("theme", "");
 export const letterShortcuts = persistedBoolean("letters", true);
 export const ansiColours = persistedBoolean("ansi", true);

@@ -27,8 +27,8 @@ const QUERIES = [
 async function startServerWithLines(
   lines: readonly string[],
 ): Promise<(query: string) => Promise<string[]>> {
-  const served = await new InMemoryServer({}).start();
-  await served.push(
+  const server = await new InMemoryServer({}).start();
+  await server.push(
     { app: "a" },
     lines.map((line, at) => [at + 1, line]),
   );
@@ -39,7 +39,7 @@ async function startServerWithLines(
       end: "1700003600",
       direction: "forward",
     });
-    const response = await served.request(`/loki/api/v1/query_range?stream=true&${form}`);
+    const response = await server.request(`/loki/api/v1/query_range?stream=true&${form}`);
     const text = await response.text();
     assert.equal(response.status, 200, `${query}: ${text}`);
     return text
@@ -86,7 +86,7 @@ test("withFilter() adds a stream label to the selector, and other fields before 
   assert.equal(edited('rate({b="c"}[1m])', "json"), 'rate({b="c"} | json | logfmt | app="a" [1m])');
 });
 
-test("one level filter serves lines with and without detected_level", async () => {
+test("withLevels() filters lines both with and without a detected_level label", async () => {
   const texts = ["detected_level=ERR a", "error b", "error detected_level=info", "info c"];
   const find = await startServerWithLines(texts);
   assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["error"])), texts.slice(0, 2));
@@ -162,7 +162,7 @@ test("the search box takes words, alternatives, comparisons and stages", async (
   await assert.rejects(toLogql("a OR b=c"), /OR joins/);
 });
 
-test("any words become valid LogQL", async () => {
+test("arbitrary search terms translate to valid LogQL", async () => {
   const unit = fc.constantFrom(...'" ` \\ # a B 1 = - ( [ * . 😀 by'.split(" "), " ", " NOT ");
   for (const text of fc.sample(fc.string({ unit, maxLength: 10 }), { seed: 1, numRuns: 150 }))
     assert.equal(parseQuery(await toLogql(text)).kind, "log", text);

@@ -84,9 +84,13 @@ export function withParser(
 }
 
 /** Builds a metric query that counts lines by the values of a field. */
-export function buildCountQuery(lines: string, field: Omit<Field, "value">, range: string): string {
-  const { query, label } = withParser(lines, field);
-  // Lines that a parser cannot read would end a count with an error.
+export function buildCountQuery(
+  logQuery: string,
+  field: Omit<Field, "value">,
+  range: string,
+): string {
+  const { query, label } = withParser(logQuery, field);
+  // Drop parser errors, because a single unparsable line would fail the metric query.
   const errorFree = query === extractSelector(query) ? query : withStage(query, DROP_ERRORS);
   return `sum by (${label}) (count_over_time(${errorFree} [${range}]))`;
 }
@@ -110,7 +114,7 @@ export function withoutStages(query: string): string {
   return extractSelector(query) ?? query;
 }
 
-/** `{app="shop"}`: the first selector, as it is written. */
+/** Returns the query's first stream selector exactly as typed, such as `{app="shop"}`. */
 export function extractSelector(query: string): string | undefined {
   const pipeline = findPipeline(query);
   if (pipeline === undefined) return undefined;
@@ -176,7 +180,8 @@ function withMatcher(
 }
 
 function hasStage({ tokens, close, end }: Pipeline, stage: string): boolean {
-  // A parser that names its fields finds no others.
+  // A parser with a field list, such as `| json a="x"`, does not count, because it extracts only
+  // those fields.
   return tokens
     .slice(close, end)
     .some((token, at, all) => tokenName(token) === stage && all[at + 1]?.kind !== IDENTIFIER);

@@ -59,7 +59,10 @@ export function checkQuery(text: string): QueryCheck {
   return { pieces: highlight(text, { tokens, problemAt }), tokens, problem, problemAt, expected };
 }
 
-/** A mistyped stage reads as a label name, so the parser stops one token later. */
+/**
+ * Suggests the keyword closest to a misspelled word. The token before the error is checked too,
+ * because a misspelled stage parses as a label name and fails one token later.
+ */
 function suggestSpelling(tokens: readonly Token[], stop: number): string | undefined {
   for (const at of [stop - 1, stop]) {
     const token = tokens[at];
@@ -68,8 +71,9 @@ function suggestSpelling(tokens: readonly Token[], stop: number): string | undef
       .following(tokens.slice(0, at))
       .map(describeToken)
       .filter((word) => /^\w+$/.test(word));
-    const meant = nearest(token.text, keywords);
-    if (meant && meant !== token.text) return `unknown word ${token.text}: did you mean ${meant}?`;
+    const suggestion = nearest(token.text, keywords);
+    if (suggestion && suggestion !== token.text)
+      return `unknown word ${token.text}: did you mean ${suggestion}?`;
   }
   return undefined;
 }

@@ -6,7 +6,10 @@ import { foldsRepeats } from "./preferences.ts";
 import { activeSearch, hasMore, isLive, isPaused, lines, loadMore, phase } from "./search.ts";
 import { view } from "./view.ts";
 
-/** The first of each run of equal lines, and how long the runs are. */
+/**
+ * Collapses consecutive identical lines, if the user enabled that. Holds the first line of each
+ * run, and the length of each run of two or more.
+ */
 export const folded = computed(() => {
   const repeats = new Map<Line, number>();
   if (!foldsRepeats.value) return { firsts: lines.value, repeats };

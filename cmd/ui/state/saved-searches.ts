@@ -5,7 +5,10 @@ import { extractSelector } from "./query-edit.ts";
 import { isLogQuery } from "./query-syntax.ts";
 import { formatFragment, parseFragment, type View } from "./url-fragment.ts";
 
-/** Fragments by name, form-encoded so that any stored text can be parsed. */
+/**
+ * Maps search names to URL fragments. It is form-encoded because, unlike JSON, parsing that never
+ * throws.
+ */
 const stored = persistedString("saved", "");
 
 export const savedSearches = computed(() =>
@@ -15,7 +18,7 @@ export const savedSearches = computed(() =>
   })),
 );
 
-/** An undefined view deletes the search. */
+/** Saves a view under a name, or deletes the saved search if `view` is undefined. */
 export function saveSearch(name: string, view: View | undefined): void {
   const all = new URLSearchParams(stored.value);
   if (view === undefined) all.delete(name);

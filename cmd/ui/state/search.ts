@@ -1,6 +1,6 @@
 /**
- * The current search and its result: paged lines, series, or a tail. A new search aborts all
- * requests of the last.
+ * Holds the current search and its result: pages of log lines, metric series, or a live tail.
+ * Starting a new search aborts all requests of the previous one.
  */
 
 import { batch, computed, signal } from "@preact/signals";
@@ -15,7 +15,7 @@ import { view } from "./view.ts";
 /** Lines per request, and the limits on lines and characters held in memory. */
 const PAGE_LINES = 1000;
 export const LINES_MAX = 500_000;
-const LENGTH_MAX = 400e6;
+const CHARACTERS_MAX = 400e6;
 /** The interval at which incoming lines are rendered. */
 export const RENDER_INTERVAL_MS = 100;
 /** The number of lines sampled for fields and patterns. */
@@ -35,8 +35,10 @@ export interface Series {
 
 /** The search whose result is shown. A relative range was resolved when it started. */
 export const activeSearch = signal<SearchRequest | undefined>(undefined);
+/** The progress of the search. "more" means that a further page is loading. */
 export const phase = signal<"idle" | "loading" | "more" | "ready" | "stopped" | "failed">("idle");
 export const lines = signal<readonly Line[]>([]);
+/** The subset of the loaded lines from which fields and patterns are derived. */
 export const sample = signal<readonly Line[]>([]);
 export const metricResult = signal<{ step: number; series: readonly Series[] } | undefined>(
   undefined,
@@ -132,7 +134,7 @@ async function loadLines(
       if (lines.value.length === 0) draw();
       else timer ??= setTimeout(draw, RENDER_INTERVAL_MS);
       for (const { text } of received) loadedLength += text.length;
-      if (loadedLength > LENGTH_MAX) throw new Error("line limit reached; narrow the search");
+      if (loadedLength > CHARACTERS_MAX) throw new Error("line limit reached; narrow the search");
     }
   } finally {
     draw();
@@ -153,7 +155,10 @@ async function loadMetrics(request: SearchRequest): Promise<void> {
   warnings.value = response.warnings ?? [];
 }
 
-/** Seconds between two points or bars: the user's choice if it suits the range. */
+/**
+ * Returns the seconds between chart points: the step that the user chose if it is allowed for this
+ * range, or else an automatic step.
+ */
 export function chartStep(bounds: Bounds, stepsMax = 200): number {
   const { step } = view.value;
   return allowedSteps(bounds).includes(step) ? step : stepSeconds(bounds, stepsMax);

@@ -12,6 +12,7 @@ document.addEventListener("selectionchange", () => {
   const text = String(selection).trim();
   const row = selection?.anchorNode?.parentElement?.closest("#lines .line");
   const line = row && rows.value[Number(row.ariaRowIndex) - 1];
-  // What is shown can differ from what is stored, and a filter for that would match nothing.
+  // The displayed text can differ from the stored line, for example through escaping. Ignore such a
+  // selection, because a filter on it would match nothing.
   selectedText.value = line?.text.includes(text) ? text : "";
 });

@@ -26,7 +26,7 @@ export interface SeriesColumn {
 export interface SeriesTable {
   /** Unix seconds. */
   readonly times: number[];
-  /** The highest first. */
+  /** The series, ordered by descending maximum value. */
   readonly columns: readonly SeriesColumn[];
 }
 
@@ -35,7 +35,7 @@ export function buildSeriesTable(
   { start, end }: Bounds,
   step: number,
 ): SeriesTable {
-  // A server may move the steps to round times.
+  // The server may align steps to round times, so derive the time grid from a returned point.
   const anchor = series[0]?.values[0]?.[0] ?? 0;
   const first = anchor - step * Math.ceil((anchor - Number(start) / 1e9 - 0.002) / step);
   const length = Math.ceil((Number(end) / 1e9 - first - 0.002) / step) + 1;
@@ -70,7 +70,10 @@ export function isSummable(query: string, step: number): boolean {
   );
 }
 
-/** The lines of the query's first selector that went into a point of a series. */
+/**
+ * Builds the log query and time range that return the lines behind one point of a metric series.
+ * Only the metric query's first selector is used.
+ */
 export function buildSourceQuery(
   query: string,
   labels: LabelMap,

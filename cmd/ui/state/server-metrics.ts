@@ -1,6 +1,6 @@
 /**
- * Reads received and rejected lines from `/metrics`, for the selected tenants and the responding
- * process.
+ * Reads ingestion and process statistics from `/metrics`. They cover only the selected tenants, and
+ * only the server process that handles the request.
  */
 import { apiFetch } from "./api.ts";
 import { view } from "./view.ts";
@@ -9,7 +9,7 @@ export interface Rejection {
   readonly tenant: string;
   readonly lines: number;
   readonly why: string;
-  /** The setting that controls the limit; "" if the sender has to change. */
+  /** The setting that controls the limit; "" if no setting is known for this reason. */
   readonly setting: string;
 }
 
@@ -23,7 +23,10 @@ export interface ServerMetrics {
   readonly rejected: readonly Rejection[];
 }
 
-/** Keys without a dot belong to `limits_config`. */
+/**
+ * Maps a discard reason to a description and the setting that controls it. Settings without a dot
+ * belong to `limits_config`.
+ */
 const REASONS: Readonly<Record<string, readonly [why: string, key: string]>> = {
   greater_than_max_sample_age: ["too old", "reject_old_samples_max_age"],
   too_far_in_future: ["too far in the future", "creation_grace_period"],

@@ -8,23 +8,33 @@ import { updateView, view } from "./view.ts";
 
 type Access = "read" | "write" | "admin";
 
+/** The response of the `session` route. */
 export interface Session {
   readonly name?: string;
+  /**
+   * The tenants for each permission. `wanted` means that requests must name a tenant, and `several`
+   * that multi-tenant queries are allowed.
+   */
   readonly tenants: Readonly<Record<Access, readonly string[]>> & {
     readonly wanted: boolean;
     readonly several: boolean;
     readonly default?: string;
   };
+  /** The optional features, each with the setting that enables it. */
   readonly parts: readonly { name: string; on: boolean; setting: string }[];
   readonly queries: readonly { name: string; query: string }[];
   readonly grafana_url?: string;
+  /** Queries estimated to read more than this need the user's confirmation. */
   readonly ask_above_bytes?: number;
   readonly version: string;
 }
 
 export const session = signal<Session | undefined>(undefined);
 
-/** Also selects a tenant if the URL has none and the server lists some. */
+/**
+ * Fetches the session. If the server requires a tenant and the URL has none, this also selects a
+ * default tenant.
+ */
 export async function loadSession(): Promise<void> {
   const response = await getJson<Session>("loki/api/v1/session");
   const { wanted, default: defaultTenant, read } = response.tenants;

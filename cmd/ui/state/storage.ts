@@ -1,4 +1,7 @@
-/** Fetches bytes by label value from the index, and declares the retention API's response. */
+/**
+ * Data for the storage screen: fetches the bytes ingested per label value, and defines the response
+ * of the retention API.
+ */
 import { fetchData } from "./api.ts";
 import type { LabelMap } from "./line.ts";
 import { formatSelector } from "./query-edit.ts";
@@ -13,6 +16,7 @@ export interface Usage {
    * largest.
    */
   readonly before: number | undefined;
+  /** The bytes in each time step. */
   readonly steps: readonly number[];
 }
 
@@ -29,8 +33,11 @@ export interface Retention {
   readonly period_seconds: number;
   readonly streams: readonly { selector: string; period_seconds: number }[];
   readonly retention_size: number;
+  /** Policy changes that are pending until the operator confirms them. */
   readonly waiting: readonly string[];
+  /** The data that would expire within the previewed period. */
   readonly would_go?: RemovalStats;
+  /** The data that would expire once the pending changes are confirmed. */
   readonly if_confirmed?: RemovalStats;
   readonly sizes?: { tenant_bytes: number; store_bytes?: number; free_bytes?: number };
 }

@@ -15,25 +15,25 @@ export interface Suggestions extends CompletionContext {
 const SUGGESTIONS_MAX = 50;
 const CACHE_TTL_MS = 30_000;
 /** Caches the last lookup, so that typing one word sends one request. */
-let last: { key: string; untilMs: number; found: Promise<readonly string[]> } | undefined;
+let cachedLookup: { key: string; untilMs: number; found: Promise<readonly string[]> } | undefined;
 
 export async function getSuggestions(text: string, caret: number): Promise<Suggestions> {
   const context = getCompletionContext(text, caret);
   const { wanted } = context;
-  const streams = wanted?.of === "fields" ? extractSelector(text) : undefined;
-  const key = JSON.stringify([wanted, streams, view.value.tenant, view.value.range]);
-  if (last?.key !== key || last.untilMs < Date.now()) {
+  const streamSelector = wanted?.of === "fields" ? extractSelector(text) : undefined;
+  const key = JSON.stringify([wanted, streamSelector, view.value.tenant, view.value.range]);
+  if (cachedLookup?.key !== key || cachedLookup.untilMs < Date.now()) {
     // A partly typed query is often invalid, so errors are ignored.
-    last = {
+    cachedLookup = {
       key,
       untilMs: Date.now() + CACHE_TTL_MS,
-      found: lookUp(wanted, streams).catch(() => []),
+      found: fetchCandidates(wanted, streamSelector).catch(() => []),
     };
   }
   const kind = wanted?.name ? "value" : wanted?.of === "labels" ? "label" : "field";
-  const prefix = context.begun.toLowerCase();
+  const prefix = context.typedPrefix.toLowerCase();
   const matchIndex = (word: string) => word.toLowerCase().indexOf(prefix);
-  const found = (await last.found)
+  const found = (await cachedLookup.found)
     .filter((word) => matchIndex(word) >= 0)
     .sort((a, b) => matchIndex(a) - matchIndex(b));
   const items = [
@@ -44,21 +44,24 @@ export async function getSuggestions(text: string, caret: number): Promise<Sugge
       .slice(0, SUGGESTIONS_MAX)
       .map((word) => ({ text: wanted?.name ? quote(word) : word, kind })),
   ];
-  return { ...context, items: items.filter((item) => item.text !== context.begun) };
+  return { ...context, items: items.filter((item) => item.text !== context.typedPrefix) };
 }
 
-async function lookUp(
+async function fetchCandidates(
   wanted: CompletionContext["wanted"],
-  streams: string | undefined,
+  streamSelector: string | undefined,
 ): Promise<readonly string[]> {
   if (wanted === undefined) return [];
   const { of, name, selector } = wanted;
   const bounds = resolveRange(view.value.range, nowNs());
-  if (of === "labels" || streams === undefined) {
+  if (of === "labels" || streamSelector === undefined) {
     const path = name ? `label/${encodeURIComponent(name)}/values` : "labels";
     return (await fetchData<string[] | undefined>(path, { ...bounds, query: selector })) ?? [];
   }
-  if (sample.value.length > 0 && streams === extractSelector(activeSearch.value?.query ?? "")) {
+  if (
+    sample.value.length > 0 &&
+    streamSelector === extractSelector(activeSearch.value?.query ?? "")
+  ) {
     const fields = summarizeFields(sample.value);
     if (name === undefined) return fields.map((field) => field.name);
     return fields.find((field) => field.name === name)?.values.map(([value]) => value) ?? [];
@@ -67,6 +70,6 @@ async function lookUp(
   const { values, fields = [] } = await postJson<{
     values?: string[];
     fields?: { label: string }[];
-  }>(`loki/api/v1/${path}`, { ...bounds, query: streams });
+  }>(`loki/api/v1/${path}`, { ...bounds, query: streamSelector });
   return values ?? fields.map(({ label }) => label);
 }

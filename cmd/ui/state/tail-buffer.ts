@@ -1,11 +1,11 @@
 /**
- * Buffers the newest lines of a tail. It deduplicates, because a backfill overlaps with the
- * socket's lines.
+ * Buffers the newest lines of a live tail. Lines are deduplicated, because those fetched to fill a
+ * gap overlap with those from the WebSocket.
  */
 import { compareByTime, type Line } from "./line.ts";
 
 export const LIVE_LINES_MAX = 50_000;
-const LENGTH_MAX = 40e6;
+const CHARACTERS_MAX = 40e6;
 /**
  * Eviction trims to this fraction of a limit, because each eviction lays out the whole list again.
  */
@@ -13,7 +13,7 @@ const TRIM_RATIO = 0.9;
 
 export class TailBuffer {
   #lines: Line[] = [];
-  #length = 0;
+  #characterCount = 0;
   readonly #byTime = new Map<string, Line[]>();
 
   /** Returns a copy. */
@@ -25,17 +25,17 @@ export class TailBuffer {
   add(lines: readonly Line[], { areLate = false } = {}): Line[] {
     const added = lines.filter((line) => this.#addIfNew(line));
     if (areLate) this.#lines.sort(compareByTime);
-    if (this.#lines.length > LIVE_LINES_MAX || this.#length > LENGTH_MAX) this.#trim();
+    if (this.#lines.length > LIVE_LINES_MAX || this.#characterCount > CHARACTERS_MAX) this.#trim();
     return added;
   }
 
   #addIfNew(line: Line): boolean {
-    const others = this.#byTime.get(line.time);
-    if (others?.some((other) => isSame(other, line))) return false;
-    if (others === undefined) this.#byTime.set(line.time, [line]);
-    else others.push(line);
+    const sameTimeLines = this.#byTime.get(line.time);
+    if (sameTimeLines?.some((other) => isSame(other, line))) return false;
+    if (sameTimeLines === undefined) this.#byTime.set(line.time, [line]);
+    else sameTimeLines.push(line);
     this.#lines.push(line);
-    this.#length += line.text.length;
+    this.#characterCount += line.text.length;
     return true;
   }
 
@@ -44,11 +44,12 @@ export class TailBuffer {
     let evicted = 0;
     while (
       evicted < count - 1 &&
-      (count - evicted > TRIM_RATIO * LIVE_LINES_MAX || this.#length > TRIM_RATIO * LENGTH_MAX)
+      (count - evicted > TRIM_RATIO * LIVE_LINES_MAX ||
+        this.#characterCount > TRIM_RATIO * CHARACTERS_MAX)
     ) {
       const { time, text } = this.#lines[evicted++]!;
       this.#byTime.delete(time);
-      this.#length -= text.length;
+      this.#characterCount -= text.length;
     }
     this.#lines = this.#lines.slice(evicted);
   }

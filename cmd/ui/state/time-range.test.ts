@@ -1,3 +1,4 @@
+/** Tests the parsing and formatting of time ranges and of the URL fragment. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadZone, UTC } from "../../../core/lib/go/zone.ts";

@@ -14,6 +14,7 @@ export interface TimeRange {
   readonly to: string;
 }
 
+/** An absolute time range in Unix nanoseconds. */
 export interface Bounds {
   readonly start: bigint;
   readonly end: bigint;
@@ -32,7 +33,10 @@ const DAY = 1440n * MINUTE;
 /** The margin on each side of a single timestamp. */
 const TIMESTAMP_MARGIN = 5n * MINUTE;
 
-/** Returns undefined if the text is not a time or range. */
+/**
+ * Parses user input such as `3d`, `yesterday`, `13:00 to 14:30` or a timestamp pasted from a log.
+ * Returns undefined if the text is not a time or range.
+ */
 export function parseRange(
   text: string,
   { zone, now }: { zone: Zone; now: bigint },
@@ -150,7 +154,10 @@ const UNIT_NAMES: readonly (readonly [suffix: string, one: string])[] = [
   ["w", "week"],
 ];
 
-/** `Last 1 hour`, `13:00 – 14:30`, `2026-12-18 13:00 – 14:30`. */
+/**
+ * Formats a range for display, such as `Last 1 hour`, `13:00 – 14:30` or `2026-12-18 13:00 –
+ * 14:30`.
+ */
 export function formatRange(
   timeRange: TimeRange,
   timeContext: { zone: Zone; now: bigint },

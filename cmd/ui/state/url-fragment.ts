@@ -85,7 +85,7 @@ export function isTenant(text: string): boolean {
   return /^[\w!.*'()|-]+$/.test(text);
 }
 
-/** `user`, `msg:40` */
+/** Parses a column name with an optional width, such as `user` or `msg:40`. */
 function parseColumn(text: string): Column {
   const [, name = text, width = COLUMN_WIDTH] = /^(.+):(\d{1,3})$/.exec(text) ?? [];
   return { name, width: Number(width) };

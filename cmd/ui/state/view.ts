@@ -7,7 +7,10 @@ export const screen = computed(() => view.value.screen);
 export const windowWidth = signal(innerWidth);
 addEventListener("resize", () => (windowWidth.value = innerWidth));
 
-/** With `replace`, no entry is added to the browser history. */
+/**
+ * Applies a change to the view and the URL. With `replace`, no entry is added to the browser
+ * history.
+ */
 export function updateView(change: Partial<View>, { replace = false } = {}): void {
   view.value = { ...view.value, ...change };
   const hash = formatFragment(view.value);
@@ -21,7 +24,8 @@ export function onUrlChange(listener: () => void): void {
   const sync = () => {
     if (formatFragment(view.value) === location.hash) return;
     view.value = parseFragment(location.hash);
-    // Normalize the URL, so that the second of the two events sees no change.
+    // One navigation can fire both `popstate` and `hashchange`. Normalize the URL, so that the
+    // second event sees no change.
     updateView({}, { replace: true });
     listener();
   };

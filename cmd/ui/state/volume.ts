@@ -35,7 +35,7 @@ export interface Volume {
 /** Lines are counted automatically up to this size. */
 export const AUTO_COUNT_BYTES_MAX = 300e6;
 /** Below this size counting is so fast that the byte estimate is skipped. */
-const QUICK_BYTES = 2e6;
+const SKIP_ESTIMATE_BYTES_MAX = 2e6;
 const BAR_PIXELS = 9;
 
 export const volume = signal<Volume | undefined>(undefined);
@@ -67,7 +67,7 @@ export const totalLines = computed(() =>
 
 export async function loadStreamLabels(): Promise<void> {
   const request = activeSearch.value!;
-  // If the index fails, the search itself reports it.
+  // Ignore errors here, because the main search request reports them.
   const names = await fetchLabelNames(
     { ...request, query: extractSelector(request.query)! },
     searchSignal(),
@@ -75,14 +75,14 @@ export async function loadStreamLabels(): Promise<void> {
   if (activeSearch.value === request) streamLabels.value = names;
 }
 
-/** Another step or grouping supersedes the count under way. */
-let counting = new AbortController();
+/** Aborts the count in progress when the user changes the step or the grouping. */
+let countController = new AbortController();
 
 export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
   const { query, start, end, cost } = activeSearch.value!;
-  counting.abort();
-  counting = new AbortController();
-  const signal = AbortSignal.any([searchSignal(), counting.signal]);
+  countController.abort();
+  countController = new AbortController();
+  const signal = AbortSignal.any([searchSignal(), countController.signal]);
   const { by } = view.value;
   const step = chartStep({ start, end }, innerWidth / BAR_PIXELS);
   const size = secondsToNs(step);
@@ -112,7 +112,7 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
     return publish("counted");
   }
   try {
-    if (cost.bytes > QUICK_BYTES && settingToEnable("volume") === undefined) {
+    if (cost.bytes > SKIP_ESTIMATE_BYTES_MAX && settingToEnable("volume") === undefined) {
       const request = {
         query: extractSelector(query),
         start,

@@ -11,6 +11,7 @@ import { createStream, push, shopStreams, startUiServer } from "./server.ts";
 import { User } from "./user.ts";
 
 export const MINUTE = 60_000;
+/** The selector that matches all demo shop logs. */
 export const SHOP = '{namespace="shop"}';
 
 const CONFIG = `
@@ -42,8 +43,12 @@ interface TestOptions {
   readonly byKeyboard?: boolean;
   /** Console errors that the test causes on purpose. */
   readonly expected?: RegExp;
+  /** External programs that the test requires. The test is skipped if one is missing. */
   readonly needs?: readonly string[];
-  /** Gives a separate tab to a test that changes it permanently. */
+  /**
+   * Runs the test in a new tab. Use this if the test changes the tab in a way that would affect
+   * later tests.
+   */
   readonly ownTab?: boolean;
 }
 
@@ -131,7 +136,7 @@ export function taskTest(
   uiTest(`${name}, by keyboard`, run, { ...options, byKeyboard: true });
 }
 
-/** `14:05` */
+/** Formats a Unix millisecond timestamp as UTC hours and minutes, such as `14:05`. */
 export function formatHourMinute(ms: number): string {
   return new Date(ms).toISOString().slice(11, 16);
 }

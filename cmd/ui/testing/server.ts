@@ -68,7 +68,7 @@ export function shopStreams(endMs: number): PushedStream[] {
   }));
 }
 
-/** Lines a millisecond apart, the last at `endMs`. */
+/** Builds a stream whose lines are one millisecond apart, with the last line at `endMs`. */
 export function createStream(
   stream: PushedStream["stream"],
   lines: readonly string[],

@@ -72,12 +72,15 @@ export class User {
     return await this.#page.evaluate(() => navigator.clipboard.readText());
   }
 
-  /** Selects a range of the chart, in minutes of the demo hour. */
+  /**
+   * Selects a range on a one-hour volume chart. `from` and `to` are minutes from the start of the
+   * chart.
+   */
   async selectMinutes(from: number, to: number): Promise<void> {
     const bars = this.#page.locator(".bars");
     if (this.byKeyboard) {
       await this.tabTo(bars);
-      // A page is ten bars of 30 s.
+      // PageUp moves by ten bars of 30 seconds each, which is five minutes.
       const pages = (key: string, minutes: number) => Array<string>(minutes / 5).fill(key);
       return await this.pressKeys(
         "Home",

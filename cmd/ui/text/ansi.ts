@@ -38,7 +38,10 @@ export function ansiSpans(text: string): Span[] {
   return spans;
 }
 
-/** `2;r;g;b`, or `5;n`: sixteen named colours, a cube of six by six by six, greys. */
+/**
+ * Consumes the arguments of an extended colour code and returns its hue. They are either `2;r;g;b`
+ * or `5;n`, where n is a named colour (0-15), a position in a 6×6×6 colour cube (16-231) or a grey.
+ */
 function readExtendedColour(codes: number[]): string {
   if (codes.shift() === 2) return nearestHue(codes.splice(0, 3));
   const number = codes.shift() ?? 0;

@@ -31,7 +31,7 @@ export function abbreviate(text: string, length = 200): string {
   return text.length > length ? `${escapeText(truncate(text, length))}…` : escapeText(text);
 }
 
-/** Never splits a surrogate pair. */
+/** Cuts the text to `length` code units, or one more if that avoids splitting a surrogate pair. */
 export function truncate(text: string, length: number): string {
   return text.slice(0, (text.codePointAt(length - 1) ?? 0) > 0xffff ? length + 1 : length);
 }

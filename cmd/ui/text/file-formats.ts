@@ -44,7 +44,8 @@ export const FILE_FORMATS: Readonly<Record<FileFormat, Printer>> = {
 export function csvRow(cells: readonly string[]): string {
   const safe = cells
     .map((cell) => (/^[=+\-@\t\r]/.test(cell) && Number.isNaN(Number(cell)) ? `'${cell}` : cell))
-    // Read with `;` as the separator, our quotes do not hold: a cell begins after each `;` and line break.
+    // A spreadsheet that uses `;` as its separator ignores these quotes and starts a new cell after
+    // each `;` or line break, so neutralize formulas there too.
     .map((cell) => cell.replace(/[;\r\n](?=[" \t]*[=+\-@])/g, "$&'"));
   return `${safe.map((cell) => (/[",;\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(",")}\r\n`;
 }

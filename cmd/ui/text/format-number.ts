@@ -2,7 +2,7 @@
 
 const UNITS = ["B", "kB", "MB", "GB", "TB", "PB"];
 
-/** `812 B`, `3.8 MB`, `42 GB` */
+/** Formats a size in decimal units, such as `812 B` or `3.8 MB`. */
 export function formatBytes(bytes: number): string {
   let size = bytes;
   let unit = 0;
@@ -13,12 +13,12 @@ export function formatBytes(bytes: number): string {
 
 const COUNTS = new Intl.NumberFormat("en-US");
 
-/** `1,204` */
+/** Formats a number with thousands separators, such as `1,204`. */
 export function formatCount(count: number): string {
   return COUNTS.format(count);
 }
 
-/** `1 line`, `1,204 lines` */
+/** Formats a count with its noun, such as `1 line` or `1,204 lines`. */
 export function pluralize(count: number, singular: string, plural = `${singular}s`): string {
   return `${formatCount(count)} ${count === 1 ? singular : plural}`;
 }
@@ -28,5 +28,5 @@ export function formatPercent(share: number): string {
   return percent > 0 && percent < 1 ? "<1%" : `${Math.round(percent)}%`;
 }
 
-/** `1.2K` */
+/** Formats a number in compact notation, such as `1.2K`. */
 export const formatCompact = new Intl.NumberFormat("en-US", { notation: "compact" }).format;

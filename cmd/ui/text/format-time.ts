@@ -7,13 +7,13 @@ import type { Zone } from "../../../core/lib/go/zone.ts";
 
 const pad2 = (number: number) => String(number).padStart(2, "0");
 
-/** `14:05:02.113` */
+/** Formats the time of day with milliseconds, such as `14:05:02.113`. */
 export function formatClock(ns: bigint, zone: Zone): string {
   const civil = toCivilTime(ns, zone);
   return `${formatHms(civil)}.${String(Math.floor(civil.nanosecond / 1e6)).padStart(3, "0")}`;
 }
 
-/** `2026-12-18` */
+/** Formats the date, such as `2026-12-18`. */
 export function formatDate(ns: bigint, zone: Zone): string {
   const { year, month, day } = toCivilTime(ns, zone);
   return `${year}-${pad2(month)}-${pad2(day)}`;
@@ -44,7 +44,7 @@ const UNITS: readonly (readonly [ms: number, unit: string])[] = [
   [1_000, "s"],
 ];
 
-/** `3 d`, `2.5 h`, `4 min`, `12 s`, `80 ms` */
+/** Formats a duration in the largest unit that fits, such as `2.5 h` or `80 ms`. */
 export function formatDuration(ms: number): string {
   for (const [size, unit] of UNITS) {
     if (ms < size) continue;

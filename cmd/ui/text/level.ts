@@ -1,4 +1,6 @@
-/** Log levels as the web UI groups them. */
+/**
+ * Maps log levels to the five that the web UI displays. For example, `fatal` is shown as `error`.
+ */
 import { LEVEL_NAMES } from "../../../core/model/levels.ts";
 import { LEVEL_LABELS, lineLevel } from "../../../core/model/line-level.ts";
 
@@ -9,8 +11,8 @@ export function detectLevel(
   text: string,
   ...labels: readonly Readonly<Record<string, string>>[]
 ): Level {
-  const stated = LEVEL_LABELS.flatMap((name) => labels.map((set) => set[name]));
-  return parseLevel(lineLevel(text, stated));
+  const labelValues = LEVEL_LABELS.flatMap((name) => labels.map((set) => set[name]));
+  return parseLevel(lineLevel(text, labelValues));
 }
 
 export function parseLevel(name: string): Level {

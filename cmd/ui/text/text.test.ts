@@ -1,3 +1,4 @@
+/** Tests the UI's text helpers: ANSI colours, level detection, truncation and CSV output. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ansiSpans } from "./ansi.ts";

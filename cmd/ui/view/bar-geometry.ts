@@ -9,7 +9,10 @@ import { type Level, SHOWN_LEVELS } from "../text/level.ts";
 import { zone } from "../text/time-zone.ts";
 
 const TICK_PIXELS = 100;
-/** A fraction of the chart's height, so that one error among a million lines stays visible. */
+/**
+ * The minimum height of a bar segment, as a fraction of the chart. It keeps one error among a
+ * million lines visible.
+ */
 const HEIGHT_MIN = 0.025;
 
 export const COLOURS = ["blue", "yellow", "green", "magenta", "red", "cyan"];
@@ -23,7 +26,10 @@ export interface Layer {
   readonly counts: readonly number[];
 }
 
-/** One layer for each level, or for each of the largest groups and one for all other lines. */
+/**
+ * Returns the stacked layers of the chart: one per log level or, when grouping by a label, one per
+ * top value plus one for all other lines.
+ */
 export function chartLayers({ bars, by }: Volume): Layer[] {
   if (by === "")
     return SHOWN_LEVELS.map((kind) => ({
@@ -46,13 +52,16 @@ export function chartLayers({ bars, by }: Volume): Layer[] {
   return [...top, { name: "other", kind: "none", counts: rest }];
 }
 
-/** The top of the y axis: a round number whose half is whole. */
+/**
+ * Rounds the highest value up to an even round number, so that the middle tick of the y axis is an
+ * integer.
+ */
 export function axisMax(highest: number): number {
   const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, highest / 4)));
   return Math.ceil(highest / unit) * unit || unit;
 }
 
-/** A path for each layer of the bars, the first at the bottom. */
+/** Builds one SVG path per layer, with the first layer at the bottom. */
 export function buildStackedPaths(
   bars: readonly (readonly number[])[],
   max = Math.max(...bars.map(sum)),

@@ -14,6 +14,7 @@ interface ButtonProps {
   readonly icon?: IconName;
   /** The accessible name, for a button whose text is missing or ambiguous. */
   readonly name?: string;
+  /** CSS classes that select the button's style. */
   readonly kind?: string;
   readonly pressed?: boolean;
   readonly children?: ComponentChildren;

@@ -23,13 +23,16 @@ const CHARTED_MAX = 100;
 const AUTO_LIST_BYTES_MAX = 5e6;
 
 interface ListedField extends Omit<Field, "value"> {
-  /** Lines that have it; undefined until all lines are counted. */
+  /** The number of lines that have this field; undefined until all lines are counted. */
   readonly count?: number;
 }
 
 export const fields = computed(() => summarizeFields(sample.value));
-/** The sample has every line, or it is a tail, which has no time range to count. */
-const isLocal = computed(
+/**
+ * Whether fields are counted in the browser instead of on the server. That is the case if the
+ * sample contains every matching line, and during live tail.
+ */
+const countsLocally = computed(
   () => isLive.value || (cursor.value === undefined && lines.value.length === sample.value.length),
 );
 const activeTab = signal<"Fields" | "Patterns">("Fields");
@@ -45,12 +48,14 @@ export function Fields({ patterns }: { patterns: ComponentChildren }) {
   );
 }
 
-/** Mounted anew for each search. */
+/** The searchable list of fields. It is remounted for each search, which resets its state. */
 function FieldList() {
   const request = activeSearch.peek()!;
   const nameFilter = useSignal("");
   const limit = useSignal(FIELDS_SHOWN);
-  const listsAll = useSignal(!isLocal.value && isWithinBudget(request.cost, AUTO_LIST_BYTES_MAX));
+  const listsAll = useSignal(
+    !countsLocally.value && isWithinBudget(request.cost, AUTO_LIST_BYTES_MAX),
+  );
   const { value: counted, problem } = useAsync(
     async (signal) => {
       const { query } = withParser(request.query, { name: "", origin: "both" });
@@ -60,18 +65,19 @@ function FieldList() {
     },
     [listsAll.value],
   );
-  // Later sources know more; the order of first appearance stays, so that the list does not jump.
+  // Merge three sources, each more complete than the previous one. The Map keeps the first
+  // insertion order, so entries do not move as results arrive.
   const all = new Map<string, ListedField>();
-  for (const name of isLocal.value ? [] : streamLabels.value)
+  for (const name of countsLocally.value ? [] : streamLabels.value)
     all.set(name, { name, origin: "stream" });
   for (const { name, origin, count } of fields.value)
-    all.set(name, { name, origin, ...(isLocal.value && { count }) });
+    all.set(name, { name, origin, ...(countsLocally.value && { count }) });
   for (const { name, sources, lines } of counted?.fields ?? [])
     all.set(name, { name, count: lines, origin: String(sources) === "stream" ? "stream" : "both" });
   const shown = [...all.values()].filter(({ name }) =>
     name.toLowerCase().includes(nameFilter.value),
   );
-  const defaultOpen = isLocal.value || isWithinBudget(request.cost, AUTO_COUNT_BYTES_MAX);
+  const defaultOpen = countsLocally.value || isWithinBudget(request.cost, AUTO_COUNT_BYTES_MAX);
   return (
     <>
       <input
@@ -87,7 +93,9 @@ function FieldList() {
           key={field.name}
           field={field}
           defaultOpen={
-            index === 0 ? defaultOpen : field.name === "level" && (isLocal.value || listsAll.value)
+            index === 0
+              ? defaultOpen
+              : field.name === "level" && (countsLocally.value || listsAll.value)
           }
         />
       ))}
@@ -98,12 +106,12 @@ function FieldList() {
       )}
       <ErrorMessage text={problem} />
       <small>
-        {isLocal.value || counted
+        {countsLocally.value || counted
           ? `Counted in ${isLive.value ? "the newest" : "all"} ${pluralize(counted?.lines ?? sample.value.length, "line")}.`
           : "Values are counted in all lines. Lines that are not loaded may have more fields."}
         {counted?.truncated && ` Only ${formatCount(counted.fields.length)} fields are listed.`}
       </small>
-      {!isLocal.value && !listsAll.value && (
+      {!countsLocally.value && !listsAll.value && (
         <Button kind="link" onClick={() => (listsAll.value = true)}>
           List all fields ({formatBytes(request.cost.bytes)})
         </Button>
@@ -136,7 +144,7 @@ async function fetchTopValues(
   limit: number,
   signal: AbortSignal,
 ): Promise<TopValues> {
-  if (isLocal.value) {
+  if (countsLocally.value) {
     const { count = 0, values = [] } = fields.value.find(({ name }) => name === field.name) ?? {};
     return {
       lines: count,

@@ -1,3 +1,4 @@
+/** The UI's inline SVG icons. */
 export type IconName = keyof typeof ICON_PATHS;
 
 /** The icon is decorative: the caller must provide a text label. */

@@ -1,4 +1,7 @@
-/** Loads the lazy chunk on first use. It has everything that the first results do not need. */
+/**
+ * Loads the lazy JavaScript chunk on first use and renders components from it. That chunk holds
+ * everything that is not needed to show the first search results.
+ */
 import { signal } from "@preact/signals";
 import { type ComponentProps, type FunctionComponent, h } from "preact";
 import { useEffect } from "preact/hooks";

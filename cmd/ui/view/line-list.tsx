@@ -33,26 +33,31 @@ export function LineList() {
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const viewport = useRef({ scrolled: 0, height: 600, revealed: revealCount.peek() }).current;
   const { isWrapped, columns } = view.value;
-  const all = rows.value;
+  const allRows = rows.value;
   const selected = currentRow.value;
-  const toReveal = revealCount.value;
-  const follows = isLive.value && !isPaused.value;
-  const heights = useMemo(() => new RowHeights(ROW_HEIGHT), [all[0], foldsRepeats.value]);
-  heights.resize(all.length);
+  const revealRequest = revealCount.value;
+  const isFollowingTail = isLive.value && !isPaused.value;
+  const heights = useMemo(() => new RowHeights(ROW_HEIGHT), [allRows[0], foldsRepeats.value]);
+  heights.resize(allRows.length);
 
   const { total } = heights;
   const contentHeight = Math.min(total, HEIGHT_MAX);
   const scale =
     contentHeight === total ? 1 : (total - viewport.height) / (contentHeight - viewport.height);
-  const scrolled = follows ? Math.max(0, contentHeight - viewport.height) : viewport.scrolled;
-  const from = scrolled * scale;
-  const topmost = heights.at(from);
+  const scrolled = isFollowingTail
+    ? Math.max(0, contentHeight - viewport.height)
+    : viewport.scrolled;
+  const viewportTop = scrolled * scale;
+  const topmost = heights.at(viewportTop);
   const first = Math.max(0, topmost - OVERSCAN_ROWS);
-  const last = Math.min(all.length, heights.at(from + viewport.height) + OVERSCAN_ROWS + 1);
-  const shown = Array.from({ length: last - first }, (_, index) => first + index);
+  const last = Math.min(
+    allRows.length,
+    heights.at(viewportTop + viewport.height) + OVERSCAN_ROWS + 1,
+  );
+  const renderedRows = Array.from({ length: last - first }, (_, index) => first + index);
   // The focused row is always rendered.
-  if (selected >= last) shown.push(selected);
-  if (selected >= 0 && selected < first) shown.unshift(selected);
+  if (selected >= last) renderedRows.push(selected);
+  if (selected >= 0 && selected < first) renderedRows.unshift(selected);
 
   useLayoutEffect(() => {
     const observer = new ResizeObserver(() => requestAnimationFrame(() => redraw()));
@@ -61,8 +66,8 @@ export function LineList() {
     return () => observer.disconnect();
   }, []);
 
-  const needsMore = last >= all.length - PREFETCH_ROWS && phase.value === "ready";
-  useLayoutEffect(() => void (needsMore && loadMore()), [needsMore, all.length]);
+  const needsMore = last >= allRows.length - PREFETCH_ROWS && phase.value === "ready";
+  useLayoutEffect(() => void (needsMore && loadMore()), [needsMore, allRows.length]);
 
   useLayoutEffect(() => {
     const list = container.current!;
@@ -72,21 +77,21 @@ export function LineList() {
     const isSettled = heights.total === total && viewport.height === list.clientHeight;
     viewport.height = list.clientHeight;
     // Keep the visible rows in place when the heights above them change.
-    let move = heights.top(topmost) - before;
-    if (follows) move = list.scrollHeight;
-    else if (viewport.revealed !== toReveal && selected >= 0)
-      move = scrollDistance(
-        heights.top(selected) - from,
+    let scrollDelta = heights.top(topmost) - before;
+    if (isFollowingTail) scrollDelta = list.scrollHeight;
+    else if (viewport.revealed !== revealRequest && selected >= 0)
+      scrollDelta = scrollDistance(
+        heights.top(selected) - viewportTop,
         heights.height(selected),
         viewport.height,
       );
     const previousScrollTop = list.scrollTop;
-    if (move !== 0) {
-      list.scrollTop += move / scale;
+    if (scrollDelta !== 0) {
+      list.scrollTop += scrollDelta / scale;
       viewport.scrolled = list.scrollTop;
     }
-    if (!isSettled || (!follows && list.scrollTop !== previousScrollTop)) redraw();
-    else viewport.revealed = toReveal;
+    if (!isSettled || (!isFollowingTail && list.scrollTop !== previousScrollTop)) redraw();
+    else viewport.revealed = revealRequest;
   });
 
   const pause = () => (isPaused.value = isLive.value);
@@ -117,15 +122,15 @@ export function LineList() {
         role="grid"
         tabIndex={0}
         aria-label="Lines"
-        aria-rowcount={all.length}
+        aria-rowcount={allRows.length}
         aria-activedescendant={selected >= 0 ? `line-${selected}` : undefined}
         onFocus={({ currentTarget }) =>
           currentRow.value < 0 &&
-          !follows &&
+          !isFollowingTail &&
           currentTarget.matches(":focus-visible") &&
           goToRow(topmost)
         }
-        onWheel={follows ? ({ deltaY }) => deltaY < 0 && pause() : undefined}
+        onWheel={isFollowingTail ? ({ deltaY }) => deltaY < 0 && pause() : undefined}
         onScroll={({ currentTarget: { scrollTop, scrollHeight } }) => {
           if (scrollTop < viewport.scrolled && scrollHeight - scrollTop - viewport.height > 2)
             pause();
@@ -137,10 +142,10 @@ export function LineList() {
           <div
             class="drawn"
             role="rowgroup"
-            style={{ top: `${Math.round(heights.top(first) - from + scrolled)}px` }}
+            style={{ top: `${Math.round(heights.top(first) - viewportTop + scrolled)}px` }}
           >
-            {shown.map((row) => {
-              const line = all[row]!;
+            {renderedRows.map((row) => {
+              const line = allRows[row]!;
               const state = `${row < first || row >= last ? " visually-hidden" : ""}${line === markedLine.value ? " marked" : ""}`;
               return (
                 <LineRow

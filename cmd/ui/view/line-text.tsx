@@ -13,7 +13,7 @@ import { Button } from "./controls.tsx";
 const SHOWN_LENGTH = 2000;
 /** The number of characters that each click adds; this much lays out quickly. */
 const MORE_LENGTH = 100_000;
-/** Used to avoid laying out text that does not fit the row. Colour codes take no width. */
+/** The approximate width of one character, used to estimate how much text fits into a row. */
 const LETTER_PIXELS = 7.5;
 const ROW_LENGTH_MIN = 160;
 const LINK = /(https?:\/\/[\w.~:/?#@!$&*+,;=%-]*[\w/=])/;
@@ -21,12 +21,12 @@ const LINK = /(https?:\/\/[\w.~:/?#@!$&*+,;=%-]*[\w/=])/;
 export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
   const [length, setLength] = useState(SHOWN_LENGTH);
   const breaks = useMemo(() => countLineBreaks(text), [text]);
-  const fitting = view.value.isWrapped
+  const fittingLength = view.value.isWrapped
     ? SHOWN_LENGTH
     : Math.max(ROW_LENGTH_MIN, Math.ceil(windowWidth.value / LETTER_PIXELS));
   const prefix = truncate(
     text,
-    isOpen ? length : text.slice(0, fitting).includes("\x1b") ? SHOWN_LENGTH : fitting,
+    isOpen ? length : text.slice(0, fittingLength).includes("\x1b") ? SHOWN_LENGTH : fittingLength,
   );
   const shown = isOpen ? prefix : prefix.split("\n", 1)[0]!;
   const rest = text.length - shown.length;
@@ -74,7 +74,10 @@ export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
 
 type Renderer = (text: string) => ComponentChildren;
 
-/** The pattern must be a single capture group. */
+/**
+ * Renders the matches of a pattern with one function and the text between them with another. The
+ * pattern must be a single capture group.
+ */
 function renderMatches(
   text: string,
   pattern: RegExp | undefined,

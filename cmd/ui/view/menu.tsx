@@ -1,4 +1,7 @@
-/** A button that opens a panel below it. Escape, a click elsewhere, leaving it by keyboard and its own buttons close it. */
+/**
+ * A button that opens a dropdown panel. The panel closes on Escape, on a click outside it, and when
+ * the focus leaves it.
+ */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
@@ -21,11 +24,11 @@ export function Menu({
   };
   useLayoutEffect(() => {
     const controller = new AbortController();
-    const leave = ({ target }: Event) => {
+    const closeIfOutside = ({ target }: Event) => {
       if (!container.current!.contains(target as Node)) isOpen.value = false;
     };
     for (const name of ["pointerdown", "focusin"])
-      document.addEventListener(name, leave, { signal: controller.signal });
+      document.addEventListener(name, closeIfOutside, { signal: controller.signal });
     return () => controller.abort();
   }, []);
   return (

@@ -1,4 +1,7 @@
-/** The first screen: which service is failing, since when, and with what message. */
+/**
+ * The overview screen, which is the landing page. It lists services with the least healthy first,
+ * and shows when their errors began and which messages are most frequent.
+ */
 import { useSignal } from "@preact/signals";
 import { useCallback, useRef } from "preact/hooks";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
@@ -25,17 +28,17 @@ const PAGE_ROWS = 50;
 export function OverviewScreen() {
   const { range, by } = view.value;
   const refreshCount = useSignal(0);
-  const approved = useSignal<typeof range | undefined>(undefined);
+  const confirmedRange = useSignal<typeof range | undefined>(undefined);
   const rows = useSignal(PAGE_ROWS);
   const { value, problem, isFresh } = useAsync(
     async (signal) => {
       const bounds = resolveRange(range, nowNs());
       const cost = await estimateCost(ALL_STREAMS, bounds, signal);
-      const mayRun = approved.value === range || isWithinBudget(cost);
+      const mayRun = confirmedRange.value === range || isWithinBudget(cost);
       warnings.value = [];
       return { cost, overview: mayRun ? await loadOverview(bounds, by, signal) : undefined };
     },
-    [range, by, refreshCount.value, approved.value],
+    [range, by, refreshCount.value, confirmedRange.value],
   );
   // A refresh must not cancel a load that takes longer than the interval.
   const isIdle = useRef(false);
@@ -77,7 +80,9 @@ export function OverviewScreen() {
             </div>
           </div>
           {value && !overview && (
-            <Button onClick={() => (approved.value = range)}>Count {formatCost(value.cost)}</Button>
+            <Button onClick={() => (confirmedRange.value = range)}>
+              Count {formatCost(value.cost)}
+            </Button>
           )}
           {overview && (
             <div>
@@ -122,7 +127,7 @@ function ServiceRow({
   const { name, selector, lines, errors, warnings, incident, severity } = service;
   const toggled = useSignal<boolean | undefined>(undefined);
   const isOpen = toggled.value ?? (isWorst && severity > 0);
-  const during = incident && incidentBounds(overview, incident);
+  const incidentRange = incident && incidentBounds(overview, incident);
   const layers = lines.map((all, at) => [
     errors[at]!,
     warnings[at]!,
@@ -139,11 +144,11 @@ function ServiceRow({
       />
       <div>
         <a href={searchUrl(selector)}>{abbreviate(name)}</a>
-        {during && (
+        {incidentRange && (
           <small class={incident.kind === "errors" ? "ansi-red" : "ansi-yellow"}>
             {incident.kind === "silence"
-              ? `No lines since ${displayTime(during.start)}`
-              : `More ${incident.kind} ${displayRange(during)}`}
+              ? `No lines since ${displayTime(incidentRange.start)}`
+              : `More ${incident.kind} ${displayRange(incidentRange)}`}
           </small>
         )}
       </div>

@@ -11,7 +11,10 @@ import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { loadLazyChunk } from "./lazy.tsx";
 
-/** Undefined unless the input starts with LogQL. Words after that are not coloured. */
+/**
+ * The syntax highlighting and error of the text being typed, or undefined if it does not start with
+ * LogQL. Plain search terms after the LogQL are not highlighted.
+ */
 export const draftCheck = computed(() => {
   const { value: text } = draft;
   const { logql, words } = splitInput(text, view.value.query);
@@ -52,7 +55,7 @@ export function QueryBox() {
     const step = key === "ArrowDown" ? 1 : key === "ArrowUp" ? -1 : 0;
     const isTab = key === "Tab" && !shiftKey && items.length > 0;
     if (selected.value >= 0 && (isTab || key === "Enter")) accept(selected.value);
-    else if (isTab && suggestions.value?.begun) accept(0);
+    else if (isTab && suggestions.value?.typedPrefix) accept(0);
     else if (step !== 0 && items.length > 0) {
       selected.value = (Math.max(selected.value + step, -1) + items.length) % items.length;
       document.getElementById(`suggestion-${selected.value}`)?.scrollIntoView({ block: "nearest" });

@@ -99,7 +99,8 @@ export function SearchScreen() {
 }
 
 /**
- * Does nothing while the user is typing or reading, because a new result would lose their position.
+ * Reruns the search for auto-refresh, unless the user is typing or reading, because a new result
+ * would lose their position.
  */
 function refresh(): void {
   const isReading =
@@ -112,7 +113,7 @@ function refresh(): void {
     void runSearch({ fromUrl: true, ignoreCost: activeSearch.value !== undefined });
 }
 
-/** What is wrong with the query, or what it would cost. */
+/** The line below the query box, which shows a syntax error, the estimated cost, or syntax help. */
 function QueryHint() {
   const { value: text } = draft;
   const { range, query } = view.value;

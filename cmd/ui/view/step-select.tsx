@@ -1,4 +1,4 @@
-/** The time step of the histogram and of metric queries. */
+/** The dropdown that selects the time step of the volume chart and of metric queries. */
 import { activeSearch } from "../state/search.ts";
 import { allowedSteps } from "../state/time-range.ts";
 import { updateView, view } from "../state/view.ts";

@@ -5,7 +5,9 @@ import { errorMessage } from "../state/api.ts";
 export interface AsyncResult<T> {
   /** The previous value stays until the next one arrives. */
   readonly value?: T;
+  /** The error message, if the request failed. */
   readonly problem?: string;
+  /** Whether the result belongs to the current inputs. It is false while a request is pending. */
   readonly isFresh: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Lines over time. For keyboards and screen readers the bars are one slider: each alone would be too small a target. */
+/**
+ * The volume chart: a histogram of log lines over time, with its legend and controls. For keyboards
+ * and screen readers all bars form one slider, because a single bar is too small a target.
+ */
 
 import { useSignal } from "@preact/signals";
 import { setQuery, zoom, zoomHistory, zoomOut } from "../state/actions.ts";
@@ -162,7 +165,7 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
   const drawn = isCounted ? layers : [{ kind: "bytes", counts: bars.map(({ bytes }) => bytes) }];
   const heights = bars.map((_, index) => drawn.map(({ counts }) => counts[index]!));
   const top = axisMax(Math.max(...heights.map(sum)));
-  /** `14:05, 103 lines: 91 error, 12 warn` */
+  /** Describes a bar in words, such as `14:05, 103 lines: 91 error, 12 warn`. */
   const describeBar = (index: number) => {
     const { start, bytes, lines } = bars[index]!;
     const parts = layers.flatMap(({ name, counts }) =>
@@ -173,12 +176,15 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
   const hovered = useSignal<number | undefined>(undefined);
   const { value: ends } = selection;
   const last = bars.length - 1;
-  const at = ends?.[1] ?? last;
-  const described = Math.min(last, hovered.value ?? at);
+  const cursorIndex = ends?.[1] ?? last;
+  const tooltipIndex = Math.min(last, hovered.value ?? cursorIndex);
   const percent = (count: number) => `${(100 * count) / bars.length}%`;
   const clamp = (index: number) => Math.max(0, Math.min(last, index));
-  const select = (index: number, widens: boolean) => {
-    selection.value = [widens ? (selection.value?.[0] ?? at) : clamp(index), clamp(index)];
+  const select = (index: number, extendsSelection: boolean) => {
+    selection.value = [
+      extendsSelection ? (selection.value?.[0] ?? cursorIndex) : clamp(index),
+      clamp(index),
+    ];
   };
   const barAtPointer = ({ clientX, currentTarget }: PointerEvent) => {
     const { left, width } = (currentTarget as Element).getBoundingClientRect();
@@ -192,10 +198,10 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
       ArrowUp: 1,
       PageDown: -10,
       PageUp: 10,
-      Home: -at,
+      Home: -cursorIndex,
       End: last,
     }[event.key];
-    if (delta !== undefined && !event.altKey) select(at + delta, event.shiftKey);
+    if (delta !== undefined && !event.altKey) select(cursorIndex + delta, event.shiftKey);
     else if (event.key === "Enter" && selectedBounds.value) zoom(selectedBounds.value);
     else if (event.key === "Escape") selection.value = undefined;
     else return;
@@ -209,8 +215,8 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
       aria-label="Histogram: arrow keys move, Shift+arrow selects, Enter zooms"
       aria-valuemin={0}
       aria-valuemax={last}
-      aria-valuenow={at}
-      aria-valuetext={describeBar(at)}
+      aria-valuenow={cursorIndex}
+      aria-valuetext={describeBar(cursorIndex)}
       onKeyDown={onKeyDown}
       onPointerDown={(event) => {
         event.currentTarget.setPointerCapture(event.pointerId);
@@ -241,13 +247,13 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
           <div key={tick}>{(isCounted ? formatCompact : formatBytes)(tick)}</div>
         ))}
       </div>
-      {computeTicks(bars, step).map(([place, text]) => (
-        <small key={place} style={{ left: percent(place) }}>
+      {computeTicks(bars, step).map(([position, text]) => (
+        <small key={position} style={{ left: percent(position) }}>
           {text}
         </small>
       ))}
-      <span style={{ left: percent(described + 0.5), translate: `-${percent(described)}` }}>
-        {describeBar(described)}
+      <span style={{ left: percent(tooltipIndex + 0.5), translate: `-${percent(tooltipIndex)}` }}>
+        {describeBar(tooltipIndex)}
       </span>
     </div>
   );

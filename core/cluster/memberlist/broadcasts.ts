@@ -9,8 +9,9 @@ export interface Broadcast {
   /** The member name or key that the message is about. */
   readonly subject: string;
   /**
-   * The parts of the subject that this message covers. It replaces an older message only if it
-   * covers all of that one's parts. Undefined means the whole subject.
+   * The entries within the subject that this message updates, such as the instance IDs of a ring.
+   * An older message is replaced only if all of its entries are included here. Undefined means the
+   * whole subject.
    */
   readonly parts?: ReadonlySet<string>;
   /** The encoded message, including its type byte. */
@@ -21,10 +22,13 @@ interface QueuedBroadcast extends Broadcast {
   readonly transmits: number;
 }
 
-/** Newest last. */
+/** The queue, ordered from oldest to newest. */
 export type Broadcasts = readonly QueuedBroadcast[];
 
-/** Beyond this, the most transmitted message is evicted. Push/pull makes up for it. */
+/**
+ * The queue's capacity. When it is exceeded, the most transmitted message is evicted; the periodic
+ * full state exchange (push/pull) repairs any loss.
+ */
 const QUEUED_MAX = 4096;
 
 export function enqueueBroadcast(queue: Broadcasts, broadcast: Broadcast): Broadcasts {
@@ -63,12 +67,12 @@ export function takeBroadcasts(
     .sort((a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length);
   const messages: Uint8Array[] = [];
   let skipped: Set<QueuedBroadcast> | undefined;
-  let left = size;
+  let remainingBytes = size;
   for (const queued of order) {
     const needed = queued.bytes.length + PART_SIZE;
-    if (needed > left) skipped = (skipped ?? new Set()).add(queued);
+    if (needed > remainingBytes) skipped = (skipped ?? new Set()).add(queued);
     else {
-      left -= needed;
+      remainingBytes -= needed;
       messages.push(queued.bytes);
     }
   }

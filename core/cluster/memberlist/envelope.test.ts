@@ -1,3 +1,4 @@
+/** Tests the encryption modes of gossip messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EncryptionMode, Envelope } from "./envelope.ts";

@@ -15,7 +15,7 @@ import { TYPE } from "./messages.ts";
 import { IncompleteInput } from "./msgpack.ts";
 
 export interface EnvelopeSettings {
-  /** `memberlist.cluster_label`; "" is none. */
+  /** The value of `memberlist.cluster_label`; "" means no label. */
   readonly label: string;
   /**
    * `memberlist.cluster_label_verification_disabled`: accepts any label while a new one is rolled
@@ -23,7 +23,7 @@ export interface EnvelopeSettings {
    */
   readonly anyLabel?: boolean;
   readonly keyring?: Keyring | undefined;
-  /** Read for each message; `enforce` by default. */
+  /** Returns the current mode, and is called for each message. The default is `enforce`. */
   readonly mode?: () => EncryptionMode;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Joins the cluster through its seed addresses, with exponential backoff. A member that reaches no
- * seed runs alone and keeps trying, so a cluster that starts in pieces merges by itself.
+ * seed runs alone and keeps trying, so members that start separately eventually form one cluster.
  */
 
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
@@ -22,7 +22,7 @@ export interface JoinSettings {
 export interface JoinDeps {
   /** Resolves the seed addresses, which may include this member's own. */
   readonly find: () => Promise<readonly string[]>;
-  /** Does a push/pull with each address, and returns how many were reached. */
+  /** Exchanges full state with each address, and returns how many were reached. */
   readonly join: (addresses: readonly string[]) => Promise<number>;
   /** Whether a live member has this address. */
   readonly isMember: (address: string) => boolean;

@@ -25,7 +25,10 @@ export interface GossipCodec<T> {
    * not depend on the order of changes.
    */
   merge(current: T | undefined, incoming: T): { readonly value: T; readonly change: T | undefined };
-  /** Names the parts of a value. A delta replaces a queued one whose parts it all covers. */
+  /**
+   * Lists the entries in a value, such as a ring's instance IDs. A new delta replaces a queued
+   * delta if it includes all of the queued delta's entries.
+   */
   listParts(value: T): ReadonlySet<string>;
 }
 
@@ -35,8 +38,8 @@ interface Entry<T = unknown> {
 }
 
 /**
- * Small enough that only one message in millions has a hash collision. The next push/pull repairs
- * such a loss.
+ * The number of message hashes kept for deduplication. It is small, so that only one message in
+ * millions is dropped by a hash collision. The next full state exchange repairs such a loss.
  */
 const RECENT_HASHES_MAX = 128;
 

@@ -1,3 +1,4 @@
+/** Tests that the gossip and ring decoders reject oversized input. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeDesc, encodeDesc } from "../ring/desc.ts";
@@ -6,13 +7,16 @@ import { TYPE } from "./messages.ts";
 import { compressMessage, decodePacket, encodeCompound } from "./packet.ts";
 import { readMessage } from "./stream.ts";
 
-test("the parts of a packet share its limits", () => {
-  const many = (part: Uint8Array) => encodeCompound(new Array(255).fill(part));
+test("size and count limits apply to a compound packet as a whole", () => {
+  const repeatInCompound = (part: Uint8Array) => encodeCompound(new Array(255).fill(part));
   assert.throws(
-    () => decodePacket(many(compressMessage(new Uint8Array(100_000).fill(99)))),
+    () => decodePacket(repeatInCompound(compressMessage(new Uint8Array(100_000).fill(99)))),
     /unpacks to more than/,
   );
-  assert.throws(() => decodePacket(many(many(Uint8Array.of(99)))), /more than 4096 messages/);
+  assert.throws(
+    () => decodePacket(repeatInCompound(repeatInCompound(Uint8Array.of(99)))),
+    /more than 4096 messages/,
+  );
 });
 
 test("a stream is rejected by its declared size, before the rest arrives", async () => {

@@ -7,25 +7,25 @@ import { Corrupt, TooLarge } from "../../model/errors.ts";
 
 const CLEAR = 256;
 const END = 257;
-const WIDTH_FIRST = 9;
-const WIDTH_MAX = 12;
-const CODES = 1 << WIDTH_MAX;
+const CODE_BITS_MIN = 9;
+const CODE_BITS_MAX = 12;
+const DICTIONARY_SIZE = 1 << CODE_BITS_MAX;
 
 export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const out = new BitWriter();
   /** Maps a prefix code and the next byte to the code of the longer sequence. */
   const dictionary = new Map<number, number>();
-  let last = END;
-  let width = WIDTH_FIRST;
-  out.put(CLEAR, width);
+  let lastCode = END;
+  let codeBits = CODE_BITS_MIN;
+  out.put(CLEAR, codeBits);
   let prefix: number | undefined;
   /** Allocates the next code. Returns false if the dictionary was full and has been reset. */
   const allocateCode = (): boolean => {
-    last++;
-    if (last === 1 << width) width++;
-    if (last < CODES - 1) return true;
-    out.put(CLEAR, width);
-    [last, width] = [END, WIDTH_FIRST];
+    lastCode++;
+    if (lastCode === 1 << codeBits) codeBits++;
+    if (lastCode < DICTIONARY_SIZE - 1) return true;
+    out.put(CLEAR, codeBits);
+    [lastCode, codeBits] = [END, CODE_BITS_MIN];
     dictionary.clear();
     return false;
   };
@@ -33,20 +33,23 @@ export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
     const key = prefix === undefined ? -1 : prefix * 256 + byte;
     const code = dictionary.get(key);
     if (prefix !== undefined && code === undefined) {
-      out.put(prefix, width);
-      if (allocateCode()) dictionary.set(key, last);
+      out.put(prefix, codeBits);
+      if (allocateCode()) dictionary.set(key, lastCode);
     }
     prefix = code ?? byte;
   }
   if (prefix !== undefined) {
-    out.put(prefix, width);
+    out.put(prefix, codeBits);
     allocateCode();
   }
-  out.put(END, width);
+  out.put(END, codeBits);
   return out.take();
 }
 
-/** Throws Corrupt, and TooLarge beyond `sizeMax` bytes, before any output is allocated. */
+/**
+ * Decompresses in two passes, so that the input is validated before the output is allocated. Throws
+ * Corrupt for invalid data, and TooLarge if the output would exceed `sizeMax` bytes.
+ */
 export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<ArrayBuffer> {
   const out = new Uint8Array(expand(bytes, sizeMax));
   expand(bytes, sizeMax, out);
@@ -54,8 +57,8 @@ export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<Ar
 }
 
 /** The offset and length of each code's sequence in the output. */
-const starts = new Uint32Array(CODES);
-const sizes = new Uint32Array(CODES);
+const starts = new Uint32Array(DICTIONARY_SIZE);
+const sizes = new Uint32Array(DICTIONARY_SIZE);
 
 /**
  * Returns the decompressed size, which the codes alone determine. Writes the data only if `out` is
@@ -64,25 +67,25 @@ const sizes = new Uint32Array(CODES);
 function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
   const input = new BitReader(bytes);
   let size = 0;
-  let last = END;
-  let width = WIDTH_FIRST;
+  let lastCode = END;
+  let codeBits = CODE_BITS_MIN;
   let previous: { start: number; size: number } | undefined;
   for (;;) {
-    const code = input.take(width);
+    const code = input.take(codeBits);
     if (code === END) return size;
     if (code === CLEAR) {
-      [last, width, previous] = [END, WIDTH_FIRST, undefined];
+      [lastCode, codeBits, previous] = [END, CODE_BITS_MIN, undefined];
       continue;
     }
     // The previous sequence plus the first byte of this one form a new code, which may be the
     // current code itself.
-    const isNew = previous !== undefined && last < CODES - 1;
+    const isNew = previous !== undefined && lastCode < DICTIONARY_SIZE - 1;
     if (isNew) {
-      last++;
-      starts[last] = previous!.start;
-      sizes[last] = previous!.size + 1;
+      lastCode++;
+      starts[lastCode] = previous!.start;
+      sizes[lastCode] = previous!.size + 1;
     }
-    if (code > last) throw new Corrupt(`invalid LZW code ${code}, the last is ${last}`);
+    if (code > lastCode) throw new Corrupt(`invalid LZW code ${code}, the last is ${lastCode}`);
     const start = size;
     size += code < CLEAR ? 1 : sizes[code]!;
     if (size > sizeMax) throw new TooLarge(`message unpacks to more than ${sizeMax} bytes`);
@@ -92,27 +95,28 @@ function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
       else for (let at = start, from = starts[code]!; at < size; at++) out[at] = out[from++]!;
     }
     previous = { start, size: size - start };
-    // The writer is one code ahead.
-    if (last + 1 >= 1 << width && width < WIDTH_MAX) width++;
+    // The compressor's dictionary is one entry ahead of this one, so widen the codes one entry
+    // early.
+    if (lastCode + 1 >= 1 << codeBits && codeBits < CODE_BITS_MAX) codeBits++;
   }
 }
 
 class BitWriter {
   readonly #out = new ByteWriter(256);
   #bits = 0;
-  #count = 0;
+  #bitCount = 0;
 
-  put(code: number, width: number): void {
-    this.#bits |= code << this.#count;
-    this.#count += width;
-    for (; this.#count >= 8; this.#count -= 8) {
+  put(code: number, codeBits: number): void {
+    this.#bits |= code << this.#bitCount;
+    this.#bitCount += codeBits;
+    for (; this.#bitCount >= 8; this.#bitCount -= 8) {
       this.#out.u8(this.#bits & 255);
       this.#bits >>>= 8;
     }
   }
 
   take(): Uint8Array<ArrayBuffer> {
-    if (this.#count > 0) this.#out.u8(this.#bits & 255);
+    if (this.#bitCount > 0) this.#out.u8(this.#bits & 255);
     return this.#out.take();
   }
 }
@@ -121,20 +125,20 @@ class BitReader {
   readonly #bytes: Uint8Array;
   #at = 0;
   #bits = 0;
-  #count = 0;
+  #bitCount = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
   }
 
-  take(width: number): number {
-    for (; this.#count < width; this.#count += 8) {
+  take(codeBits: number): number {
+    for (; this.#bitCount < codeBits; this.#bitCount += 8) {
       if (this.#at === this.#bytes.length) throw new Corrupt("LZW data has no end code");
-      this.#bits |= this.#bytes[this.#at++]! << this.#count;
+      this.#bits |= this.#bytes[this.#at++]! << this.#bitCount;
     }
-    const code = this.#bits & ((1 << width) - 1);
-    this.#bits >>>= width;
-    this.#count -= width;
+    const code = this.#bits & ((1 << codeBits) - 1);
+    this.#bits >>>= codeBits;
+    this.#bitCount -= codeBits;
     return code;
   }
 }

@@ -53,7 +53,7 @@ export class GossipMember {
     | { messages: readonly Uint8Array[]; crc: boolean; packets: Uint8Array[] }
     | undefined;
   readonly #streams: StreamExchange;
-  #packets = 0;
+  #packetsInFlight = 0;
   #isStopped = false;
 
   constructor(deps: GossipDeps) {
@@ -85,7 +85,10 @@ export class GossipMember {
     );
   }
 
-  /** Lifeguard's local health score; 0 is healthy. */
+  /**
+   * This member's own health score, as defined by the Lifeguard extension of SWIM. 0 is healthy;
+   * higher is worse.
+   */
   get healthScore(): number {
     return this.#state.healthScore;
   }
@@ -123,10 +126,10 @@ export class GossipMember {
     const endMs = clock.ticksMs() + timeoutMs;
     const hasPending = () => {
       const { broadcasts, userBroadcasts, nodes } = this.#state;
-      const others = [...nodes.values()].some(
+      const hasAlivePeers = [...nodes.values()].some(
         ({ name, state }) => name !== this.#state.self && state === "alive",
       );
-      return others && broadcasts.length + userBroadcasts.length > 0;
+      return hasAlivePeers && broadcasts.length + userBroadcasts.length > 0;
     };
     while (hasPending() && clock.ticksMs() < endMs) await clock.sleep(FLUSH_POLL_MS);
   }
@@ -220,8 +223,8 @@ export class GossipMember {
     meter.count("loki_memberlist_tcp_transport_packets_received_total", 1);
     meter.count("loki_memberlist_tcp_transport_packets_received_bytes_total", packet.length);
     // Dropping is safe, because gossip retransmits.
-    if (this.#packets >= PACKETS_MAX) return;
-    this.#packets++;
+    if (this.#packetsInFlight >= PACKETS_MAX) return;
+    this.#packetsInFlight++;
     try {
       const messages = decodePacket(await envelope.unwrapPacket(packet));
       this.#dispatch({ kind: "packet", from, messages });
@@ -229,7 +232,7 @@ export class GossipMember {
       meter.count("loki_memberlist_tcp_transport_packets_received_errors_total", 1);
       logger.log("warn", "memberlist packet rejected", { from, err });
     } finally {
-      this.#packets--;
+      this.#packetsInFlight--;
     }
   }
 }

@@ -6,6 +6,7 @@ import { compareText, fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 
+/** A value that can be encoded as MessagePack. */
 export type Packed = undefined | boolean | number | Uint8Array | string | PackedMap;
 
 /** Keys whose value is undefined are written as nil. */
@@ -161,7 +162,11 @@ function toSigned(value: number, width: number): number {
 
 type Kind = "value" | "uint" | "int" | "raw" | "skip" | "list" | "map";
 
-/** Maps a type byte to its kind and the width of its number or length. Floats are skipped. */
+/**
+ * Maps a type byte to its kind and the byte width of the number or length that follows. For the
+ * kind "value", the number instead encodes a constant: 0 is nil, 1 is false and 2 is true. Floats
+ * are skipped.
+ */
 const TYPE_BYTES: Readonly<Record<number, readonly [Kind, number]>> = {
   192: ["value", 0],
   194: ["value", 1],

@@ -49,7 +49,7 @@ export function encodePackets(
   });
 }
 
-/** A single message is returned unchanged. */
+/** Combines several messages into one compound message. A single message is returned unchanged. */
 export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   if (messages.length === 1) return messages[0]!;
   const out = new ByteWriter(
@@ -78,7 +78,7 @@ function withCrc(bytes: Uint8Array): Uint8Array {
   return out;
 }
 
-/** The limit per packet, across all nested compounds. */
+/** The maximum number of messages per packet, across all nested compounds. */
 const MESSAGES_MAX = 4096;
 /** A compressed compound with a CRC has depth three. Much deeper nesting is an attack. */
 const DEPTH_MAX = 5;
@@ -88,7 +88,10 @@ export function decodePacket(bytes: Uint8Array): GossipMessage[] {
   return unwrap(bytes, 0, { bytes: MESSAGE_BYTES_MAX, messages: MESSAGES_MAX });
 }
 
-/** All parts of a packet draw on one `budget`. */
+/**
+ * Recursively removes the framing layers. `budget` is shared by all nested messages, so the limits
+ * apply to the packet as a whole.
+ */
 function unwrap(
   bytes: Uint8Array,
   depth: number,

@@ -10,7 +10,7 @@ import { bytesOrNil, decodeVersions, TYPE, type Versions } from "./messages.ts";
 import { IncompleteInput, pack, Unpacker } from "./msgpack.ts";
 import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
 
-/** The index is the wire value. */
+/** The states of a member. A state is encoded as its index in this list. */
 export const NODE_STATES = ["alive", "suspect", "dead", "left"] as const;
 
 export interface NodeInfo {

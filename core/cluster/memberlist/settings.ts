@@ -9,7 +9,10 @@ export interface GossipSettings {
   readonly gossipIntervalMs: number;
   /** The number of members gossiped to per interval. */
   readonly gossipNodes: number;
-  /** How long dead members still receive gossip, so that they can refute it. */
+  /**
+   * How long members that were declared dead still receive gossip, so that they can announce that
+   * they are alive.
+   */
   readonly gossipToDeadMs: number;
   /** How long until a dead member's name may be reused at another address; 0 for never. */
   readonly deadReclaimMs: number;

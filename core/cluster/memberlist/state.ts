@@ -134,12 +134,19 @@ export interface GossipApplication {
   changed?(change: (GossipEffect & { kind: "member" })["change"], node: GossipNode): void;
 }
 
+/**
+ * The timer of a member that is suspected to have failed. The timeout shrinks from `maxMs` to
+ * `minMs` as other members confirm the suspicion.
+ */
 export interface Suspicion {
   readonly sinceMs: number;
   readonly minMs: number;
   readonly maxMs: number;
   /** The confirmations needed to reach the minimum timeout. */
   readonly confirmationsNeeded: number;
-  /** The members that suspect it. The first does not count as a confirmation. */
+  /**
+   * The members that have reported the suspicion. The first reporter does not count as a
+   * confirmation.
+   */
   readonly reporters: ReadonlySet<string>;
 }

@@ -1,3 +1,4 @@
+/** Tests the timeout for fetching a gossip member's state. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../sim/clock.ts";

@@ -26,7 +26,7 @@ const STREAMS_MAX = 128;
 
 export class StreamExchange {
   readonly #deps: StreamExchangeDeps;
-  #streams = 0;
+  #activeStreams = 0;
 
   constructor(deps: StreamExchangeDeps) {
     this.#deps = deps;
@@ -56,11 +56,11 @@ export class StreamExchange {
 
   async handleIncoming(stream: GossipStream): Promise<void> {
     const { application, logger } = this.#deps;
-    if (this.#streams >= STREAMS_MAX) {
+    if (this.#activeStreams >= STREAMS_MAX) {
       stream.close();
       return;
     }
-    this.#streams++;
+    this.#activeStreams++;
     await this.#runAndClose(stream, async () => {
       const message = await readMessage(stream, this.#deps);
       if (message.kind === "pushPull") {
@@ -72,7 +72,7 @@ export class StreamExchange {
           await writeMessage(stream, ack, this.#deps, true);
       } else if (message.kind === "user") application.handleMessage(message.payload);
     }).catch((err) => logger.log("warn", "memberlist stream failed", { from: stream.from, err }));
-    this.#streams--;
+    this.#activeStreams--;
   }
 
   /** Closes the stream when the work ends or times out. */
@@ -86,11 +86,10 @@ export class StreamExchange {
   }
 }
 
-// Fetches a member's full state with an empty push/pull, without joining the cluster.
-
 const FETCH_TIMEOUT_MS = 10_000;
 const EMPTY_STATE: PushPull = { join: false, nodes: [], userState: new Uint8Array() };
 
+/** Fetches a member's full state by sending an empty push/pull, without joining the cluster. */
 export async function fetchMemberState(
   transport: Pick<GossipTransport, "dial">,
   address: string,

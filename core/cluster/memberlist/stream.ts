@@ -61,7 +61,8 @@ function decodeStream(bytes: Uint8Array): StreamMessage {
   try {
     return decodePlain(plain);
   } catch (error) {
-    // More input cannot complete it, and each try would decompress it again.
+    // The compressed message was complete, so truncated contents are corrupt. Waiting for more
+    // input would only decompress them again.
     throw error instanceof IncompleteInput ? new Corrupt(error.message) : error;
   }
 }

@@ -74,6 +74,7 @@ export function createInitialState(
   return context.state;
 }
 
+/** Applies one event, and returns the next state and the effects that the caller must execute. */
 export function step(
   state: GossipState,
   event: GossipEvent,
@@ -273,7 +274,10 @@ function probeIndirectly(context: StepContext): void {
   state.probe = { ...state.probe!, indirectAtMs: undefined, expectedNacks };
 }
 
-/** Missing nacks suggest that this member is the one cut off, so they raise its health score. */
+/**
+ * Marks the target of a failed probe as suspect. Missing nacks suggest that this member's own
+ * network is at fault, so they worsen its health score.
+ */
 function suspectTarget(context: StepContext): void {
   const { state } = context;
   const { node, expectedNacks, nacks } = state.probe!;
@@ -389,8 +393,8 @@ function handleStateMessage(context: StepContext, message: Alive | SuspectOrDead
 }
 
 /**
- * Merges the member list of a push/pull. Dead members become only suspects, so that they can refute
- * it.
+ * Merges the member list of a push/pull. Members reported as dead are only marked as suspect, which
+ * gives them a chance to show that they are alive.
  */
 function mergeNodes(context: StepContext, nodes: readonly NodeInfo[]): void {
   const reason = findVersionConflict([...context.state.nodes.values(), ...nodes]);
@@ -424,7 +428,7 @@ function handleAlive(context: StepContext, alive: Alive): void {
   }
   const isMoved =
     current !== undefined && toDialAddress(current.address) !== toDialAddress(alive.address);
-  if (isMoved && !mayMove(context, current)) {
+  if (isMoved && !canChangeAddress(context, current)) {
     const reason = `${alive.node} is ${current.address}, not ${alive.address}`;
     effects.push({ kind: "rejected", reason });
     return;
@@ -450,7 +454,10 @@ function handleAlive(context: StepContext, alive: Alive): void {
 }
 
 /** A name may move to another address once its member has left or has been dead for long enough. */
-function mayMove({ state, nowMs }: StepContext, { state: was, changedMs }: GossipNode): boolean {
+function canChangeAddress(
+  { state, nowMs }: StepContext,
+  { state: was, changedMs }: GossipNode,
+): boolean {
   const { deadReclaimMs } = state.settings;
   return (
     was === "left" || (was === "dead" && deadReclaimMs > 0 && nowMs - changedMs > deadReclaimMs)
@@ -502,10 +509,12 @@ function handleDead(context: StepContext, dead: SuspectOrDead): void {
     effects.push({ kind: "member", change: hasLeft ? "left" : "died", node });
 }
 
-/** Announces that this member is alive, with an incarnation above the accusation's. */
-function refute(context: StepContext, accused: number): void {
+/**
+ * Announces that this member is alive, with an incarnation above that of the message being refuted.
+ */
+function refute(context: StepContext, refutedIncarnation: number): void {
   const self = getSelf(context.state);
-  putNode(context, { ...self, incarnation: Math.max(self.incarnation, accused) + 1 });
+  putNode(context, { ...self, incarnation: Math.max(self.incarnation, refutedIncarnation) + 1 });
   adjustHealthScore(context, 1);
   broadcastAlive(context);
 }
@@ -563,13 +572,13 @@ function newSuspicion(
 ): Suspicion {
   const digits = Math.max(1, Math.log10(Math.max(1, members)));
   const minMs = (suspicionFactor * Math.floor(digits * 1000) * probeIntervalMs) / 1000;
-  const others = suspicionFactor - 2;
+  const expectedConfirmations = suspicionFactor - 2;
   return {
     sinceMs: nowMs,
     minMs,
     maxMs: minMs * suspicionMaxFactor,
     reporters: new Set([from]),
-    confirmationsNeeded: members - 2 < others ? 0 : others,
+    confirmationsNeeded: members - 2 < expectedConfirmations ? 0 : expectedConfirmations,
   };
 }
 

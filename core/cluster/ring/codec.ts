@@ -14,7 +14,7 @@ export function decodeRing(bytes: Uint8Array): RingDesc {
   return bytes.length === 0 ? new Map() : decodeDesc(snappyDecodeBlock(bytes, RING_SIZE_MAX));
 }
 
-/** Omits tombstones. */
+/** Returns the ring's current members, omitting the tombstones of instances that have left. */
 export function toMembers(desc: RingDesc): RingMembers {
   const members = new Map<string, RingInstance>();
   for (const [id, instance] of desc) if (isPresent(instance)) members.set(id, instance);
@@ -25,7 +25,10 @@ function isPresent(instance: InstanceDesc): instance is InstanceDesc & RingInsta
   return instance.state !== "LEFT";
 }
 
-/** Loki 3.x also stores the ID in the entry. Fields written by another member are preserved. */
+/**
+ * Converts an instance to its stored form. Loki 3.x repeats the ID in protobuf field 9, so that
+ * field is added unless the instance already has raw fields from another member.
+ */
 export function toInstanceDesc(instance: RingInstance): InstanceDesc {
   return { unknownFields: new ProtoWriter().string(9, instance.id).take(), ...instance };
 }

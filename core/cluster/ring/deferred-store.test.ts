@@ -1,3 +1,4 @@
+/** Tests the ring store that lets a process start while Consul or etcd is down. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";

@@ -23,17 +23,17 @@ const instance: InstanceDesc = {
   heartbeatSeconds: 1_700_000_000,
   registeredSeconds: 1_699_999_999,
 };
-const PLAIN =
+const ACTIVE_HEX =
   "0a370a0a696e6765737465722d3012290a0d31302e302e302e313a393039351080e2cfaa06320801ac02ffffffff0f3a027a3140ffe1cfaa06";
-const LEFT = "0a250a0a696e6765737465722d3012170a0d31302e302e302e313a393039351081e2cfaa061804";
+const LEFT_HEX = "0a250a0a696e6765737465722d3012170a0d31302e302e302e313a393039351081e2cfaa061804";
 
 test("encodeDesc() and decodeDesc() agree with Loki", () => {
   const desc: RingDesc = new Map([["ingester-0", instance]]);
-  assert.equal(toHex(encodeDesc(desc)), PLAIN);
-  assert.deepEqual(decodeDesc(fromHex(PLAIN)), desc);
-  const left = decodeDesc(fromHex(LEFT));
+  assert.equal(toHex(encodeDesc(desc)), ACTIVE_HEX);
+  assert.deepEqual(decodeDesc(fromHex(ACTIVE_HEX)), desc);
+  const left = decodeDesc(fromHex(LEFT_HEX));
   assert.equal(left.get("ingester-0")!.state, "LEFT");
-  assert.equal(toHex(encodeDesc(left)), LEFT);
+  assert.equal(toHex(encodeDesc(left)), LEFT_HEX);
   const codec = ringCodec(new SimClock(), 0);
   assert.deepEqual(codec.decode(codec.encode(desc)), desc);
 });

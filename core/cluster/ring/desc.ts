@@ -8,7 +8,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { InstanceState, RingInstance } from "../../ports/ring.ts";
 
-/** The index is the wire value. */
+/** The states of an instance. A state is encoded as its index in this list. */
 const STATES = ["ACTIVE", "LEAVING", "PENDING", "JOINING", "LEFT"] as const;
 
 export interface InstanceDesc extends Omit<RingInstance, "state"> {
@@ -17,7 +17,7 @@ export interface InstanceDesc extends Omit<RingInstance, "state"> {
   readonly unknownFields?: Uint8Array;
 }
 
-/** By id. */
+/** A ring's stored entries, including tombstones, keyed by instance ID. */
 export type RingDesc = ReadonlyMap<string, InstanceDesc>;
 
 export function encodeDesc(desc: RingDesc): Uint8Array {
@@ -81,7 +81,7 @@ export function decodeDesc(bytes: Uint8Array): RingDesc {
   return desc;
 }
 
-const READ_ONLY = 11;
+const READ_ONLY_FIELD = 11;
 
 function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): InstanceDesc {
   let address = "";
@@ -101,7 +101,7 @@ function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): Inst
     else if (field.number === 6) readTokens(field, tokens, tokensLeft);
     else if (field.number === 7) zone = field.string();
     else if (field.number === 8) registeredSeconds = Number(field.int64());
-    else if (field.number === READ_ONLY) isReadOnly = field.bool();
+    else if (field.number === READ_ONLY_FIELD) isReadOnly = field.bool();
     else field.skip();
   }
   const stateName = STATES[state];

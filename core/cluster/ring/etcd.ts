@@ -18,7 +18,7 @@ const PAIR = message({ key: [1, string], value: [2, bytes] });
 const RANGE_RESPONSE = message({
   kvs: [2, repeated(message({ version: [3, int64], bytes: [5, bytes] }))],
 });
-/** Compares the revision of a key's last change. */
+/** etcd's compare target `MOD`, which compares the revision at which a key was last modified. */
 const MOD = 2;
 const COMPARE = message({ target: [2, uint], key: [3, string], version: [6, int64] });
 const TXN = message({ compare: [1, COMPARE], success: [2, message({ put: [2, PAIR] })] });
@@ -37,15 +37,16 @@ export function etcdKeyValue({ peers, name, password, timeoutMs }: EtcdOptions):
         await peer.unary("/etcdserverpb.Auth/Authenticate", user, { timeoutMs }),
       );
     } catch (error) {
-      // Clients are given credentials before authentication is enabled.
+      // Operators configure credentials before they enable authentication in etcd, so this is not
+      // an error.
       if ((error as Error).message.includes("authentication is not enabled")) return {};
       throw error;
     }
   };
 
   /**
-   * Tries the last working member, then the others, then the first again, since its token may have
-   * expired.
+   * Calls the etcd member that worked last, and fails over to the others. The first member is tried
+   * once more at the end, because it may have failed only on an expired auth token.
    */
   const call = async (method: string, request: Uint8Array): Promise<Uint8Array> => {
     const reasons = new Set<string>();

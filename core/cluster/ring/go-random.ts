@@ -9,7 +9,7 @@ const LENGTH = 607;
 const TAP = 273;
 const MODULUS = 2 ** 31 - 1;
 
-/** The next of x(n+1) = 48271 x(n) modulo 2^31 - 1. */
+/** Advances the seeding generator: x(n+1) = 48271 * x(n) mod (2^31 - 1). */
 export function nextSeed(seed: number): number {
   return (48_271 * seed) % MODULUS;
 }

@@ -15,8 +15,8 @@ export function ringCodec(clock: Clock, leftTimeoutMs: number): GossipCodec<Ring
     decode: decodeRing,
     encode: encodeRing,
     merge: (current = new Map(), incoming) => {
-      const forgetSeconds = Math.floor((clock.nowMs() - leftTimeoutMs) / 1000);
-      const { value, change } = mergeRings(current, incoming, forgetSeconds);
+      const tombstoneCutoffSeconds = Math.floor((clock.nowMs() - leftTimeoutMs) / 1000);
+      const { value, change } = mergeRings(current, incoming, tombstoneCutoffSeconds);
       return { value, change: change.size === 0 ? undefined : change };
     },
     listParts: (desc) => new Set(desc.keys()),
@@ -53,7 +53,8 @@ export class GossipRingStore implements RingStore {
     const delta = new Map<string, InstanceDesc>();
     for (const [id, instance] of after) {
       if (instance === before.get(id)) continue;
-      // A returning instance must be newer than its tombstone, whichever clock wrote that.
+      // A rejoining instance needs a heartbeat newer than its tombstone, even if the tombstone was
+      // written by a member whose clock is ahead.
       const last = this.#store.read(key, this.#codec)?.get(id);
       const leftSeconds = last?.state === "LEFT" ? last.heartbeatSeconds : -1;
       const heartbeatSeconds = Math.max(instance.heartbeatSeconds, leftSeconds + 1);

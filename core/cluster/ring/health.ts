@@ -7,7 +7,10 @@ const HEALTHY: Readonly<Record<RingOperation, ReadonlySet<InstanceState>>> = {
   reporting: new Set(["ACTIVE", "PENDING", "LEAVING", "JOINING"]),
 };
 
-/** A joining instance has none of the earlier data, so a read also includes the next instance. */
+/**
+ * Returns whether a replica lookup must include one extra instance because of this one. Reads do so
+ * for an instance that is still joining, because it has none of the earlier data.
+ */
 export function extendsLookup(state: InstanceState, operation: RingOperation): boolean {
   return operation === "read" && state !== "ACTIVE" && state !== "LEAVING";
 }

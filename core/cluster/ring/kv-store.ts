@@ -20,7 +20,10 @@ export interface KvRingStoreDeps {
   readonly signal: AbortSignal;
 }
 
-/** Heartbeats change a ring about this often, so a watch would transfer no less. */
+/**
+ * The polling interval. Heartbeats change a ring about this often, so watching the key would not
+ * save any traffic.
+ */
 const POLL_MS = 1000;
 const CAS_ATTEMPTS = 20;
 const BACKOFF_MS = 25;

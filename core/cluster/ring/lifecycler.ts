@@ -63,8 +63,8 @@ export class Lifecycler implements RingMembership {
   #heartbeatLoop: Promise<void> = Promise.resolve();
   #state: InstanceState = "PENDING";
   #tokens: readonly number[] = [];
-  /** Heartbeats that found another address in our entry. */
-  #overwritten = 0;
+  /** Counts the heartbeats that found another process's address in this instance's entry. */
+  #addressMismatches = 0;
 
   constructor(deps: LifecyclerDeps) {
     this.#deps = deps;
@@ -110,7 +110,7 @@ export class Lifecycler implements RingMembership {
   async changeState(state: InstanceState): Promise<void> {
     if (this.#controller.signal.aborted) return;
     this.#state = state;
-    await this.#put((members) => this.#buildEntry(members));
+    await this.#writeEntry((members) => this.#buildEntry(members));
   }
 
   /**
@@ -129,7 +129,7 @@ export class Lifecycler implements RingMembership {
   /** Reuses the entry or tokens of an earlier process. */
   #register(stored: readonly number[]): Promise<void> {
     const { settings } = this.#deps;
-    return this.#put((members) => {
+    return this.#writeEntry((members) => {
       const previous = members.get(this.#deps.self.id);
       const kept = previous?.state === "JOINING" ? [] : (previous?.tokens ?? stored);
       const canResume =
@@ -142,7 +142,7 @@ export class Lifecycler implements RingMembership {
 
   #claimTokens(state: InstanceState): Promise<void> {
     this.#state = state;
-    return this.#put((members) => {
+    return this.#writeEntry((members) => {
       this.#tokens = this.#pickTokens(members, this.#ownTokens(members));
       return this.#buildEntry(members, this.#tokens);
     });
@@ -162,7 +162,7 @@ export class Lifecycler implements RingMembership {
       if (signal.aborted) return;
       this.#checkDuplicateId();
       // Keep trying after a failure, so that the instance is healthy again once the store recovers.
-      await this.#put((members) => this.#buildEntry(members)).catch((err) =>
+      await this.#writeEntry((members) => this.#buildEntry(members)).catch((err) =>
         logger.log("warn", "failed to write the ring heartbeat", { ring: this.#deps.key, err }),
       );
     }
@@ -176,12 +176,12 @@ export class Lifecycler implements RingMembership {
     const { self, logger, key } = this.#deps;
     const other = this.instance?.address ?? self.address;
     // A single mismatch may be the previous process's last heartbeat.
-    if (other === self.address || ++this.#overwritten !== 2) return;
+    if (other === self.address || ++this.#addressMismatches !== 2) return;
     const text = "another process is in the ring under the same id: give each its own";
     logger.log("warn", text, { ring: key, id: self.id, other });
   }
 
-  async #put(entry: (members: RingMembers) => RingInstance): Promise<void> {
+  async #writeEntry(entry: (members: RingMembers) => RingInstance): Promise<void> {
     const { store, key } = this.#deps;
     await store.update(key, (members) => {
       const instance = entry(members);
@@ -198,7 +198,10 @@ export class Lifecycler implements RingMembership {
     return members.get(this.#deps.self.id)?.tokens ?? this.#tokens;
   }
 
-  /** Entries are ordered only by their heartbeat second, so every update must increase it. */
+  /**
+   * Builds this instance's ring entry. Merges keep the entry with the later heartbeat, so every
+   * update must increase the heartbeat by at least a second.
+   */
   #buildEntry(members: RingMembers, tokens = this.#ownTokens(members)): RingInstance {
     const { self, clock } = this.#deps;
     const before = members.get(self.id);
@@ -234,9 +237,10 @@ export function removeMembers(members: RingMembers, ids: readonly string[]): Rin
   return new Map([...members].filter(([id]) => !ids.includes(id)));
 }
 
-// Generates random, unused tokens for a joining instance.
-
-/** Returns `count` sorted tokens, reusing those in `kept` that no other member owns. */
+/**
+ * Returns `count` sorted tokens. It reuses those in `kept` that no other member owns, and adds
+ * random unused ones.
+ */
 function generateTokens(
   self: string,
   members: RingMembers,

@@ -10,11 +10,14 @@ export interface MergeResult {
   readonly change: RingDesc;
 }
 
-/** Tombstones older than `forgetSeconds` are removed. */
+/**
+ * Merges `incoming` into `current`. Tombstones (entries of instances that have left) are removed if
+ * they predate the cutoff, which is in Unix seconds.
+ */
 export function mergeRings(
   current: RingDesc,
   incoming: RingDesc,
-  forgetSeconds: number,
+  tombstoneCutoffSeconds: number,
 ): MergeResult {
   const value = new Map(current);
   const changed = new Set<string>();
@@ -31,8 +34,9 @@ export function mergeRings(
   const resolved = hasNewTokens ? resolveTokenConflicts(value) : value;
   const change = new Map<string, InstanceDesc>();
   for (const [id, instance] of value) {
-    const isForgotten = instance.state === "LEFT" && instance.heartbeatSeconds < forgetSeconds;
-    if (isForgotten) resolved.delete(id);
+    const isExpired =
+      instance.state === "LEFT" && instance.heartbeatSeconds < tombstoneCutoffSeconds;
+    if (isExpired) resolved.delete(id);
     else if (changed.has(id)) change.set(id, resolved.get(id)!);
   }
   return { value: resolved, change };

@@ -20,7 +20,10 @@ export interface RingSettings {
   readonly zoneAware: boolean;
   /** Replicas in these zones are never looked up. */
   readonly excludedZones: readonly string[];
-  /** With `one`, any healthy replica is enough, for roles in which each has all the data. */
+  /**
+   * How many replicas must be healthy. `one` suits components in which every replica has all the
+   * data.
+   */
   readonly quorum: "majority" | "one";
 }
 
@@ -48,7 +51,7 @@ export class StoredRing implements Ring {
   readonly #deps: RingDeps;
   /** Selects the instances of this subring. */
   readonly #filter: InstanceFilter;
-  #seen: RingMembers | undefined;
+  #cachedMembers: RingMembers | undefined;
   #table = new TokenTable([]);
 
   constructor(deps: RingDeps, filter: InstanceFilter = (all) => all) {
@@ -76,7 +79,8 @@ export class StoredRing implements Ring {
     if (instances.length === 0) throw new Unavailable("empty ring");
     const { replicationFactor, zoneAware } = this.#deps.settings;
     const healthy = this.#filterHealthy(instances, operation);
-    // The zone count below would mistake the only known member for the whole cluster.
+    // A process that once had peers but now sees only one member may be partitioned. Fail here,
+    // because the zone logic below would treat that member as the whole cluster.
     if (instances.length === 1 && replicationFactor > 1 && this.#deps.history?.hadPeers) {
       const majority = Math.floor(replicationFactor / 2) + 1;
       throw new Unavailable(formatQuorumError(majority, healthy.length, [], zoneAware));
@@ -118,12 +122,12 @@ export class StoredRing implements Ring {
   #currentTable(): TokenTable {
     const { store, key, settings } = this.#deps;
     const members = store.read(key);
-    if (members === this.#seen) return this.#table;
+    if (members === this.#cachedMembers) return this.#table;
     const instances = [...members.values()]
       .filter(({ zone }) => !settings.excludedZones.includes(zone))
       .sort((a, b) => (a.id < b.id ? -1 : 1));
     this.#table = new TokenTable(this.#filter(instances), this.#table);
-    this.#seen = members;
+    this.#cachedMembers = members;
     return this.#table;
   }
 
@@ -140,13 +144,13 @@ export class StoredRing implements Ring {
     const { instances, zoneCount } = table;
     const found = new Set<RingInstance>();
     const zones = new Set<string>();
-    let wanted = replicationFactor;
+    let targetCount = replicationFactor;
     for (const owner of table.from(token)) {
-      if (found.size >= Math.min(instances.length, wanted) || zones.size >= zoneCount) break;
+      if (found.size >= Math.min(instances.length, targetCount) || zones.size >= zoneCount) break;
       const instance = instances[owner]!;
       if (found.has(instance) || zones.has(instance.zone)) continue;
       found.add(instance);
-      if (extendsLookup(instance.state, operation)) wanted++;
+      if (extendsLookup(instance.state, operation)) targetCount++;
       else if (zoneAware && instance.zone !== "") zones.add(instance.zone);
     }
     return [...found];
@@ -161,10 +165,10 @@ function formatQuorumError(
   dead: readonly RingInstance[],
   zoneAware: boolean,
 ): string {
-  const where = zoneAware ? " across different availability zones" : "";
+  const zoneText = zoneAware ? " across different availability zones" : "";
   const names = dead.map(({ address }) => address).join(",");
-  const which = names === "" ? "" : ` - unhealthy instances: ${names}`;
-  return `at least ${needed} live replicas required${where}, could only find ${found}${which}`;
+  const unhealthyText = names === "" ? "" : ` - unhealthy instances: ${names}`;
+  return `at least ${needed} live replicas required${zoneText}, could only find ${found}${unhealthyText}`;
 }
 
 /** A zone with a dead instance may be missing data, so the whole zone is excluded. */

@@ -7,7 +7,10 @@ import { GoRandom } from "./go-random.ts";
 import { MemoryRingStore } from "./memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "./ring.ts";
 
-/** Nine instances in three zones with 16 tokens each, and one that has none yet. */
+/**
+ * Creates a ring of nine instances in three zones with 16 tokens each, plus one instance without
+ * tokens.
+ */
 async function createRing(zoneAware: boolean): Promise<StoredRing> {
   const clock = new SimClock();
   const store = new MemoryRingStore();
@@ -44,7 +47,7 @@ const REPLICAS: readonly (readonly [token: number, plain: string, zones: string]
   [4_000_000_000, "f3 f0 f6", "f3 f2 f4"],
 ];
 
-test("shard() chooses as dskit does", async () => {
+test("shard() selects the same instances as dskit", async () => {
   const plain = await createRing(false);
   const zones = await createRing(true);
   for (const [tenant, size, expectedPlain, expectedZoned] of SHARDS) {
@@ -57,7 +60,7 @@ test("shard() chooses as dskit does", async () => {
   }
 });
 
-test("replicas() chooses as dskit does", async () => {
+test("replicas() selects the same instances as dskit", async () => {
   const plain = await createRing(false);
   const zones = await createRing(true);
   for (const [token, expectedPlain, expectedZoned] of REPLICAS) {

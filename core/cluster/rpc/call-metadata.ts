@@ -12,13 +12,14 @@ export function getCallTenant({ metadata }: ServerCallContext): Tenant {
   return literalTenant(id);
 }
 
+/** Returns the call options with the tenant added to their metadata. */
 export function asTenant(tenant: string, options: CallOptions = {}): CallOptions {
   return { ...options, metadata: { ...options.metadata, [TENANT]: tenant } };
 }
 
 /** The metadata key that marks a lokits querier. Loki's ingesters ignore it. */
 export const OUR_QUERIER = "x-lokits-querier";
-/** The key's value for a querier that sorts and deduplicates lines itself. */
+/** The value of the querier marker if the querier sorts and deduplicates lines itself. */
 export const MERGING = "merging";
 
 export function isOurQuerier({ metadata }: ServerCallContext): boolean {

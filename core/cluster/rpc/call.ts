@@ -3,7 +3,7 @@ import type { CallOptions, RpcHandler, RpcPeer, ServerCallContext } from "../../
 import type { Method } from "./methods.ts";
 import { fromRpcFailure, toRpcFailure } from "./status.ts";
 
-/** Rethrows the peer's error as mapped by `fromRpcFailure`. */
+/** Makes a call with one request and one response. Errors are converted by `fromRpcFailure`. */
 export async function callUnary<ReqInit, Res>(
   peer: RpcPeer,
   { path, request, answer: response }: Method<unknown, ReqInit, Res, unknown>,
@@ -102,5 +102,8 @@ export async function* singleMessage<T>(message: T): AsyncGenerator<T> {
   yield message;
 }
 
-/** Bounds memory: an empty message is two bytes on the wire but an object when decoded. */
+/**
+ * The maximum number of nested messages in a request. It bounds memory use, because an empty
+ * message takes two bytes on the wire but a whole object once decoded.
+ */
 const REQUEST_MESSAGES_MAX = 500_000;

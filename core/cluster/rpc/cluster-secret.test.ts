@@ -1,3 +1,4 @@
+/** Tests the tokens with which cluster members authenticate each other. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ClusterSecret } from "./cluster-secret.ts";

@@ -9,14 +9,20 @@ import type { Clock } from "../../ports/clock.ts";
 export const MEMBER_HEADER = "x-lokits-member";
 
 const SECRET_LENGTH_MIN = 20;
-/** Tokens expire because a call can reach a stranger who has taken over a former member's address. */
+/**
+ * How long a token is valid. Tokens expire because a call may leak one to an unrelated host that
+ * has taken over a former member's address.
+ */
 const TOKEN_MINUTES = 10;
 
 export class ClusterSecret {
   readonly #secrets: readonly string[];
   readonly #clock: Pick<Clock, "nowMs">;
 
-  /** One secret per line. The first signs and all verify, which allows rotation without downtime. */
+  /**
+   * `text` has one secret per line. The first secret signs tokens and any secret can verify them,
+   * which allows rotation without downtime.
+   */
   constructor(text: string, clock: Pick<Clock, "nowMs">) {
     this.#secrets = text.trim().split(/\s*\n\s*/);
     this.#clock = clock;
@@ -38,7 +44,7 @@ export class ClusterSecret {
     return this.#secrets.some((secret) => equalDigests(utf8(sign(secret, minute)), utf8(token)));
   }
 
-  /** AES-256 keys, the encrypting one first. */
+  /** Derives one AES-256 gossip key from each secret. The first key is used for encryption. */
   gossipKeys(): Uint8Array<ArrayBuffer>[] {
     return this.#secrets.map((secret) => hmac(sha256, secret, "lokits gossip").slice());
   }

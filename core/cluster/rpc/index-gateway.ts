@@ -1,4 +1,7 @@
-/** The index gateway's messages, apart from those that it shares with ingesters. */
+/**
+ * The protobuf messages of the index gateway's gRPC service. Those that it shares with ingesters
+ * are in logproto.ts.
+ */
 import { CHUNK_REF_GROUP, INDEX_STATS_RESPONSE, LABEL_PAIR } from "./logproto.ts";
 import { message, repeated } from "./message.ts";
 import { int, string, uint64 } from "./scalars.ts";
@@ -41,7 +44,7 @@ export const SHARDS_RESPONSE = message({
     1,
     repeated(
       message({
-        /** Fingerprints, both inclusive. */
+        /** The shard's range of stream fingerprints. Both bounds are inclusive. */
         bounds: [1, message({ min: [1, uint64], max: [2, uint64] })],
         stats: [2, INDEX_STATS_RESPONSE],
       }),

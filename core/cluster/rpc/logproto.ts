@@ -66,14 +66,14 @@ export const QUERY_REQUEST = message({
   start: [3, nanoseconds],
   end: [4, nanoseconds],
   direction: [5, uint],
-  /** `3_of_16` */
+  /** The query shards to read, in the form `3_of_16`. */
   shards: [7, repeated(string)],
   deletes: [8, repeated(DELETE)],
   plan: [9, PLAN],
   storeChunks: [10, CHUNK_REF_GROUP],
   /**
-   * A lokits extension that Loki ignores: a serialised log query for the given release. Rows that
-   * it drops need not be sent.
+   * A lokits extension that Loki ignores. `log` is a serialised log query and `release` identifies
+   * its format. The ingester may omit rows that this query would drop.
    */
   reader: [1000, message({ release: [1, string], log: [2, bytes] })],
 });

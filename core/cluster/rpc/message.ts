@@ -24,7 +24,10 @@ export interface FieldCodec<T, S = T> {
 
 export interface MessageCodec<T, S> extends FieldCodec<T | undefined, S | undefined> {
   encode(value: S): Uint8Array<ArrayBuffer>;
-  /** Throws Corrupt, and TooLarge beyond `messagesMax` nested messages. Fields that it does not know are skipped. */
+  /**
+   * Decodes a message, skipping unknown fields. Throws Corrupt for invalid input, and TooLarge if
+   * there are more than `messagesMax` nested messages.
+   */
   decode(bytes: Uint8Array, messagesMax?: number): T;
 }
 

@@ -19,6 +19,7 @@ import { SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE } from "./snapshot.ts";
 export interface Method<Req, ReqInit, Res, ResInit> {
   readonly path: string;
   readonly request: MessageCodec<Req, ReqInit>;
+  /** The codec of the response message. */
   readonly answer: MessageCodec<Res, ResInit>;
 }
 
@@ -32,7 +33,10 @@ function method<Req, ReqInit, Res, ResInit>(
 
 const { EMPTY } = logs;
 
-/** `service` is empty for the whole process; 1 is SERVING. */
+/**
+ * The standard gRPC health check. An empty `service` asks about the whole process, and a response
+ * status of 1 means SERVING.
+ */
 const HEALTH_REQUEST = message({ service: [1, string] });
 const HEALTH_RESPONSE = message({ status: [1, uint] });
 

@@ -29,7 +29,7 @@ const HEADER_LIST = HEADERS[1];
 const RANGE_REQUEST = message({
   query: [1, string],
   limit: [2, uint],
-  /** Milliseconds, as is `interval`. */
+  /** `step` and `interval` are in milliseconds. */
   step: [3, int],
   startTs: [4, nanoseconds],
   endTs: [5, nanoseconds],
@@ -157,7 +157,7 @@ const DETECTED_LABELS = message({ detectedLabels: [1, repeated(DETECTED_LABEL)] 
 
 const PATTERN = message({
   pattern: [1, string],
-  /** Unix milliseconds, and a count. */
+  /** Each sample is a timestamp in Unix milliseconds and a line count. */
   samples: [2, repeated(message({ timestamp: [1, int], value: [2, int] }))],
   level: [3, string],
 });

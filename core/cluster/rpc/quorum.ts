@@ -1,7 +1,7 @@
 /**
- * Calls the members of a replication set and continues with the first responses that cover all data,
- * so that a slow or dead member delays nothing. Later calls go to the members that sufficed for the
- * previous one, and are hedged with the others.
+ * Sends a call to the members of a replication set and returns as soon as a quorum has responded,
+ * so that a slow or dead member causes no delay. The next call goes first to the members that
+ * responded; the others are called only after a failure or a hedging delay.
  */
 
 import { deferred } from "../../lib/concurrency/deferred.ts";
@@ -34,7 +34,10 @@ const HEDGE_MS = 2000;
 const NOT_NEEDED = new Unavailable("quorum already reached");
 
 export class Quorum {
-  /** Ids of the members to call first. All are called at once if these are no quorum. */
+  /**
+   * The IDs of the members to call first. If they do not form a quorum, all members are called at
+   * once.
+   */
   preferred = new Set<string>();
   readonly #members: () => Members;
   readonly #network: Network;
@@ -65,37 +68,37 @@ export class Quorum {
     // A failure domain is a zone, or without zone awareness a single member.
     const domain = ({ id, zone }: Member) => (zonesFailingMax === undefined ? id : zone);
     const domains = [...groupBy(instances, domain).values()];
-    const tolerated = zonesFailingMax ?? errorsMax;
-    const needed = Math.max(1, domains.length - tolerated);
-    const covered = (ids: { has(id: string): boolean }) =>
+    const failuresMax = zonesFailingMax ?? errorsMax;
+    const needed = Math.max(1, domains.length - failuresMax);
+    const completeDomains = (ids: { has(id: string): boolean }) =>
       domains.filter((members) => members.every(({ id }) => ids.has(id)));
-    const preferred = covered(this.preferred).slice(0, needed);
-    const first = preferred.length < needed ? domains : preferred;
-    const spares = domains.filter((members) => !first.includes(members));
+    const preferred = completeDomains(this.preferred).slice(0, needed);
+    const initialDomains = preferred.length < needed ? domains : preferred;
+    const spareDomains = domains.filter((members) => !initialDomains.includes(members));
 
     const responses = new Map<string, T>();
     const failed = new Set<string>();
     const outcome = deferred<[string, T][]>();
-    const start = async (member: Member): Promise<void> => {
+    const callMember = async (member: Member): Promise<void> => {
       if (signal.aborted) return;
       try {
         const response = await call(peers.at(member.address), { ...this.#options, signal });
         responses.set(member.id, response);
-        if (covered(responses).length >= needed) outcome.resolve([...responses]);
+        if (completeDomains(responses).length >= needed) outcome.resolve([...responses]);
       } catch (error) {
         failed.add(domain(member));
-        if (!(error instanceof Unavailable) || failed.size > tolerated)
+        if (!(error instanceof Unavailable) || failed.size > failuresMax)
           return outcome.reject(error);
-        spares.shift()?.forEach(start);
-        // Another member may hang while this one is back in a moment.
-        void clock.sleep(RETRY_MS, signal).then(() => start(member));
+        spareDomains.shift()?.forEach(callMember);
+        // Retry this member as well: it may recover quickly, while its replacement may hang.
+        void clock.sleep(RETRY_MS, signal).then(() => callMember(member));
       }
     };
-    spares.forEach(async (_, index) => {
+    spareDomains.forEach(async (_, index) => {
       await clock.sleep((index + 1) * HEDGE_MS, signal);
-      spares.shift()?.forEach(start);
+      spareDomains.shift()?.forEach(callMember);
     });
-    first.flat().forEach(start);
+    initialDomains.flat().forEach(callMember);
     const quorum = await unlessAborted(signal, outcome.promise).finally(() =>
       done.abort(NOT_NEEDED),
     );

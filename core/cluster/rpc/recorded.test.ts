@@ -1,6 +1,6 @@
 /**
- * Decodes and re-encodes every recorded Loki message. Only the field order may change, in which 3.x
- * differs.
+ * Decodes and re-encodes every gRPC message recorded from Loki. The result may differ only in field
+ * order, because Loki 3.x orders some fields differently.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

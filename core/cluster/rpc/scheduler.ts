@@ -41,7 +41,10 @@ export const QUERY_RESULT = message({
   queryResponse: [4, TYPED_RESPONSE],
 });
 
-/** `querierID` to a scheduler, `clientID` to a frontend: the same on the wire. */
+/**
+ * Announces that a querier is shutting down. Loki calls the field `querierID` for schedulers and
+ * `clientID` for frontends, but the encoding is the same.
+ */
 export const SHUTDOWN_NOTICE = message({ id: [1, string] });
 
 export const FRONTEND_TO_QUERIER_TYPE = { request: 0, id: 1 } as const;

@@ -13,13 +13,19 @@ import { CHUNK_REF } from "./logproto.ts";
 import { message, repeated } from "./message.ts";
 import { bool, bytes, int64, string, uint } from "./scalars.ts";
 
-/** Well below gRPC's message size limits. */
+/**
+ * The size at which data is split into several messages. It is well below gRPC's message size
+ * limits.
+ */
 export const MESSAGE_BYTES = 256 << 10;
 /** A busy ingester sends a message at least this often. */
-export const ALIVE_MS = 400;
+export const KEEPALIVE_INTERVAL_MS = 400;
 
 const OPENING = message({
-  /** The version of plan messages. Earlier releases send their release number, which matches none. */
+  /**
+   * The version of the query plan format. Older lokits releases send their release number here,
+   * which never equals a format version.
+   */
   release: [1, string],
   selector: [2, string],
   from: [3, int64],
@@ -28,7 +34,7 @@ const OPENING = message({
   // Field 6 is reserved: earlier releases send it.
 });
 
-/** `stream` is an index into the streams of the first response. */
+/** A time range of one stream. `stream` is an index into the streams of the first response. */
 const WINDOW = message({ stream: [1, uint], minTime: [2, int64], maxTime: [3, int64] });
 
 export const SNAPSHOT_REQUEST = message({

@@ -9,7 +9,7 @@ import type {
   SNAPSHOT_RESPONSE,
   SNAPSHOT_SPAN,
 } from "../../cluster/rpc/snapshot.ts";
-import { ALIVE_MS } from "../../cluster/rpc/snapshot.ts";
+import { KEEPALIVE_INTERVAL_MS } from "../../cluster/rpc/snapshot.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
 import { bytesEqual } from "../../lib/bytes/equal.ts";
@@ -189,7 +189,7 @@ class Snapshot implements RemoteReader {
     return this.#mutex.run(async () => {
       try {
         const done = exchange().then(() => true);
-        while (!(await waitAtMost({ clock: this.#clock, ms: ALIVE_MS }, done))) {
+        while (!(await waitAtMost({ clock: this.#clock, ms: KEEPALIVE_INTERVAL_MS }, done))) {
           if (++this.#missed >= MISSED_MAX)
             throw new Unavailable("the ingester did not respond in time");
         }

@@ -29,13 +29,13 @@ export interface Alert {
   /** The newest log lines behind the alert. */
   lines?: string | undefined;
   /**
-   * The generation of delete requests that applies to the sample lines. A change causes another
-   * save.
+   * The version of the tenant's delete requests at the last evaluation. When it changes, the sample
+   * lines are discarded and the alert is saved again.
    */
   deleteGeneration?: string | undefined;
 }
 
-/** Keyed by label set. */
+/** The alerts of one rule, keyed by label set. */
 export type Alerts = Map<string, Alert>;
 
 /** The series of a query result, keyed by their alert labels. */

@@ -1,3 +1,4 @@
+/** Tests the escaping of the links and sample log lines that alerts carry. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QueryResult } from "../../model/result.ts";
@@ -11,7 +12,7 @@ test("the link to Grafana is fully escaped", () => {
   );
 });
 
-test("sample lines cannot reverse the text around them", async () => {
+test("bidirectional control characters in sample lines are replaced", async () => {
   const result = {
     kind: "streams",
     streams: [{ entries: [{ time: 0n, line: "a\u202eb\u2066" }] }],

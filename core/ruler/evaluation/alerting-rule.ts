@@ -55,7 +55,7 @@ export class AlertEvaluator {
   readonly #alertingRule: AlertingRule;
   readonly #context: EvaluationContext;
   readonly #expander: Expander;
-  #tree: MetricExpr | undefined;
+  #parsedExpr: MetricExpr | undefined;
 
   constructor(alertingRule: AlertingRule, context: EvaluationContext) {
     const { settings, group, timeMs, delayMs, runQuery } = context;
@@ -73,6 +73,7 @@ export class AlertEvaluator {
   }
 
   /**
+   * Updates the rule's alerts from the query result and returns the notifications that are due.
    * After a restart or takeover, `unseenSinceMs` is the last known evaluation time. A thrown error
    * marks the rule as unhealthy.
    */
@@ -97,12 +98,15 @@ export class AlertEvaluator {
     const due = new Set(
       [...next.values()].filter((alert) => needsSending(alert, { timeMs, ...settings })),
     );
-    const seen = [...matches].map(([key, { sample }]) => ({ alert: next.get(key)!, sample }));
+    const matchedAlerts = [...matches].map(([key, { sample }]) => ({
+      alert: next.get(key)!,
+      sample,
+    }));
     const priority = (alert: Alert) =>
       (alert.lines === undefined ? 2 : 0) + (due.has(alert) ? 1 : 0);
-    await this.#fetchLines(seen.toSorted((a, b) => priority(b.alert) - priority(a.alert)));
+    await this.#fetchLines(matchedAlerts.toSorted((a, b) => priority(b.alert) - priority(a.alert)));
     const link = grafanaLink(this.#alertingRule.expression.printed, settings);
-    for (const { alert, sample } of seen)
+    for (const { alert, sample } of matchedAlerts)
       alert.annotations = await this.#buildAnnotations(alert, sample, link);
     alerts.clear();
     for (const [key, alert] of next) alerts.set(key, alert);
@@ -138,17 +142,21 @@ export class AlertEvaluator {
     const states = [...matches.keys()].map(
       (key) => alerts.has(key) && getAlertState(alerts.get(key)!),
     );
-    const mayBeOlder =
+    const mayHaveStartedEarlier =
       rule.forMs >= settings.gracePeriodMs && states.some((state) => state !== "firing");
-    if (!mayBeOlder && !states.includes("pending")) return;
+    if (!mayHaveStartedEarlier && !states.includes("pending")) return;
     const missed = Math.min(
       Math.ceil(rule.forMs / intervalMs),
       Math.ceil((timeMs - sinceMs) / intervalMs) - 1,
     );
     const history: [Matches, number][] = [];
     try {
-      for (let back = missed; back > 0; back -= Math.ceil(missed / CATCH_UP_QUERIES_MAX)) {
-        const atMs = timeMs - back * intervalMs;
+      for (
+        let intervalsAgo = missed;
+        intervalsAgo > 0;
+        intervalsAgo -= Math.ceil(missed / CATCH_UP_QUERIES_MAX)
+      ) {
+        const atMs = timeMs - intervalsAgo * intervalMs;
         const past = await evaluateExpression(group.tenant, expression, atMs - delayMs);
         const refund = this.#alertingRule.account?.checkpoint();
         const pastMatches = await this.#labelSamples(past).finally(refund);
@@ -164,7 +172,10 @@ export class AlertEvaluator {
     }
   }
 
-  /** An alert is sent without its lines rather than late or not at all. */
+  /**
+   * Fetches sample log lines for the alerts. It gives up on an error or after half an interval,
+   * because sending an alert on time matters more than its lines.
+   */
   async #fetchLines(candidates: readonly { alert: Alert; sample: Sample }[]): Promise<void> {
     const { group, settings, runQuery, logger, clock, intervalMs } = this.#context;
     const { count } = getSampleLineOptions(this.#alertingRule.rule, settings.sampleLines);
@@ -187,8 +198,12 @@ export class AlertEvaluator {
 
   #lineQueries({ labels }: Sample): LineQuery[] {
     const { timeMs, delayMs } = this.#context;
-    this.#tree ??= parseRuleQuery(this.#alertingRule.rule.expr) as MetricExpr;
-    return lineQueries(this.#tree, addMissingLabels(this.#tree, labels), timeMs - delayMs);
+    this.#parsedExpr ??= parseRuleQuery(this.#alertingRule.rule.expr) as MetricExpr;
+    return lineQueries(
+      this.#parsedExpr,
+      addMissingLabels(this.#parsedExpr, labels),
+      timeMs - delayMs,
+    );
   }
 
   async #buildAnnotations({ lines = "" }: Alert, sample: Sample, link: string): Promise<Labels> {

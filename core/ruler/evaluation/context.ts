@@ -22,7 +22,10 @@ export interface EvaluationSettings extends LinkSettings {
 export interface EvaluationDeps {
   readonly runQuery: RunQuery;
   readonly evaluateExpression: EvaluateExpression;
-  /** The generation changes with the delete requests of the tenants, and is "" without any. */
+  /**
+   * Provides a version string that changes whenever the tenants' delete requests do. It is "" if
+   * there are none.
+   */
   readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
   readonly budget?: TextBudget;
   readonly settings: EvaluationSettings;
@@ -34,7 +37,7 @@ export interface EvaluationContext extends EvaluationDeps {
   readonly group: StoredGroup;
   readonly intervalMs: number;
   readonly timeMs: number;
-  /** Queries run this long before `timeMs`. */
+  /** Queries are evaluated at `timeMs` minus this delay. */
   readonly delayMs: number;
 }
 

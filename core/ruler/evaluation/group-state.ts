@@ -1,6 +1,6 @@
 /**
- * Evaluates a rule group and holds its state between evaluations. The scheduler, or a test, decides
- * when.
+ * Evaluates a rule group and holds its alerts and series between evaluations. The caller decides
+ * when to evaluate; see scheduled-group.ts.
  */
 
 import { labelsKey } from "../../lib/labels/labels.ts";
@@ -37,10 +37,12 @@ export interface RuleState extends EvaluationTiming {
   /** Undefined if it does not parse, which can happen with rules stored by another release. */
   readonly expression: Expression | undefined;
   readonly alerts: Alerts;
+  /** Tracks this rule's share of the memory limit for labels and annotations. */
   readonly account: TextAccount | undefined;
   series: readonly Sample[];
   /** The error of the last evaluation, or "" on success. */
   error: string;
+  /** After a restart or takeover, the start of the period without evaluations. */
   unseenSinceMs?: number | undefined;
 }
 
@@ -190,8 +192,9 @@ export class GroupState implements EvaluationTiming {
   }
 
   /**
-   * Drops sample lines that were fetched before the latest change of delete requests; alerts that still match
-   * fetch new ones. Returns the generation, or nothing if it is unknown: then the next evaluation does it.
+   * Drops the sample lines that were fetched before the delete requests last changed; alerts that
+   * still match will fetch new ones. Returns the current delete generation, or undefined if there
+   * is none or the lookup failed. The next evaluation retries a failed lookup.
    */
   async #dropDeletedLines(): Promise<string | undefined> {
     const generation = await this.#deps.deletes?.generation([this.group.tenant]).catch(() => "");
@@ -237,8 +240,8 @@ export class GroupState implements EvaluationTiming {
       const expression = state.expression ?? parseExpression(rule.expr);
       const samples = await evaluateExpression(group.tenant, expression, timeMs - delayMs);
       account?.charge(samples.length * recordedSize);
-      const isQuiet = rule.alert === "" || (samples.length === 0 && alerts.size === 0);
-      const notifications = isQuiet
+      const hasNoAlerts = rule.alert === "" || (samples.length === 0 && alerts.size === 0);
+      const notifications = hasNoAlerts
         ? []
         : await new AlertEvaluator({ rule, expression, alerts, account }, context).evaluate(
             samples,

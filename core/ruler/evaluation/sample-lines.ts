@@ -55,27 +55,28 @@ function usesLines(template: string): boolean {
 }
 
 /**
- * Replaces every annotation that may quote lines. Templates can transform the lines, so they cannot be cut out.
- * Annotations that the rule does not have (any more) are of unknown origin, except the link to the page.
+ * Removes log lines from an alert after a delete request. A template may have transformed the
+ * lines, so every annotation that could contain them is replaced entirely. That includes
+ * annotations that the rule no longer defines, except for the web UI link.
  */
 export function dropSampleLines(alert: Alert, rule: Rule | undefined): void {
   const templates = new Map(rule?.annotations);
   alert.lines = undefined;
   alert.annotations = alert.annotations.map(([name, text]) => {
     const template = templates.get(name);
-    const mayQuote =
+    const mayContainLines =
       template === undefined
         ? name !== PAGE_ANNOTATION
         : name === LINES_ANNOTATION || usesLines(template);
-    return [name, mayQuote ? "(removed after a delete request)" : text];
+    return [name, mayContainLines ? "(removed after a delete request)" : text];
   });
 }
 
 export type LineQuery = Pick<RangeRequest, "query" | "start" | "end">;
 
 /**
- * Returns the log queries behind a series, most relevant first. For `errors / all`, that is the
- * errors.
+ * Returns the log queries that select the lines behind a series, most relevant first. For a ratio
+ * such as `errors / all`, only the numerator is used.
  */
 export function lineQueries(expr: MetricExpr, labels: Labels, timeMs: number): LineQuery[] {
   const descend = (inner: MetricExpr, kept: Labels) => lineQueries(inner, kept, timeMs);
@@ -89,11 +90,12 @@ export function lineQueries(expr: MetricExpr, labels: Labels, timeMs: number): L
       return descend(expr.inner, labels);
     case "binary": {
       const sideLabels = without(expr.matching?.include ?? []);
-      const isRight =
+      const usesRightSide =
         expr.matching?.card === "one-to-many" ||
         expr.left.kind === "literal" ||
         expr.left.kind === "vector";
-      const sides = expr.op === "or" ? [expr.left, expr.right] : [isRight ? expr.right : expr.left];
+      const sides =
+        expr.op === "or" ? [expr.left, expr.right] : [usesRightSide ? expr.right : expr.left];
       return sides.flatMap((side) => descend(side, sideLabels));
     }
     default:

@@ -7,7 +7,10 @@ import { type Alerts, getAlertState, isActive } from "./alert-state.ts";
 import type { Point } from "./context.ts";
 import type { Sample } from "./queries.ts";
 
-/** A thrown error marks the rule as unhealthy. */
+/**
+ * Applies a recording rule's name and labels to its query result. Throws BadRequest for duplicate
+ * series or if `limit` is exceeded.
+ */
 export function recordedSeries(rule: Rule, samples: readonly Sample[], limit: number): Sample[] {
   const series = samples.map(({ labels, value }) => ({
     labels: overrideLabels(labels, ...rule.labels, [METRIC_NAME, rule.record]),

@@ -1,3 +1,7 @@
+/**
+ * Tests that rules combined into one query get the same results and errors as when they run
+ * separately.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { corpus, START_MS } from "../../../scripts/bench/corpus.ts";
@@ -42,7 +46,7 @@ const VALID = [
 ];
 const FAILING = `sum by (level) (count_over_time(${SHOP} | json [1m])) > 0`;
 /** This exceeds the series limit unless a threshold filters it. */
-const WIDE = `sum by (l) (count_over_time(${SHOP} | regexp "(?P<l>.*)" [1m]))`;
+const HIGH_CARDINALITY = `sum by (l) (count_over_time(${SHOP} | regexp "(?P<l>.*)" [1m]))`;
 
 /**
  * Evaluates twice, checks the results against separate queries, and returns each round's query
@@ -85,5 +89,8 @@ test("a failing rule gets its own error and is queried separately afterwards", a
 });
 
 test("the series limit applies after the threshold", async () => {
-  assert.equal((await countQueries([...VALID, `${WIDE} > 1`, `${WIDE} > 2`]))[1], 3);
+  assert.equal(
+    (await countQueries([...VALID, `${HIGH_CARDINALITY} > 1`, `${HIGH_CARDINALITY} > 2`]))[1],
+    3,
+  );
 });

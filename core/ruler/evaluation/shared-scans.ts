@@ -25,7 +25,7 @@ import {
 } from "./queries.ts";
 
 const RULE_LABEL = "__rule__";
-/** Groups that are due at the same timestamp wake within this window. */
+/** How long to wait for other rules that are due at the same timestamp before running the query. */
 const GATHER_MS = 10;
 const OPERANDS_MAX = 16;
 const ISOLATION_MS = 600_000;

@@ -1,9 +1,13 @@
-/** Limits the labels and annotations that rules keep in memory: a short template or a shared label multiplies with each series. */
+/**
+ * Limits the total size of the labels and annotations that rules keep in memory, per tenant and per
+ * process. Even a short rule can use a lot of memory, because its text is repeated for every
+ * matching series.
+ */
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 
-/** In characters; 0 for no limit. */
+/** The per-tenant and per-process limits, in characters. 0 means unlimited. */
 export interface TextLimits {
   readonly tenantTextMax: number;
   readonly textMax: number;
@@ -11,17 +15,26 @@ export interface TextLimits {
 
 /** One rule's part of the budget. */
 export interface TextAccount {
-  /** Counts text of the running evaluation. Throws LimitExceeded. */
+  /**
+   * Adds characters that the current evaluation has produced. Throws LimitExceeded if a limit is
+   * exceeded.
+   */
   charge(size: number): void;
-  /** Returns a function that takes back everything charged from now on. */
+  /** Returns a function that undoes all charges made after this call. */
   checkpoint(): () => void;
-  /** Ends an evaluation with the size that the rule retains, which its next evaluation can always use again. */
+  /**
+   * Ends an evaluation and reserves the `size` characters that the rule keeps. The next evaluation
+   * may use that much without being checked against the limits.
+   */
   settle(size: number): void;
   close(): void;
 }
 
-/** A tenant below this is exempt from the limit of the process, so that other tenants cannot stop its alerts. */
-const GUARANTEED = 1 << 20;
+/**
+ * A tenant that uses at most this many characters is exempt from the process-wide limit, so that
+ * other tenants cannot block its alerts.
+ */
+const GUARANTEED_CHARS_PER_TENANT = 1 << 20;
 
 export class TextBudget {
   readonly #limits: TextLimits;
@@ -69,13 +82,13 @@ export class TextBudget {
     const { tenantTextMax, textMax } = this.#limits;
     const tenantSize = (this.#tenants.get(tenant) ?? 0) + extra;
     if (tenantTextMax > 0 && tenantSize > tenantTextMax)
-      throw exceeded("max_text_per_tenant", tenantTextMax);
-    if (textMax > 0 && tenantSize > GUARANTEED && this.#total + extra > textMax)
-      throw exceeded("max_text", textMax);
+      throw createLimitError("max_text_per_tenant", tenantTextMax);
+    if (textMax > 0 && tenantSize > GUARANTEED_CHARS_PER_TENANT && this.#total + extra > textMax)
+      throw createLimitError("max_text", textMax);
   }
 }
 
-function exceeded(setting: string, limit: number): LimitExceeded {
+function createLimitError(setting: string, limit: number): LimitExceeded {
   return new LimitExceeded(
     setting,
     `labels and annotations of rules exceed ${limit} characters (ruler.${setting})`,

@@ -16,7 +16,7 @@ export interface Expression {
   readonly kind: Expr["kind"];
   /** The first stream selector, or "" if there is no range. */
   readonly streams: string;
-  /** Equal for expressions that read the same streams over the same time. */
+  /** A key that is equal for expressions that read the same streams over the same time range. */
   readonly scan: string;
   /** Set for expressions of the form `X > 5`. */
   readonly threshold: Threshold | undefined;
@@ -33,7 +33,7 @@ const cache = new Map<string, Expression>();
 const CACHE_CHARS_MAX = 4_000_000;
 let cachedChars = 0;
 
-/** Throws BadRequest. */
+/** Returns the summary of an expression. Throws BadRequest if it is not valid LogQL. */
 export function parseExpression(text: string): Expression {
   const cached = cache.get(text);
   if (cached !== undefined) return cached;
@@ -70,7 +70,10 @@ export function tryParseExpression(text: string): Expression | undefined {
   }
 }
 
-/** The querier decides whether a tenant may use `approx_topk`. */
+/**
+ * Parses a rule's query. `approx_topk` is always accepted here, because the querier checks whether
+ * the tenant may use it.
+ */
 export function parseRuleQuery(text: string): Expr {
   return parseQuery(text, { approxTopk: true });
 }

@@ -18,7 +18,9 @@ export interface RuleGroup {
 }
 
 export interface Rule {
-  /** One of these two is "". */
+  /**
+   * The name of an alerting rule. A recording rule has "" here, and its metric name in `record`.
+   */
   readonly alert: string;
   readonly record: string;
   readonly expr: string;
@@ -53,7 +55,10 @@ export function getRuleName({ alert, record }: Rule): string {
   return alert || record;
 }
 
-/** A rule with another expression or annotation is still the same rule, and keeps its alerts. */
+/**
+ * Returns the key that identifies a rule across edits: its name and labels. A rule keeps its alerts
+ * when only its expression or annotations change.
+ */
 export function getRuleIdentity({ alert, record, labels }: Rule): string {
   return JSON.stringify([alert, record, labels]);
 }

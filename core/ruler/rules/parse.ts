@@ -22,7 +22,10 @@ export interface RuleFile extends ParsedRules {
 
 const START: SourcePosition = { line: 1, column: 1 };
 
-/** In a server's folder, the file name is the namespace and the field is not allowed. */
+/**
+ * Parses a rule file. A top-level `namespace` field is allowed only on request, because on a server
+ * the file name is the namespace.
+ */
 export function readRuleFile(text: string, { mayNameNamespace = false } = {}): RuleFile {
   const yaml = new YamlFields(text, { isStrict: true });
   const { root, problems, rest } = yaml;
@@ -47,7 +50,10 @@ export function readRuleFile(text: string, { mayNameNamespace = false } = {}): R
 /** Enough for some 3,000 rules with labels and annotations. */
 const POSTED_LIMITS = { tokensMax: 200_000, aliasedTextMax: 1 << 20 };
 
-/** Ignores unknown fields, because Grafana sends those of other rulers. */
+/**
+ * Parses a group that was posted to the API. Unknown fields are ignored, because Grafana sends
+ * fields meant for other rulers.
+ */
 export function readPostedGroup(text: string): ParsedRules {
   const yaml = new YamlFields(text, { isStrict: false, limits: POSTED_LIMITS });
   return { groups: [new GroupReader(yaml, text).group(yaml.root, 0)], problems: yaml.problems };

@@ -1,3 +1,4 @@
+/** Tests that rule groups survive encoding and decoding as YAML and as protobuf. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RULE_GROUP } from "../../cluster/rpc/ruler.ts";

@@ -1,6 +1,6 @@
 /**
- * Queues and retries the notifications for one receiver, so that an unavailable one blocks no
- * other.
+ * Queues and retries the notifications for one Alertmanager or webhook. Each receiver has its own
+ * queue, so that an unavailable receiver does not block the others.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
@@ -38,7 +38,7 @@ export class AlertQueue {
     const { origin, pathname } = new URL(target.endpoint.url);
     this.target = target;
     this.#deps = deps;
-    // The path of a webhook is often its secret.
+    // Keep a webhook's path out of metrics and logs, because it often contains a secret.
     this.#labels = { alertmanager: target.isWebhook ? origin : origin + pathname, user };
   }
 
@@ -149,7 +149,10 @@ export class AlertQueue {
     this.#remove(batch);
   }
 
-  /** A newer notification stays queued, unless it would repeat the same state to a webhook. */
+  /**
+   * Removes a batch from the queue. A newer notification for the same alert stays queued, unless it
+   * would repeat the same state to a webhook.
+   */
   #remove(batch: readonly AlertNotification[]): void {
     for (const notification of batch) {
       const newest = this.#pending.get(notification.alert);

@@ -49,7 +49,7 @@ const KEYS = [
   ...Object.keys(CLIENT_KEYS),
 ];
 
-/** Throws BadRequest. */
+/** Returns the configured receivers. Throws BadRequest if a setting is invalid. */
 export function readAlertTargets(config: Config): AlertTarget[] {
   const override = config.value("limits_config.ruler_alertmanager_config");
   const defaults = Object.fromEntries(KEYS.map((key) => [key, config.value(`ruler.${key}`) ?? ""]));
@@ -59,7 +59,7 @@ export function readAlertTargets(config: Config): AlertTarget[] {
     override,
   );
   const timeoutMs = block.ms("notification_timeout") || 10_000;
-  const common = {
+  const sharedSettings = {
     version: block.values["enable_alertmanager_v2"] === true ? 2 : 1,
     refreshMs: block.ms("alertmanager_refresh_interval"),
     capacity: block.count("notification_queue_capacity") || 10_000,
@@ -85,7 +85,7 @@ export function readAlertTargets(config: Config): AlertTarget[] {
       );
     }
     return {
-      ...common,
+      ...sharedSettings,
       endpoint,
       isWebhook: false,
       lookup: isService ? "services" : prefix === "" ? undefined : "addresses",
@@ -96,7 +96,7 @@ export function readAlertTargets(config: Config): AlertTarget[] {
   const endpoint = block.withKeyContext("webhook_url", () =>
     parseEndpoint(block.text("webhook_url"), { http: {}, timeoutMs }),
   );
-  return [...targets, { ...common, endpoint, isWebhook: true, lookup: undefined }];
+  return [...targets, { ...sharedSettings, endpoint, isWebhook: true, lookup: undefined }];
 }
 
 function readHttpConfig({ values }: UntypedBlock): Item {

@@ -1,4 +1,8 @@
-/** The transport is in memory: no request leaves the process, and no file is read. */
+/**
+ * Tests that `ruler.allowed_targets` keeps the operator's credentials from reaching targets that a
+ * tenant configures. The transport is in memory: no request leaves the process, and no file is
+ * read.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

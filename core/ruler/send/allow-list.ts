@@ -21,8 +21,9 @@ const IDENTITY =
   /^(sigv4\.(profile|role_arn)|azuread\.(managed_identity|workload_identity|sdk|scope))/;
 
 /**
- * Overrides are merged over the operator's settings, so a target with its own URL inherits the
- * operator's credentials. This removes them. Throws BadRequest.
+ * Checks a tenant's target against the allow list, and throws BadRequest if it is not permitted.
+ * Overrides are merged over the operator's settings, so a target with a tenant-supplied URL
+ * inherits the operator's credentials; these are removed from the result.
  */
 export function restrictTarget<T extends Target>(
   target: T,

@@ -13,9 +13,9 @@ import { publicErrorMessage } from "../error-message.ts";
 import { checkResolved, parseTargetUrl } from "./ssrf-check.ts";
 
 export interface Endpoint {
-  /** Without user and password. */
+  /** The URL, without its username and password. */
   readonly url: string;
-  /** Prometheus' `http_config` by paths: `basic_auth.username`, `tls_config.ca_file`. */
+  /** Prometheus' `http_config` settings, keyed by dotted paths such as `basic_auth.username`. */
   readonly http: Item;
   readonly timeoutMs: number;
 }
@@ -42,7 +42,10 @@ export interface Failure {
 
 const EXCERPT_BYTES = 300;
 
-/** Throws BadRequest. */
+/**
+ * Validates a URL and moves its credentials into the HTTP settings. Throws BadRequest if it is
+ * invalid or not allowed.
+ */
 export function parseEndpoint(
   address: string,
   { http, timeoutMs }: Omit<Endpoint, "url">,
@@ -69,7 +72,7 @@ export function listContactedUrls({ url, http }: Endpoint): string[] {
   ];
 }
 
-/** Returns undefined on success. */
+/** Sends the request. Returns undefined on success, and otherwise describes the failure. */
 export async function deliver(
   endpoint: Endpoint,
   request: PostRequest,

@@ -1,3 +1,7 @@
+/**
+ * Tests the delivery of alerts to Alertmanagers and webhooks: retries, queue limits and DNS
+ * discovery.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../../fixtures/ruler/harness.ts";
@@ -45,7 +49,7 @@ test("a full queue drops and counts its oldest alerts, and resends use no space"
   assert.equal(harness.sumMetric("dropped_total"), 1);
 });
 
-test("an Alertmanager that has dropped version 1 gets version 2", async () => {
+test("the notifier falls back to API v2 when Alertmanager has removed v1", async () => {
   const harness = new RulerHarness().setRules(ALWAYS);
   harness.respond = (url) => (url.includes("/v1/") ? 410 : 200);
   await harness.start();

@@ -77,7 +77,7 @@ const AUTH_METHODS = [
   ...orFile("bearer_token"),
 ];
 
-/** The directory and the Azure Monitor resource of each cloud. */
+/** The sign-in endpoint and the Azure Monitor resource URL of each Azure cloud. */
 export const AZURE_CLOUDS: ReadonlyMap<string, { authority: string; resource: string }> = new Map([
   [
     "AzurePublic",
@@ -93,7 +93,7 @@ export const AZURE_CLOUDS: ReadonlyMap<string, { authority: string; resource: st
   ],
 ]);
 
-/** Throws BadRequest. */
+/** Throws BadRequest if the client has an unknown key or invalid authentication settings. */
 export function checkWriteKeys({ path, values }: UntypedBlock): void {
   const problem = unknownKey(values) ?? authenticationProblem(values) ?? azureProblem(values);
   if (problem !== undefined) throw new BadRequest(`${path}: ${problem}`);

@@ -1,3 +1,4 @@
+/** Tests the remote write of rule samples: buffering on disk, retries and per-tenant settings. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -22,8 +22,8 @@ export interface WriteDeps extends SendDeps {
 
 /** Beyond this size, the oldest requests are dropped. */
 const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
-const STORAGE = "loki_ruler_wal_prometheus_remote_storage";
-const METRIC = `${STORAGE}_samples`;
+const STORAGE_METRIC_PREFIX = "loki_ruler_wal_prometheus_remote_storage";
+const SAMPLES_METRIC_PREFIX = `${STORAGE_METRIC_PREFIX}_samples`;
 
 export class WriteQueue {
   /** May be replaced by a target with the same name. */
@@ -42,7 +42,7 @@ export class WriteQueue {
     this.#deps = deps;
     this.#labels = { remote_name: target.name, tenant: user };
     this.#spool = new Spool(deps.disk, { user, client: target.name });
-    deps.meter.count(`${METRIC}_total`, 0, this.#labels);
+    deps.meter.count(`${SAMPLES_METRIC_PREFIX}_total`, 0, this.#labels);
     this.#runDiskTask(() => this.#spool.open());
   }
 
@@ -99,14 +99,17 @@ export class WriteQueue {
     });
   }
 
-  /** Times are those at which batches were queued: dashboards show the newest minus the last sent as lag. */
+  /**
+   * Updates the backlog metrics. Their timestamps are the times at which batches were queued;
+   * dashboards compute the lag as the newest queued minus the last sent.
+   */
   #reportBacklog(): void {
     const { meter } = this.#deps;
     const { size, samples, newestMs } = this.#spool;
     meter.gauge("loki_ruler_wal_disk_size", size, this.#labels);
-    meter.gauge(`${METRIC}_pending`, samples, this.#labels);
+    meter.gauge(`${SAMPLES_METRIC_PREFIX}_pending`, samples, this.#labels);
     if (newestMs > 0)
-      meter.gauge(`${STORAGE}_highest_timestamp_in_seconds`, newestMs / 1000, {
+      meter.gauge(`${STORAGE_METRIC_PREFIX}_highest_timestamp_in_seconds`, newestMs / 1000, {
         tenant: this.#labels.tenant,
       });
   }
@@ -136,7 +139,7 @@ export class WriteQueue {
       if (failure !== undefined && isRetried(failure, retriesOn429)) {
         if (this.#closing.signal.aborted) break;
         if (failures === 0) logger.log("warn", "Failed to send batch, retrying", fields);
-        meter.count(`${METRIC}_retried_total`, first.samples, this.#labels);
+        meter.count(`${SAMPLES_METRIC_PREFIX}_retried_total`, first.samples, this.#labels);
         failures++;
         const delayMs = backoffMs({ minMs: backoffMinMs, maxMs: backoffMaxMs }, failures);
         await clock.sleep(delayMs, this.#closing.signal);
@@ -144,12 +147,12 @@ export class WriteQueue {
         if (failure !== undefined) logger.log("error", "samples are dropped", fields);
         else
           meter.gauge(
-            `${STORAGE}_queue_highest_sent_timestamp_seconds`,
+            `${STORAGE_METRIC_PREFIX}_queue_highest_sent_timestamp_seconds`,
             first.atMs / 1000,
             this.#labels,
           );
         meter.count(
-          `${METRIC}${failure === undefined ? "" : "_failed"}_total`,
+          `${SAMPLES_METRIC_PREFIX}${failure === undefined ? "" : "_failed"}_total`,
           first.samples,
           this.#labels,
         );

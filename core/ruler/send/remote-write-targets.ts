@@ -41,7 +41,10 @@ const LEGACY_OVERRIDES: Readonly<Record<string, string>> = {
   "sigv4.role_arn": "ruler_remote_write_sigv4_config.role_arn",
 };
 
-/** Throws BadRequest. */
+/**
+ * Returns the configured clients, or none if remote write is disabled. Throws BadRequest if a
+ * setting is invalid.
+ */
 export function readWriteTargets(config: Config): WriteTarget[] {
   if (
     !config.bool("ruler.remote_write.enabled") ||

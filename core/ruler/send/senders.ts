@@ -35,7 +35,7 @@ export class Senders {
       this.#getQueues(tenant);
   }
 
-  /** Never blocks. */
+  /** Queues the samples and notifications of one evaluation, without waiting for their delivery. */
   dispatch(tenant: Tenant, { notifications, points }: EvaluationResult): void {
     if (this.#isClosed) return;
     const { settings, getTenantSettings, meter, logger } = this.#deps;

@@ -25,7 +25,7 @@ const NAME = /\/(\d{15})-(\d+)-[\da-f]+\.rw1$/;
 const MEMORY_WEIGHT = 16;
 
 export class Spool {
-  /** The oldest first. */
+  /** The unsent requests, oldest first. */
   readonly pending = new Set<SpooledRequest>();
   size = 0;
   samples = 0;

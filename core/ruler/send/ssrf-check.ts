@@ -15,7 +15,7 @@ const METADATA = [
   /^metadata\.(google\.internal|goog)\.?$/,
 ];
 
-/** Accepts a host name, an IPv4 address or an IPv6 address. */
+/** Returns whether a host name, IPv4 address or IPv6 address belongs to a metadata service. */
 export function isMetadata(host: string): boolean {
   const { hostname } = new URL(
     `http://${/^[^[].*:/.test(host) ? `[${host.replace(/%.*/, "")}]` : host}`,
@@ -45,7 +45,10 @@ export async function checkResolved(text: string, resolver: Resolver): Promise<v
     throw new BadRequest(`${hostname} resolves to ${found}, a cloud metadata address`);
 }
 
-/** Entries are `host`, `host:port` and `*.domain`. Without any, all are allowed. */
+/**
+ * Returns whether a URL matches the allow list, whose entries are `host`, `host:port` or
+ * `*.domain`. An empty list allows every URL.
+ */
 export function isAllowed(text: string, allowed: readonly string[]): boolean {
   const { hostname, port, protocol } = new URL(text);
   const names = [hostname, `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`];

@@ -9,12 +9,19 @@ import { nsToMs } from "../../model/time.ts";
 const RELABEL_STRING_KEYS = ["separator", "regex", "target_label", "replacement", "action"];
 
 /** These blocks take effect even when empty, and are then flattened to `true` at their own path. */
-const SWITCHES = ["sigv4", "azuread", "managed_identity", "workload_identity", "sdk", "google_iam"];
+const ENABLED_WHEN_EMPTY = [
+  "sigv4",
+  "azuread",
+  "managed_identity",
+  "workload_identity",
+  "sdk",
+  "google_iam",
+];
 
 export class UntypedBlock {
   /** The block's path, for error messages. */
   readonly path: string;
-  /** By paths such as `basic_auth.username`. */
+  /** The flattened values, keyed by dotted paths such as `basic_auth.username`. */
   readonly values: Item;
 
   /** Later layers override earlier ones. */
@@ -87,7 +94,9 @@ function flatten(block: Item, prefix: string): [string, Value][] {
   return Object.entries(block).flatMap(([key, value]): [string, Value][] => {
     if (isBlock(value) && key !== "endpoint_params") {
       const inside = flatten(value, `${prefix}${key}.`);
-      return inside.length === 0 && SWITCHES.includes(key) ? [[prefix + key, true]] : inside;
+      return inside.length === 0 && ENABLED_WHEN_EMPTY.includes(key)
+        ? [[prefix + key, true]]
+        : inside;
     }
     // A numeric username such as 123456 is still a string.
     return value === "" ? [] : [[prefix + key, typeof value === "number" ? `${value}` : value]];

@@ -17,10 +17,10 @@ import { formatProblems, readRuleFile } from "../rules/parse.ts";
 import { printGroupLists } from "../rules/print.ts";
 import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from "./store.ts";
 
-const NONE: StoredRules = { groups: [], errors: [] };
+const NO_RULES: StoredRules = { groups: [], errors: [] };
 const NAME_BYTES_MAX = 255;
 /** Files left by editors, git and macOS. Reading a backup would keep the old rules running. */
-const LEFTOVER = /~$|^#.*#$|^\.(.*\.sw[a-p]|_.*|DS_Store|gitkeep|gitignore)$/;
+const IGNORED_FILE_NAME = /~$|^#.*#$|^\.(.*\.sw[a-p]|_.*|DS_Store|gitkeep|gitignore)$/;
 
 /** The caller must serialise changes. */
 export class FolderRuleStore implements RuleStore {
@@ -38,7 +38,9 @@ export class FolderRuleStore implements RuleStore {
     if (tenant === undefined) return await this.#readAll();
     if (namespace !== undefined) return await this.#readFile(tenant, validateNamespace(namespace));
     try {
-      const names = (await this.#files.names(tenant)).filter((name) => !LEFTOVER.test(name));
+      const names = (await this.#files.names(tenant)).filter(
+        (name) => !IGNORED_FILE_NAME.test(name),
+      );
       return mergeRules(await mapConcurrent(names, 1, (name) => this.#readFile(tenant, name)));
     } catch (error) {
       return {
@@ -112,7 +114,7 @@ export class FolderRuleStore implements RuleStore {
     };
     try {
       const bytes = await this.#files.read(tenant, namespace);
-      if (bytes === undefined) return NONE;
+      if (bytes === undefined) return NO_RULES;
       const text = decodeTextFile(path, bytes);
       const cached = this.#cache.get(path);
       if (cached?.text === text) return cached.rules;
@@ -137,7 +139,7 @@ function unsupported(operation: string): string {
 /** A requested namespace must be a single file name, even after any further percent-decoding. */
 function validateNamespace(namespace: string): string {
   const fits = utf8Size(namespace) <= NAME_BYTES_MAX;
-  if (fits && LEFTOVER.test(namespace))
+  if (fits && IGNORED_FILE_NAME.test(namespace))
     throw new BadRequest(
       `invalid namespace ${quote(namespace)}: in a folder of rules such a name is skipped as an editor's temporary file`,
     );

@@ -87,7 +87,7 @@ export class SavedAlerts {
 }
 
 export function encodeSaved({ atMs, rules }: SavedGroup): Uint8Array {
-  // JSON has neither NaN nor infinity.
+  // Store values as strings, because JSON cannot represent NaN or infinity.
   const written = rules.map(({ identity, alerts }) => ({
     identity,
     alerts: alerts.map((alert) => ({ ...alert, value: `${alert.value}` })),
@@ -107,8 +107,8 @@ export function decodeSaved(bytes: Uint8Array): SavedGroup {
 }
 
 /**
- * Excludes values and annotations, which change constantly and are recomputed by the next
- * evaluation.
+ * Hashes the alerts to detect whether they need saving. Values and annotations are excluded,
+ * because they change constantly and the next evaluation recomputes them.
  */
 function hashStates(group: SavedGroup | undefined): string {
   if (group === undefined) return "";

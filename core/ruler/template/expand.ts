@@ -42,8 +42,8 @@ const TEXT_MAX = 16_000_000;
 const regex = createRegexCache();
 
 /**
- * Throws TemplateError. `$externalURL` is rejected as in Loki, which may have to read the stored
- * rule.
+ * Checks a template's syntax and throws TemplateError if it is invalid. `$externalURL` is rejected
+ * because Loki rejects it, and stored rules must stay readable by Loki.
  */
 export function checkTemplate(alert: string, text: string): void {
   if (text.includes("{{")) parseSource(alert, VARIABLES.replace("$externalURL := ", "") + text);
@@ -51,11 +51,11 @@ export function checkTemplate(alert: string, text: string): void {
 
 function parseSource(alert: string, text: string): Source {
   const name = `__alert_${alert}`;
-  const has = (word: string) =>
+  const isFunctionDefined = (word: string) =>
     isShortCircuit(word) ||
     Object.hasOwn(FUNCTIONS, word) ||
     ["query", "externalURL", "pathPrefix"].includes(word);
-  return { name, text, trees: parseTemplate(name, text, has) };
+  return { name, text, trees: parseTemplate(name, text, isFunctionDefined) };
 }
 
 /** Aborts a template to run a query. The message is the query text. */

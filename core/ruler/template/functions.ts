@@ -1,4 +1,7 @@
-/** The functions of https://prometheus.io/docs/prometheus/latest/configuration/template_reference/, beside Go's own. */
+/**
+ * The functions available in alert templates: Go's built-ins, and those of
+ * https://prometheus.io/docs/prometheus/latest/configuration/template_reference/.
+ */
 import { compareText } from "../../lib/bytes/text.ts";
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { floatError, parseGoFloat } from "../../lib/go/float.ts";

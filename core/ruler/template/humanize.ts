@@ -1,18 +1,18 @@
 /** The `humanize` functions of Prometheus' template reference. */
 import { sprintf } from "../../lib/template/printf.ts";
 
-/** `60.49k`, `123u` */
+/** Formats a number with an SI prefix, such as `60.49k` or `123u`. */
 export function humanize(value: number): string {
   if (value === 0 || !Number.isFinite(value)) return formatDigits(value);
   return Math.abs(value) >= 1 ? formatLarge(value, 1000, "") : formatSmall(value);
 }
 
-/** `59.07ki` */
+/** Formats a number with a binary prefix, such as `59.07ki`. */
 export function humanize1024(value: number): string {
   return Number.isFinite(value) ? formatLarge(value, 1024, "i") : formatDigits(value);
 }
 
-/** `16h 48m 10s`, `4.2ms` */
+/** Formats seconds as a duration, such as `16h 48m 10s` or `4.2ms`. */
 export function humanizeDuration(seconds: number): string {
   if (!Number.isFinite(seconds)) return formatDigits(seconds);
   const whole = Math.floor(Math.abs(seconds));

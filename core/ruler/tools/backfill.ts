@@ -1,6 +1,6 @@
 /**
- * Evaluates recording rules over the past. A range query returns what evaluations at its steps
- * would have.
+ * Backfills recording rules over a past time range. A range query with the rule's interval as its
+ * step gives the same samples as evaluating the rule at each of those times.
  */
 import { formatV } from "../../lib/go/float.ts";
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
@@ -24,7 +24,7 @@ export interface BackfillRange {
   readonly lastMs: number;
 }
 
-/** The limit per metric, which is buffered in full. */
+/** The maximum number of samples per metric, all of which are held in memory. */
 const POINTS_MAX = 10_000_000;
 
 export function* splitRange(

@@ -21,7 +21,7 @@ export interface LintOptions {
   readonly seen: Map<string, string>;
 }
 
-/** The file must be free of errors. */
+/** Returns the warnings for a rule file, which must have parsed without errors. */
 export function lintRules(
   { groups, places }: RuleFile,
   { intervalMs, path, seen }: LintOptions,
@@ -69,10 +69,10 @@ function* lintRule(rule: Rule, intervalMs: number): Generator<string> {
       yield `label ${name} contains the value, so each new value is a new alert: make it an annotation`;
     if (/\.Lines\b/.test(text)) yield `label ${name}: .Lines is available only in annotations`;
   }
-  const kept = resultLabels(expr);
+  const resultLabelNames = resultLabels(expr);
   const texts = [...rule.labels, ...rule.annotations].map(([, text]) => text).join(" ");
   for (const name of new Set(texts.match(/(?<=\$labels\.)\w+/g))) {
-    if (kept?.includes(name) === false)
+    if (resultLabelNames?.includes(name) === false)
       yield `$labels.${name} is always empty: the expression does not group by it`;
   }
 }

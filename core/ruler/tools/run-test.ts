@@ -1,4 +1,8 @@
-/** Runs a unit test: the groups are evaluated as a server would, from time 0 on and without an offset. */
+/**
+ * Runs a user-written unit test of rules (see test-file.ts). Groups are evaluated as on a server,
+ * at every multiple of their interval from the test's time 0, and the results are compared with the
+ * expected ones.
+ */
 import { Config } from "../../config/config.ts";
 import { printPromDuration } from "../../lib/go/duration.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -136,16 +140,16 @@ function diffSamples(check: Check, got: readonly Sample[]): string | undefined {
 
 function diffAlerts(check: Check, rules: readonly RuleState[]): string | undefined {
   for (const [state, expected] of check.alerts) {
-    const timed = expected
+    const labelsWithExpectedTime = expected
       .filter(({ firedAtMs }) => firedAtMs !== undefined)
       .map(({ labels }) => printWithout(labels, "alertname"));
     const format = ({ labels, annotations, firedAtMs }: ExpectedAlert) => {
-      const named = printWithout(labels, "alertname");
+      const labelText = printWithout(labels, "alertname");
       const since =
-        firedAtMs !== undefined && timed.includes(named)
+        firedAtMs !== undefined && labelsWithExpectedTime.includes(labelText)
           ? ` fired at ${formatTime(firedAtMs)}`
           : "";
-      return `labels ${named} annotations ${printLabels(annotations)}${since}`;
+      return `labels ${labelText} annotations ${printLabels(annotations)}${since}`;
     };
     const got = rules
       .flatMap(({ alerts }) =>

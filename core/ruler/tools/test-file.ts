@@ -182,7 +182,10 @@ function typedKeys<K extends string>(table: Readonly<Record<K, string>>): K[] {
 
 // Parses the `input_streams` of a rule unit test.
 
-/** Times of a test count from here: ranges of the first evaluations must not reach before 1970. */
+/**
+ * The timestamp of a test's time 0. It is not the Unix epoch, because the ranges of the first
+ * evaluations must not reach back before 1970.
+ */
 export const TEST_START_MS = Date.UTC(2000, 0, 1);
 
 const LINES_MAX = 500_000;
@@ -211,7 +214,8 @@ function readLines(
       }
       counts.forEach((count, step) => {
         const time = msToNs(TEST_START_MS + atMs + step * intervalMs);
-        // Equal lines with the same timestamp would be deduplicated.
+        // Space the copies one nanosecond apart, because identical lines with the same timestamp
+        // would be deduplicated.
         for (let earlier = 0n; earlier < count; earlier++)
           lines.push({ labels, line, metadata, time: time - earlier });
       });
@@ -220,7 +224,9 @@ function readLines(
   return lines;
 }
 
-/** promtool's notation: `1+2x3` is `1 3 5 7`, `4x2` is `4 4 4`, `_x3` is three steps of nothing. */
+/**
+ * Expands promtool's series notation: `1+2x3` is `1 3 5 7`, `4x2` is `4 4 4`, and `_x3` is `0 0 0`.
+ */
 function parseCounts(text: string): number[] {
   const counts: number[] = [];
   for (const word of text.trim().split(/\s+/)) {

@@ -6,7 +6,7 @@
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageInit, MessageOf } from "../../../cluster/rpc/message.ts";
 import {
-  ALIVE_MS,
+  KEEPALIVE_INTERVAL_MS,
   MESSAGE_BYTES,
   type SNAPSHOT_REQUEST,
   type SNAPSHOT_RESPONSE,
@@ -150,7 +150,7 @@ async function* respond(
 /** Inserts empty responses while the next one is not ready. */
 async function* withKeepalives(responses: AsyncGenerator<Response>, clock: Clock) {
   for (let next = responses.next(); ; ) {
-    const ready = await waitAtMost({ clock, ms: ALIVE_MS }, next);
+    const ready = await waitAtMost({ clock, ms: KEEPALIVE_INTERVAL_MS }, next);
     if (ready?.done) return;
     yield ready?.value ?? {};
     if (ready !== undefined) next = responses.next();
