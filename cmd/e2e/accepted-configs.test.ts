@@ -8,17 +8,20 @@ import { basename, join, resolve } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-const FILES = resolve(import.meta.dirname, "../../fixtures/serving");
+const FIXTURE_DIR = resolve(import.meta.dirname, "../../fixtures/serving");
 
 /** Starts and stops a server, and returns its log. */
 async function captureLog(file: string, ...flags: string[]): Promise<string> {
   return await inFolder(async (cwd) => {
-    const server = await startServer([`-config.file=${join(FILES, file)}`, ...flags], { cwd });
+    const server = await startServer([`-config.file=${join(FIXTURE_DIR, file)}`, ...flags], {
+      cwd,
+    });
     assert.equal(await server.stop(), 0);
     return server.log();
   });
 }
 
+/** Defines a test that starts a server with the fixture `file` and expects a matching log line. */
 function testStarts(file: string, expected: RegExp, ...flags: string[]): void {
   test(`${file} starts`, async () => assert.match(await captureLog(file, ...flags), expected));
 }
@@ -30,12 +33,12 @@ testStarts(
   /msg="limits_config\.retention_period 720h deletes nothing: compactor\.retention_enabled is false"/,
 );
 
-test("every file with a key that Loki does not document is valid", async () => {
-  const names = readdirSync(join(FILES, "hidden-config-keys"));
+test("-verify-config accepts the keys that Loki supports but does not document", async () => {
+  const names = readdirSync(join(FIXTURE_DIR, "hidden-config-keys"));
   assert.ok(names.length > 15);
   await Promise.all(
     names.map(async (name) => {
-      const file = join(FILES, "hidden-config-keys", name);
+      const file = join(FIXTURE_DIR, "hidden-config-keys", name);
       const { code, stderr } = await lokits(["serve", `-config.file=${file}`, "-verify-config"]);
       assert.equal(code, 0, `${basename(name)}: ${stderr}`);
     }),
@@ -63,7 +66,7 @@ test("Logs Drilldown labels and patterns are on without a configuration file, an
     const all = "app detected_level service_name, patterns";
     assert.equal(await listFeatures(), all);
     assert.equal(await listFeatures(), all);
-    const file = `-config.file=${join(FILES, "retention-silent/config.yaml")}`;
+    const file = `-config.file=${join(FIXTURE_DIR, "retention-silent/config.yaml")}`;
     assert.equal(await listFeatures(file), "app");
     assert.equal(await listFeatures(file, "-compatibility=3"), all);
   });

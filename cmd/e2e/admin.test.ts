@@ -65,7 +65,7 @@ testWithServer("a single process is the only member of its rings", [], async (se
 });
 
 testWithServer(
-  "a ring says what the configuration says of it",
+  "the ring pages show the configured instance ID, address, zone and token count",
   [
     ...[
       "-ingester.lifecycler.ID=me",
@@ -89,7 +89,7 @@ testWithServer(
 );
 
 testWithServer(
-  "the modules and the build are told as Loki's",
+  "/services and the build information use Loki's names and formats",
   ["-pattern-ingester.enabled"],
   async (server) => {
     const names = [
@@ -110,17 +110,18 @@ testWithServer(
   },
 );
 
-const PREPARE = "/ingester/prepare_shutdown";
+const PREPARE_SHUTDOWN_PATH = "/ingester/prepare_shutdown";
 
 test("prepare_shutdown survives a kill, flushes at the next stop and is then cleared", async () => {
   await inFolder(async (cwd) => {
     const marker = join(cwd, "marker/shutdown-requested.txt");
     const args = ["-ingester.shutdown-marker-path=marker", "-ingester.flush-on-shutdown=false"];
     const first = await startServer(args, { cwd });
-    const send = async (method: string) => (await fetch(first.url + PREPARE, { method })).status;
-    assert.deepEqual(await get(first, PREPARE), { status: 200, text: "unset" });
+    const send = async (method: string) =>
+      (await fetch(first.url + PREPARE_SHUTDOWN_PATH, { method })).status;
+    assert.deepEqual(await get(first, PREPARE_SHUTDOWN_PATH), { status: 200, text: "unset" });
     assert.equal(await send("POST"), 204);
-    assert.deepEqual(await get(first, PREPARE), { status: 200, text: "set" });
+    assert.deepEqual(await get(first, PREPARE_SHUTDOWN_PATH), { status: 200, text: "set" });
     assert.equal(await send("DELETE"), 204);
     assert.equal(existsSync(marker), false);
     assert.equal(await send("DELETE"), 204);
@@ -130,7 +131,7 @@ test("prepare_shutdown survives a kill, flushes at the next stop and is then cle
     assert.ok(existsSync(marker));
 
     const second = await startServer(args, { cwd });
-    assert.equal((await get(second, PREPARE)).text, "set");
+    assert.equal((await get(second, PREPARE_SHUTDOWN_PATH)).text, "set");
     assert.match((await get(second, "/metrics")).text, /^loki_ingester_shutdown_marker 1$/m);
     assert.equal(await second.stop(), 0);
     assert.equal(existsSync(marker), false);
@@ -145,7 +146,7 @@ test("the shutdown marker survives flush=false and is removed by flush=true", as
     const marker = join(cwd, "lokits-data/shutdown-requested.txt");
     const removesMarker = async (flush: boolean) => {
       const server = await startServer([], { cwd });
-      await fetch(server.url + PREPARE, { method: "POST" });
+      await fetch(server.url + PREPARE_SHUTDOWN_PATH, { method: "POST" });
       const path = `/ingester/shutdown?terminate=false&flush=${flush}`;
       assert.equal((await fetch(server.url + path, { method: "POST" })).status, 204);
       assert.equal(await server.stop(), 0);
@@ -160,13 +161,13 @@ test("without a shutdown marker, lines stay in the WAL", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
     await pushLines(server.url, { app: "a" }, [[now(), "kept"]]);
-    assert.equal((await get(server, PREPARE)).text, "unset");
+    assert.equal((await get(server, PREPARE_SHUTDOWN_PATH)).text, "unset");
     assert.equal(await server.stop(), 0);
     assert.equal(existsSync(join(cwd, "lokits-data/chunks/fake")), false);
   });
 });
 
-test("-list-targets prints the targets and what they stand for, and starts nothing", async () => {
+test("-list-targets prints each target with its modules and does not start the server", async () => {
   await inFolder(async (cwd) => {
     const { code, stdout } = await lokits(["serve", "-list-targets"], { cwd });
     assert.equal(code, 0);

@@ -24,7 +24,7 @@ const TOKEN = "token-".padEnd(40, "x");
 const hash = await Bun.password.hash(PASSWORD, { algorithm: "bcrypt", cost: 4 });
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 
-const AUTH = `querier: {multi_tenant_queries_enabled: true}
+const AUTH_CONFIG = `querier: {multi_tenant_queries_enabled: true}
 auth:
   failures_max: 5
   users:
@@ -35,7 +35,7 @@ auth:
 `;
 
 test("passwords and tokens authenticate pushes, queries and tails", async () => {
-  await withServer({ more: AUTH }, async ({ url, log }) => {
+  await withServer({ more: AUTH_CONFIG }, async ({ url, log }) => {
     const pushStatus = async (authorization?: string, tenant?: string) =>
       (await sendPush(url, "kept line", { authorization, tenant })).status;
     assert.equal(await pushStatus(), 401);
@@ -58,17 +58,17 @@ test("passwords and tokens authenticate pushes, queries and tails", async () => 
     assert.equal(await readFirstTailFrame(url, { authorization: anna, tenant: "other" }), "closed");
 
     const statuses: number[] = [];
-    for (let time = 0; time < 7; time++)
-      statuses.push(await pushStatus(basic("anna", `wrong ${time}`)));
+    for (let attempt = 0; attempt < 7; attempt++)
+      statuses.push(await pushStatus(basic("anna", `wrong ${attempt}`)));
     assert.equal(statuses.at(-1), 429);
     assert.equal(await pushStatus(anna), 204);
     assert.doesNotMatch(log(), new RegExp(`wrong \\d|${PASSWORD}|${TOKEN}|${btoa(PASSWORD)}`));
-    await until("the refusal to be told", () => /sign-in refused/.test(log()));
+    await until("the rejection is logged", () => /sign-in refused/.test(log()));
   });
 });
 
 test("all invalid credentials get the same 401, and /ready and /metrics stay open", async () => {
-  const auth = AUTH.replace("failures_max: 5", "failures_max: 0");
+  const auth = AUTH_CONFIG.replace("failures_max: 5", "failures_max: 0");
   await withServer({ more: auth }, async ({ url, log }) => {
     const wrong = [
       basic("anna", ""),
@@ -116,8 +116,8 @@ async function rawStatus(url: string, line: string): Promise<number> {
   return Number(/^HTTP\/1.1 (\d+)/.exec(response)?.[1]);
 }
 
-test("no spelling of a path bypasses authentication", async () => {
-  const auth = AUTH.replace("failures_max: 5", "failures_max: 0\n  open_paths: [/ready]");
+test("encoded and non-canonical paths do not bypass authentication", async () => {
+  const auth = AUTH_CONFIG.replace("failures_max: 5", "failures_max: 0\n  open_paths: [/ready]");
   await withServer({ more: auth }, async ({ url }) => {
     assert.equal(await rawStatus(url, "GET /ready"), 200);
     const paths = [
@@ -127,7 +127,7 @@ test("no spelling of a path bypasses authentication", async () => {
       "/loki/api/v1/query?query=1",
       "/flush",
     ];
-    const spellings = paths.flatMap((path) => [
+    const pathVariants = paths.flatMap((path) => [
       path,
       `/${path}`,
       `${path}/`,
@@ -145,21 +145,21 @@ test("no spelling of a path bypasses authentication", async () => {
       `http://localhost${path}`,
       `http://localhost/ready/..${path}`,
     ]);
-    const open: string[] = [];
-    for (const path of spellings) {
+    const unprotected: string[] = [];
+    for (const path of pathVariants) {
       for (const method of ["GET", "POST", "HEAD", "OPTIONS", "DELETE", "PUT"]) {
         const status = await rawStatus(url, `${method} ${path}`);
-        if (!(status >= 400 && status < 500)) open.push(`${method} ${path}: ${status}`);
+        if (!(status >= 400 && status < 500)) unprotected.push(`${method} ${path}: ${status}`);
       }
     }
-    assert.deepEqual(open, []);
+    assert.deepEqual(unprotected, []);
     const authorization = bearer(TOKEN);
     assert.equal((await sendRequest(`${url}/metrics`, { authorization })).status, 200);
   });
 });
 
 test("admin routes require the admin permission for all tenants", async () => {
-  await withServer({ more: AUTH }, async ({ url }) => {
+  await withServer({ more: AUTH_CONFIG }, async ({ url }) => {
     const status = async (path: string, method: string, authorization?: string) =>
       (await sendRequest(`${url}/${path}`, { method, authorization })).status;
     const anna = basic("anna", PASSWORD);
@@ -180,14 +180,14 @@ test("admin routes require the admin permission for all tenants", async () => {
 
 test("the caller needs permission for every tenant in a request", async () => {
   const tokens = { one: "1".repeat(40), both: "2".repeat(40), all: "*".repeat(40) };
-  const more = `querier: {multi_tenant_queries_enabled: true}
+  const extraConfig = `querier: {multi_tenant_queries_enabled: true}
 auth:
   tokens:
     - {sha256: ${sha256(tokens.one)}, read: [one], write: [one]}
     - {sha256: ${sha256(tokens.both)}, read: [one, two], write: [two]}
     - {sha256: ${sha256(tokens.all)}, read: ['*'], write: ['*']}
 `;
-  await withServer({ more }, async ({ url }) => {
+  await withServer({ more: extraConfig }, async ({ url }) => {
     for (const tenant of ["one", "two", "three"]) {
       const authorization = bearer(tokens.all);
       assert.equal(
@@ -230,13 +230,13 @@ auth:
 });
 
 test("from another address the routes of operators are closed until the configuration opens them", async (t) => {
-  const [outside] = Object.values(networkInterfaces())
+  const [externalInterface] = Object.values(networkInterfaces())
     .flat()
     .filter((nic) => nic?.family === "IPv4" && !nic.internal);
-  if (outside === undefined) return t.skip("this machine has no address but loopback");
+  if (externalInterface === undefined) return t.skip("this machine has no address but loopback");
   const server = "http_listen_address: 0.0.0.0";
   await withServer({ server, more: "auth_enabled: false\n" }, async ({ url }) => {
-    const externalUrl = url.replace("127.0.0.1", outside.address);
+    const externalUrl = url.replace("127.0.0.1", externalInterface.address);
     for (const route of ["/flush", "/config", "/ingester/prepare_shutdown"]) {
       const { status, text } = await sendRequest(externalUrl + route);
       assert.equal(status, 403, route);

@@ -1,4 +1,7 @@
-/** Tests boltdb-shipper as a past period before TSDB, and as the active index. */
+/**
+ * End-to-end tests of the boltdb-shipper index, both as the active index and as an older schema
+ * period that is followed by TSDB.
+ */
 import assert from "node:assert/strict";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -7,20 +10,26 @@ import { gunzipSync } from "node:zlib";
 import { bbolt, WITHOUT_BBOLT } from "../../scripts/integration/bbolt.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-const PAST = resolve(import.meta.dirname, "../../fixtures/serving/boltdb-past-period/config.yaml");
+const MIXED_CONFIG_PATH = resolve(
+  import.meta.dirname,
+  "../../fixtures/serving/boltdb-past-period/config.yaml",
+);
 const EXTRA_CONFIG = `
 limits_config: {reject_old_samples: false, max_query_length: 0}
 ingester: {wal: {flush_on_shutdown: true}}
 `;
-/** The first configuration ends with a TSDB period; the second omits it. */
-const MIXED_CONFIG = await readFile(PAST, "utf8");
+/**
+ * MIXED_CONFIG has a boltdb-shipper period followed by a TSDB period. BOLT_CONFIG has only the
+ * boltdb-shipper period.
+ */
+const MIXED_CONFIG = await readFile(MIXED_CONFIG_PATH, "utf8");
 const BOLT_CONFIG = MIXED_CONFIG.replace(/^.*from: 2024.*\n?/m, "").trimEnd();
 
-const NS = 1_000_000n;
+const NS_PER_MS = 1_000_000n;
 const OLD_MS = Date.UTC(2023, 5, 1, 23, 59);
 
-/** Files of index tables below the folder of chunks. */
-async function indexFiles(cwd: string): Promise<string[]> {
+/** Lists the stored index files, sorted, as paths relative to the index directory. */
+async function listIndexFiles(cwd: string): Promise<string[]> {
   const folder = join(cwd, "scratch/chunks/index");
   const files = await readdir(folder, { recursive: true, withFileTypes: true });
   return files
@@ -48,15 +57,15 @@ test("an active boltdb-shipper index supports writes, restarts, compaction and r
     for (const line of ["first", "second"]) {
       const server = await startServer(["-config.file=today.yaml"], { cwd });
       assert.equal(server.log().split("to move on add this period").length, 2);
-      await pushLines(server.url, { app: line, team: 'a"b' }, [[BigInt(nowMs) * NS, line]]);
+      await pushLines(server.url, { app: line, team: 'a"b' }, [[BigInt(nowMs) * NS_PER_MS, line]]);
       await server.stop();
     }
-    const files = await indexFiles(cwd);
+    const files = await listIndexFiles(cwd);
     assert.equal(files.length, 2);
     for (const file of files) assert.match(file, /^index_\d{5}\/.+-\d{19}-\d{10}\.gz$/);
     const compacted = await lokits(["compact", "--config.file", "today.yaml"], { cwd });
     assert.equal(compacted.code, 0, compacted.stderr);
-    assert.match((await indexFiles(cwd)).join(), /^index_\d{5}\/fake\/compactor-\d{10}\.gz$/);
+    assert.match((await listIndexFiles(cwd)).join(), /^index_\d{5}\/fake\/compactor-\d{10}\.gz$/);
 
     const server = await startServer(["-config.file=today.yaml"], { cwd });
     assert.deepEqual(await queryLines(server.url, start!, end!), ["first", "second"]);
@@ -67,7 +76,7 @@ test("an active boltdb-shipper index supports writes, restarts, compaction and r
     const retention = `
 compactor: {retention_enabled: true, retention_confirm: true, delete_request_store: filesystem}
 limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, period: 24h}]}`;
-    await pushOld(cwd);
+    await pushOldLines(cwd);
     await writeFile(join(cwd, "keep.yaml"), BOLT_CONFIG + retention);
     const expired = await lokits(["compact", "--config.file", "keep.yaml"], { cwd });
     assert.equal(expired.code, 0, expired.stderr);
@@ -90,13 +99,13 @@ limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, peri
 });
 
 /** Pushes old lines on both sides of midnight. */
-async function pushOld(cwd: string): Promise<void> {
+async function pushOldLines(cwd: string): Promise<void> {
   const server = await startServer(["-config.file=today.yaml"], { cwd });
   await pushLines(server.url, { app: "first" }, [
-    [BigInt(OLD_MS) * NS, "old first"],
-    [BigInt(OLD_MS + 120_000) * NS, "after midnight"],
+    [BigInt(OLD_MS) * NS_PER_MS, "old first"],
+    [BigInt(OLD_MS + 120_000) * NS_PER_MS, "after midnight"],
   ]);
-  await pushLines(server.url, { app: "second" }, [[BigInt(OLD_MS) * NS, "old second"]]);
+  await pushLines(server.url, { app: "second" }, [[BigInt(OLD_MS) * NS_PER_MS, "old second"]]);
   await server.stop();
 }
 
@@ -105,13 +114,13 @@ test("queries span boltdb-shipper and TSDB periods, with or without a configurat
     await writeFile(join(cwd, "past.yaml"), MIXED_CONFIG + EXTRA_CONFIG);
     const server = await startServer(["-config.file=past.yaml"], { cwd });
     assert.ok(!/cannot be read|to move on/.test(server.log()));
-    const borderMs = Date.UTC(2024, 0, 1);
+    const periodBoundaryMs = Date.UTC(2024, 0, 1);
     await pushLines(server.url, { app: "a" }, [
-      [BigInt(borderMs - 60_000) * NS, "before"],
-      [BigInt(borderMs + 60_000) * NS, "after"],
+      [BigInt(periodBoundaryMs - 60_000) * NS_PER_MS, "before"],
+      [BigInt(periodBoundaryMs + 60_000) * NS_PER_MS, "after"],
     ]);
     await server.stop();
-    const files = await indexFiles(cwd);
+    const files = await listIndexFiles(cwd);
     assert.match(files.join(" "), /^index_19722\/\S+-\d{10}\.gz index_19723\/\S+\.tsdb\.gz$/);
     const restarted = await startServer(["-config.file=past.yaml"], { cwd });
     const time = ["2023-12-31T00:00:00Z", "2024-01-02T00:00:00Z"] as const;
@@ -123,13 +132,13 @@ test("queries span boltdb-shipper and TSDB periods, with or without a configurat
   });
 });
 
-test("bbolt finds nothing wrong with the index files of a server", {
+test("the index files that the server writes pass `bbolt check`", {
   skip: WITHOUT_BBOLT,
 }, async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
-    await pushOld(cwd);
-    const files = await indexFiles(cwd);
+    await pushOldLines(cwd);
+    const files = await listIndexFiles(cwd);
     assert.equal(files.length, 2);
     for (const file of files) {
       const compressed = await readFile(join(cwd, "scratch/chunks/index", file));

@@ -46,7 +46,7 @@ async function queryLines(url: string, query: string): Promise<string[]> {
   return stdout.trimEnd().split("\n");
 }
 
-const five = (text: (index: number) => string) =>
+const buildFiveLines = (text: (index: number) => string) =>
   Array.from({ length: 5 }, (_, index) => text(index));
 
 /** Copies a fixture and fills in its placeholders. */
@@ -68,7 +68,7 @@ test("python-logging-loki pushes lines and labels", {
 }, async () => {
   await withRunningServer(async ({ url }) => {
     await run(PYTHON, [join(CLIENTS, "loki_handler.py"), url]);
-    const expected = five((index) => `python line ${index} ünïcode`);
+    const expected = buildFiveLines((index) => `python line ${index} ünïcode`);
     assert.deepEqual((await queryLines(url, '{app="python"}')).sort(), expected);
     assert.equal((await queryLines(url, '{app="python", step="1", logger="orders"}')).length, 2);
   });
@@ -82,26 +82,26 @@ test("OpenTelemetry's Python SDK pushes lines and attributes", {
 }, async () => {
   await withRunningServer(async ({ url }) => {
     await run(PYTHON, [join(CLIENTS, "otel_logs.py"), url]);
-    const expected = five((index) => `otel line ${index}`);
+    const expected = buildFiveLines((index) => `otel line ${index}`);
     assert.deepEqual((await queryLines(url, '{service_name="otel-python"}')).sort(), expected);
-    const one =
+    const filteredQuery =
       '{service_name="otel-python"} | order_id="3" | process_owner="ci" | severity_text="WARN"';
-    assert.deepEqual(await queryLines(url, one), ["otel line 3"]);
+    assert.deepEqual(await queryLines(url, filteredQuery), ["otel line 3"]);
   });
 });
 
 const JARS = join(homedir(), ".cache/lokits/logback");
-const noJars = existsSync(JARS) ? false : `no jars in ${JARS} (.ci/run fetches them)`;
+const skipWithoutJars = existsSync(JARS) ? false : `no jars in ${JARS} (.ci/run fetches them)`;
 
 test("loki-logback-appender pushes JSON and protobuf", {
-  skip: skipIfMissing("java", "javac") || noJars,
+  skip: skipIfMissing("java", "javac") || skipWithoutJars,
 }, async () => {
   await withRunningServer(async ({ url }, folder) => {
     const logback = join(CLIENTS, "logback");
     await run("javac", ["-cp", `${JARS}/*`, "-d", folder, join(logback, "Main.java")]);
     const config = `-Dlogback.configurationFile=${join(logback, "logback.xml")}`;
     await run("java", [`-Dloki.url=${url}`, config, "-cp", `${JARS}/*:${folder}`, "Main"]);
-    const expected = five((index) => `logback line ${index}`);
+    const expected = buildFiveLines((index) => `logback line ${index}`);
     for (const form of ["json", "proto"]) {
       const query = `{app="logback", form="${form}", level="INFO"} |= "logback line"`;
       assert.deepEqual(await queryLines(url, query), expected, form);
@@ -154,7 +154,7 @@ test("Prometheus scrapes the server, and promtool accepts its metrics", {
     const page = join(folder, "metrics.txt");
     await writeFile(page, await (await fetch(`${url}/metrics`)).text());
     await run("sh", ["-c", `promtool check metrics < ${page} > ${page}.problems 2>&1 || true`]);
-    assert.deepEqual(ownProblems(await readFile(`${page}.problems`, "utf8")), []);
+    assert.deepEqual(filterPromtoolFindings(await readFile(`${page}.problems`, "utf8")), []);
     const config = await renderFixture("prometheus.yml", folder, { TARGET: new URL(url).host });
     const port = await freePort();
     const data = join(folder, "prometheus");
@@ -180,10 +180,13 @@ test("Prometheus scrapes the server, and promtool accepts its metrics", {
   });
 });
 
-/** promtool also dislikes names that Loki itself has and dashboards ask for; those are not ours to change. */
-function ownProblems(text: string): string[] {
+/**
+ * Returns promtool's findings, except its style advice on metrics inherited from Loki. Dashboards
+ * depend on those names, so they cannot change.
+ */
+function filterPromtoolFindings(text: string): string[] {
   const lines = text.split("\n").filter((line) => line.trim() !== "");
-  const isLokis =
+  const inheritedMetricAdvice =
     /^(loki|cortex|logql|go|process)_\w+ (no help text|metric names should|counter metrics should|non-counter metrics should|non-histogram|use base unit)/;
-  return lines.filter((line) => !isLokis.test(line));
+  return lines.filter((line) => !inheritedMetricAdvice.test(line));
 }

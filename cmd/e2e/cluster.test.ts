@@ -18,7 +18,10 @@ import { inFolder, lokits } from "../testing/process.ts";
 
 const LIMITS = { limits_config: { reject_old_samples: false, split_queries_by_interval: "15m" } };
 
-/** Pushes to the first role and queries the last, then runs `extraChecks`. */
+/**
+ * Starts a cluster, pushes lines to the first process in `roles` and asserts that the last process
+ * returns them. Then runs `extraChecks`.
+ */
 async function assertRoundTrip(
   options: Omit<ClusterOptions, "settings"> & { readonly settings?: Settings },
   extraChecks = async (_: TestCluster) => {},
@@ -75,8 +78,8 @@ async function assertRoundTrip(
     );
     assert.equal(total, lines.length);
     assert.deepEqual(await getData("label/stream/values", {}), ["stdout"]);
-    const wrong = await fetch(`${reader}/loki/api/v1/query_range?query={`);
-    assert.equal(wrong.status, 400);
+    const invalidQueryResponse = await fetch(`${reader}/loki/api/v1/query_range?query={`);
+    assert.equal(invalidQueryResponse.status, 400);
     await extraChecks(cluster);
   } finally {
     await cluster.stop("SIGKILL");
@@ -131,11 +134,11 @@ test("write, backend and read use mutual TLS and reject clients without a certif
         assert.match(await metrics("read"), /^loki_cache_fetched_keys\{.*\} [1-9]/m);
         const port = Number(new URL(cluster.url("write")).port);
         const sizes = { receiveBytesMax: 1000, sendBytesMax: 1000 };
-        const guest = new GrpcDialer({ ...sizes, tls: { skipVerify: true } }).connect(
+        const clientWithoutCert = new GrpcDialer({ ...sizes, tls: { skipVerify: true } }).connect(
           `127.0.0.1:${port + 1}`,
         );
-        await assert.rejects(call(guest, HEALTH.check, {}), { name: "Unavailable" });
-        guest.close();
+        await assert.rejects(call(clientWithoutCert, HEALTH.check, {}), { name: "Unavailable" });
+        clientWithoutCert.close();
         assert.equal((await lokits(["ring", "--join", `127.0.0.1:${port + 2}`])).code, 1);
       },
     );

@@ -1,4 +1,4 @@
-/** Delete requests for lines that are still in an ingester's memory or WAL. */
+/** End-to-end tests of delete requests for lines that are still in an ingester's memory or WAL. */
 import assert from "node:assert/strict";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,9 +16,13 @@ import { cacheGeneration, openRemoteDeletes } from "../server/compactor/remote-d
 import { type AppSettings, loadSettings } from "../server/config.ts";
 import { inFolder, pushLines, startServer } from "../testing/process.ts";
 
-const LOGGED_MS = Date.now() - 600_000;
+const FIRST_LINE_MS = Date.now() - 600_000;
 
-/** Without a working directory the server reads requests from the bucket, where the test can add one that is due. */
+/**
+ * Writes the server configuration and returns helpers for delete requests. The compactor has no
+ * working directory, so it reads delete requests from the bucket. That lets a test add a request
+ * whose cancellation period has already passed.
+ */
 async function setUp(cwd: string) {
   await writeFile(
     `${cwd}/loki.yaml`,
@@ -51,9 +55,9 @@ compactor: {working_directory: "", retention_enabled: true, delete_request_store
         id,
         part: 0,
         query: `{app="${app}"} |= "password"`,
-        startMs: LOGGED_MS,
-        endMs: LOGGED_MS + 1000,
-        createdMs: LOGGED_MS + 1000,
+        startMs: FIRST_LINE_MS,
+        endMs: FIRST_LINE_MS + 1000,
+        createdMs: FIRST_LINE_MS + 1000,
         status: "received",
       },
     ]);
@@ -61,12 +65,12 @@ compactor: {working_directory: "", retention_enabled: true, delete_request_store
 }
 
 function push(url: string, app: string): Promise<void> {
-  const line = (at: number) =>
-    at < 50 ? "this one stays" : "login with the password swordfish failed";
+  const line = (index: number) =>
+    index < 50 ? "this one stays" : "login with the password swordfish failed";
   return pushLines(
     url,
     { app },
-    Array.from({ length: 100 }, (_, at) => [msToNs(LOGGED_MS + at), line(at)]),
+    Array.from({ length: 100 }, (_, index) => [msToNs(FIRST_LINE_MS + index), line(index)]),
   );
 }
 
@@ -105,7 +109,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
       await push(server.url, "memory");
       assert.match(await patterns("memory"), /swordfish/);
       await request("00000003", "memory");
-      await until("all are processed", async () =>
+      await until("all delete requests are processed", async () =>
         (await requests.list()).every(({ receipt }) => receipt),
       );
       assert.deepEqual(
@@ -121,7 +125,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
 
       await push(server.url, "pending");
       await fetch(
-        `${server.url}/loki/api/v1/delete?query={app="pending"}&start=${Math.floor(LOGGED_MS / 1000)}`,
+        `${server.url}/loki/api/v1/delete?query={app="pending"}&start=${Math.floor(FIRST_LINE_MS / 1000)}`,
         { method: "POST" },
       );
       assert.match(await patterns("pending"), /"data":\[\]/);
@@ -131,7 +135,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
   });
 });
 
-test("without a compactor address, frontend and querier agree on a cache generation that follows requests", async () => {
+test("without a compactor address, frontend and querier compute the same cache generation, which changes with each delete request", async () => {
   await inFolder(async (cwd) => {
     const { request, settings } = await setUp(cwd);
     const metrics = new Metrics();

@@ -18,7 +18,7 @@ compactor: {working_directory: ./data/compactor, retention_enabled: true, delete
 
 const nowSeconds = () => Math.floor(Date.now() / 1000);
 
-test("a delete applies immediately, survives a kill and disk loss, holds without a server, and can be cancelled", async () => {
+test("a delete applies immediately, survives a kill and disk loss, also applies to direct store queries, and can be cancelled", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "loki.yaml"), CONFIG);
     const start = () => startServer(["-config.file=loki.yaml"], { cwd });
@@ -29,8 +29,8 @@ test("a delete applies immediately, survives a kill and disk loss, holds without
       return found.stdout;
     };
     const first = await start();
-    const at = nowSeconds() - 60;
-    const time = BigInt(at) * 1_000_000_000n;
+    const lineSeconds = nowSeconds() - 60;
+    const time = BigInt(lineSeconds) * 1_000_000_000n;
     await pushLines(first.url, { app: "a" }, [
       [time, "one"],
       [time + 1n, "secret"],
@@ -38,7 +38,7 @@ test("a delete applies immediately, survives a kill and disk loss, holds without
     ]);
     const deleteParams = new URLSearchParams({
       query: '{app="a"} |= "secret"',
-      start: `${at - 1}`,
+      start: `${lineSeconds - 1}`,
     });
     const created = await fetch(`${first.url}/loki/api/v1/delete?${deleteParams}`, {
       method: "POST",
@@ -71,9 +71,9 @@ test("an unreadable delete request causes a query warning, or an error in strict
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "loki.yaml"), CONFIG);
     const first = await startServer(["-config.file=loki.yaml"], { cwd });
-    const at = nowSeconds() - 60;
-    await pushLines(first.url, { app: "a" }, [[BigInt(at) * 1_000_000_000n, "secret"]]);
-    const deleteParams = new URLSearchParams({ query: '{app="a"}', start: `${at - 1}` });
+    const lineSeconds = nowSeconds() - 60;
+    await pushLines(first.url, { app: "a" }, [[BigInt(lineSeconds) * 1_000_000_000n, "secret"]]);
+    const deleteParams = new URLSearchParams({ query: '{app="a"}', start: `${lineSeconds - 1}` });
     await fetch(`${first.url}/loki/api/v1/delete?${deleteParams}`, { method: "POST" });
     await first.stop();
 
@@ -81,17 +81,17 @@ test("an unreadable delete request causes a query warning, or an error in strict
     const [id] = await readdir(folder);
     const file = join(folder, id!, "request.json");
     const intact = await readFile(file, "utf8");
-    const restartAndQuery = async (more = "") => {
+    const restartAndQuery = async (extraParams = "") => {
       // Simulate a new node, which reads delete requests from the bucket.
       await rm(join(cwd, "data/compactor"), { recursive: true, force: true });
       const server = await startServer(["-config.file=loki.yaml"], { cwd });
-      const query = `query_range?query=%7Bapp%3D%22a%22%7D&start=${at - 1}${more}`;
+      const query = `query_range?query=%7Bapp%3D%22a%22%7D&start=${lineSeconds - 1}${extraParams}`;
       const response = await fetch(`${server.url}/loki/api/v1/${query}`);
       const text = await response.text();
       await server.stop();
       return { status: response.status, text };
     };
-    for (const [body, why] of [
+    for (const [body, expectedReason] of [
       ["", "0 characters of invalid JSON"],
       [intact.replace('app=\\"a\\"', 'app=\\"b\\"'), "its checksum is"],
       [
@@ -108,7 +108,7 @@ test("an unreadable delete request causes a query warning, or an error in strict
         String(warnings),
         /^the result may include deleted lines, a request cannot be read: lokits\/deletes/,
       );
-      assert.ok(String(warnings).includes(why), String(warnings));
+      assert.ok(String(warnings).includes(expectedReason), String(warnings));
     }
     assert.equal((await restartAndQuery("&strict=true")).status, 500);
     await writeFile(file, intact);

@@ -1,4 +1,8 @@
-/** Configurations and commands that worked in the first release, which had neither rings nor a ruler. */
+/**
+ * Tests that configurations from the first lokits release still work. That release had neither
+ * rings nor a ruler, so unusable ring or ruler settings must not prevent a single process from
+ * starting.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";

@@ -18,7 +18,7 @@ const NGINX_FILE = new URL("../../docs/examples/nginx.conf", import.meta.url);
 const skip = spawnSync("nginx", ["-v"]).error === undefined ? false : "there is no nginx";
 
 /** Starts a stub that echoes its name and the request. */
-function startRole(name: string) {
+function startStubRole(name: string) {
   return Bun.serve<string>({
     port: 0,
     hostname: "127.0.0.1",
@@ -41,14 +41,17 @@ function startRole(name: string) {
   });
 }
 
-const roles = new Map<string, ReturnType<typeof startRole>>();
+const roles = new Map<string, ReturnType<typeof startStubRole>>();
 before(() => {
-  for (const name of ROLES) roles.set(name, startRole(name));
+  for (const name of ROLES) roles.set(name, startStubRole(name));
 });
 after(async () => {
   for (const role of roles.values()) await role.stop(true);
 });
 
+/**
+ * Starts the lokits gateway and nginx in front of the stub roles, and passes both URLs to `run`.
+ */
 async function withBothGateways(
   run: (urls: readonly [ours: string, nginx: string]) => Promise<void>,
 ) {

@@ -1,4 +1,4 @@
-/** Tests `lokits serve -health` as a container health check runs it. */
+/** Tests `lokits serve -health`, the command that container health checks run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -10,7 +10,7 @@ import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { withServer } from "../testing/auth-server.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
-async function health(flags: readonly string[], cwd: string): Promise<[number, string]> {
+async function runHealthCheck(flags: readonly string[], cwd: string): Promise<[number, string]> {
   const { code, stdout, stderr } = await lokits(["serve", "-health", ...flags], { cwd });
   return [code, (stdout + stderr).trim()];
 }
@@ -22,20 +22,26 @@ test("-health passes for a ready server and fails for a stopping or stopped one"
     const { port } = new URL(server.url);
     const serverFlags = [prefix, `-server.http-listen-port=${port}`];
     const urlFor = (path: string) => `http://localhost:${port}${path}`;
-    assert.deepEqual(await health(serverFlags, cwd), [0, "lokits is healthy"]);
-    assert.deepEqual(await health([`-health.url=${urlFor("/logs/ready")}`], cwd), [
+    assert.deepEqual(await runHealthCheck(serverFlags, cwd), [0, "lokits is healthy"]);
+    assert.deepEqual(await runHealthCheck([`-health.url=${urlFor("/logs/ready")}`], cwd), [
       0,
       "lokits is healthy",
     ]);
-    const [code, text] = await health([`-health.url=${urlFor("/ready")}`], cwd);
+    const [code, text] = await runHealthCheck([`-health.url=${urlFor("/ready")}`], cwd);
     assert.deepEqual([code, text], [1, "lokits is unhealthy: status code 404"]);
     server.child.kill("SIGTERM");
-    await until("it says that it stops", async () => !(await fetch(urlFor("/logs/ready"))).ok);
-    assert.deepEqual(await health(serverFlags, cwd), [1, "lokits is unhealthy: status code 503"]);
+    await until(
+      "/ready reports the shutdown",
+      async () => !(await fetch(urlFor("/logs/ready"))).ok,
+    );
+    assert.deepEqual(await runHealthCheck(serverFlags, cwd), [
+      1,
+      "lokits is unhealthy: status code 503",
+    ]);
     await server.stop("SIGKILL");
-    const gone = await health(serverFlags, cwd);
-    assert.equal(gone[0], 1);
-    assert.match(gone[1], /^lokits is unhealthy: /);
+    const afterStop = await runHealthCheck(serverFlags, cwd);
+    assert.equal(afterStop[0], 1);
+    assert.match(afterStop[1], /^lokits is unhealthy: /);
   });
 });
 
@@ -51,6 +57,6 @@ test("-health over TLS presents the server's certificate and ignores the host na
   };
   await withServer({ server, more: "", prepare }, async ({ url }, cwd) => {
     const flags = ["-config.file=config.yaml", `-server.http-listen-port=${new URL(url).port}`];
-    assert.deepEqual(await health(flags, cwd), [0, "lokits is healthy"]);
+    assert.deepEqual(await runHealthCheck(flags, cwd), [0, "lokits is healthy"]);
   });
 });

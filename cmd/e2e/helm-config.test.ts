@@ -20,7 +20,8 @@ const TARGETS: readonly (readonly string[])[] = [
   ...["query-scheduler", "compactor", "ruler", "index-gateway", "table-manager"],
   ...["overrides-exporter", "ingester-querier", "cache-generation-loader"],
 ].map((target) => [target]);
-const UNNEEDED = ["table-manager", "ingester-querier", "cache-generation-loader"];
+/** Targets that lokits accepts with a warning that they are not needed. */
+const UNNEEDED_TARGETS = ["table-manager", "ingester-querier", "cache-generation-loader"];
 // Loki rejects `backend` in legacy read mode.
 const BACKEND = ["backend", "-legacy-read-mode=false"];
 
@@ -29,7 +30,7 @@ for (const [target, ...flags] of [...TARGETS, BACKEND]) {
     const args = [`-config.file=${CHART_CONFIG}`, `-target=${target}`, ...flags, "-verify-config"];
     const { warnings } = await loadSettings(args);
     const others = warnings.filter((text) => !text.startsWith(`-target=${target} is not needed`));
-    assert.equal(warnings.length - others.length, UNNEEDED.includes(target!) ? 1 : 0);
+    assert.equal(warnings.length - others.length, UNNEEDED_TARGETS.includes(target!) ? 1 : 0);
     checkWarnings(others);
   });
 }
@@ -43,7 +44,7 @@ test("lokits serve -verify-config says that the chart's configuration is valid",
   assert.equal(code, 0, stderr);
   const lines = stderr.trimEnd().split("\n");
   assert.match(lines.pop()!, /^level=info ts=\S+ msg="config is valid"$/);
-  // The chart mounts the file of overrides, which is not here.
+  // The chart mounts a runtime overrides file, which does not exist in this test.
   assert.match(lines.pop()!, /a start would fail: runtime_config\.file: ENOENT/);
   checkWarnings(lines);
 });
@@ -71,7 +72,7 @@ test("the chart's configuration serves pushes and queries as -target=all on S3",
     const server = await startServer(
       [
         ...[`-config.file=${CHART_CONFIG}`, "-target=all", "-server.http-listen-address=127.0.0.1"],
-        // Its cluster is this one member.
+        // Make the process join itself, so that it forms a one-member cluster.
         ...[`-server.grpc-listen-port=${grpcPort}`, `-memberlist.bind-port=${gossipPort}`],
         ...["-memberlist.bind-addr=127.0.0.1", `-memberlist.join=127.0.0.1:${gossipPort}`],
         ...["chunks-cache", "index-cache-write", "index-cache-read"].map(

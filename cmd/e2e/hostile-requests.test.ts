@@ -1,4 +1,7 @@
-/** A running server against what no client library would send: raw requests, huge headers, hostile names. */
+/**
+ * Tests that a running server safely handles malformed raw requests, oversized headers and tenant
+ * names that attempt path traversal.
+ */
 import assert from "node:assert/strict";
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
@@ -79,7 +82,7 @@ function buildGet(path: string, ...headers: string[]): string {
   return [`GET ${path} HTTP/1.1`, "Host: x", "Connection: close", ...headers, "", ""].join("\r\n");
 }
 
-const LABELS = "/loki/api/v1/label/app/values";
+const LABEL_VALUES_PATH = "/loki/api/v1/label/app/values";
 
 async function listFiles(folder: string): Promise<string[]> {
   const items = await readdir(folder, { recursive: true, withFileTypes: true });
@@ -89,7 +92,7 @@ async function listFiles(folder: string): Promise<string[]> {
 test("malformed headers and paths cannot read another tenant's lines", async () => {
   await withNestedServer(async (server) => {
     assert.match(
-      await sendRaw(server, buildGet(LABELS, "X-Scope-OrgID: victim")),
+      await sendRaw(server, buildGet(LABEL_VALUES_PATH, "X-Scope-OrgID: victim")),
       new RegExp(SECRET),
     );
     const headers = [
@@ -109,10 +112,13 @@ test("malformed headers and paths cannot read another tenant's lines", async () 
       ["X_Scope_OrgID: victim"],
     ];
     for (const lines of headers) {
-      const response = await sendRaw(server, Buffer.from(buildGet(LABELS, ...lines), "latin1"));
+      const response = await sendRaw(
+        server,
+        Buffer.from(buildGet(LABEL_VALUES_PATH, ...lines), "latin1"),
+      );
       assert.ok(!response.includes(SECRET), `${JSON.stringify(lines)}: ${response.slice(0, 300)}`);
     }
-    const smuggled = `${buildGet(LABELS, "X-Scope-OrgID: attacker", "Content-Length: 0", "Transfer-Encoding: chunked")}0\r\n\r\n`;
+    const smuggled = `${buildGet(LABEL_VALUES_PATH, "X-Scope-OrgID: attacker", "Content-Length: 0", "Transfer-Encoding: chunked")}0\r\n\r\n`;
     assert.ok(!(await sendRaw(server, smuggled)).includes(SECRET));
     const paths = [
       "/loki/api/v1/../../victim/labels",
@@ -150,10 +156,10 @@ test("hostile tenant names write nothing outside the data root", async () => {
     const stored = async () =>
       (await listFiles(outer)).filter((path) => path.includes(join("data", "chunks")));
     await until("two files are flushed", async () => (await stored()).length >= 2);
-    const inside = [join(outer, "a", "b", "data"), join(outer, "a", "b", "loki.yaml")];
+    const allowedPrefixes = [join(outer, "a", "b", "data"), join(outer, "a", "b", "loki.yaml")];
     for (const path of await listFiles(outer)) {
       assert.ok(
-        inside.some((prefix) => path.startsWith(prefix)),
+        allowedPrefixes.some((prefix) => path.startsWith(prefix)),
         path,
       );
     }
@@ -163,25 +169,40 @@ test("hostile tenant names write nothing outside the data root", async () => {
 test("oversized headers and URLs are rejected, and the server keeps running", async () => {
   await withNestedServer(async (server) => {
     const megabyte = "x".repeat(1 << 20);
-    const large = await sendRaw(server, buildGet(LABELS, `X-Scope-OrgID: ${megabyte}`));
-    assert.ok(large === "" || / (400|413|431) /.test(large.slice(0, 40)), large.slice(0, 100));
-    const other = await sendRaw(
+    const largeTenantResponse = await sendRaw(
       server,
-      buildGet(LABELS, "X-Scope-OrgID: victim", `Cookie: ${megabyte}`),
+      buildGet(LABEL_VALUES_PATH, `X-Scope-OrgID: ${megabyte}`),
     );
-    assert.ok(other === "" || / (200|400|413|431) /.test(other.slice(0, 40)), other.slice(0, 100));
-    const long = await sendRaw(
-      server,
-      buildGet(`${LABELS}?query=${megabyte}`, "X-Scope-OrgID: victim"),
-    );
-    assert.ok(long === "" || / (400|414|431) /.test(long.slice(0, 40)), long.slice(0, 100));
-    const many = Array.from({ length: 10_000 }, (_, index) => `X-H${index}: 1`);
-    const crowded = await sendRaw(server, buildGet(LABELS, ...many));
     assert.ok(
-      crowded === "" || / (400|401|413|431) /.test(crowded.slice(0, 40)),
-      crowded.slice(0, 100),
+      largeTenantResponse === "" || / (400|413|431) /.test(largeTenantResponse.slice(0, 40)),
+      largeTenantResponse.slice(0, 100),
     );
-    const fine = await sendRaw(server, buildGet(LABELS, "X-Scope-OrgID: victim"));
-    assert.match(fine, new RegExp(SECRET));
+    const largeCookieResponse = await sendRaw(
+      server,
+      buildGet(LABEL_VALUES_PATH, "X-Scope-OrgID: victim", `Cookie: ${megabyte}`),
+    );
+    assert.ok(
+      largeCookieResponse === "" || / (200|400|413|431) /.test(largeCookieResponse.slice(0, 40)),
+      largeCookieResponse.slice(0, 100),
+    );
+    const longUrlResponse = await sendRaw(
+      server,
+      buildGet(`${LABEL_VALUES_PATH}?query=${megabyte}`, "X-Scope-OrgID: victim"),
+    );
+    assert.ok(
+      longUrlResponse === "" || / (400|414|431) /.test(longUrlResponse.slice(0, 40)),
+      longUrlResponse.slice(0, 100),
+    );
+    const manyHeaders = Array.from({ length: 10_000 }, (_, index) => `X-H${index}: 1`);
+    const manyHeadersResponse = await sendRaw(server, buildGet(LABEL_VALUES_PATH, ...manyHeaders));
+    assert.ok(
+      manyHeadersResponse === "" || / (400|401|413|431) /.test(manyHeadersResponse.slice(0, 40)),
+      manyHeadersResponse.slice(0, 100),
+    );
+    const normalResponse = await sendRaw(
+      server,
+      buildGet(LABEL_VALUES_PATH, "X-Scope-OrgID: victim"),
+    );
+    assert.match(normalResponse, new RegExp(SECRET));
   });
 });

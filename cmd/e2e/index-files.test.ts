@@ -23,7 +23,7 @@ process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
 
 const SECOND = 1_000_000_000n;
-/** The second period begins here. */
+/** The start of the second (S3) schema period, in nanoseconds. */
 const BOUNDARY = BigInt(Date.UTC(2023, 10, 15)) * 1_000_000n;
 
 function buildConfig(folder: string, s3: S3Service): string {
@@ -45,15 +45,15 @@ storage_config:
 `;
 }
 
-async function queryLines(server: RunningServer, more = ""): Promise<Response> {
+async function queryLines(server: RunningServer, extraParams = ""): Promise<Response> {
   const query = encodeURIComponent('{app=~".+"}');
   const start = BOUNDARY - 7200n * SECOND;
   const end = BOUNDARY + 7200n * SECOND;
-  const url = `${server.url}/loki/api/v1/query_range?query=${query}&start=${start}&end=${end}${more}`;
+  const url = `${server.url}/loki/api/v1/query_range?query=${query}&start=${start}&end=${end}${extraParams}`;
   return await fetch(url);
 }
 
-/** Without index segments and leases. */
+/** Lists the files under `folder`, except lokits' own state such as index segments and leases. */
 async function listFiles(folder: string): Promise<string[]> {
   const all = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = all.filter((item) => item.isFile()).map((item) => join(item.parentPath, item.name));
@@ -75,15 +75,18 @@ test("queries span filesystem and S3 periods, cache remote index files and repor
     await pushLines(server.url, { app: "old" }, [[BOUNDARY - 3600n * SECOND, "before"]]);
     await pushLines(server.url, { app: "new" }, [[BOUNDARY + 3600n * SECOND, "after"]]);
     await fetch(`${server.url}/flush`, { method: "POST" });
-    const remote = async () =>
+    const listS3Keys = async () =>
       (await Array.fromAsync(objects.list(""), ({ key }) => key)).filter(
         (key) => !key.startsWith(STATE_PREFIX),
       );
-    await until("both files are there", async () => (await remote()).length === 2);
+    await until(
+      "the chunk and its index file are in S3",
+      async () => (await listS3Keys()).length === 2,
+    );
     const local = await listFiles(join(cwd, "chunks"));
     assert.equal(local.filter((file) => file.includes("/loki_index_19675/")).length, 1);
     assert.equal(local.length, 2);
-    assert.ok((await remote()).some((key) => key.startsWith("index/loki_index_19676/")));
+    assert.ok((await listS3Keys()).some((key) => key.startsWith("index/loki_index_19676/")));
     await server.stop();
 
     // The command line reads both stores, and compacts both.
@@ -101,7 +104,7 @@ test("queries span filesystem and S3 periods, cache remote index files and repor
     assert.deepEqual([result.stdout, result.code], ["before\nafter\n", 0], result.stderr);
     const compacted = await lokits(["compact", "--config.file", "config.yaml"], { cwd });
     assert.equal(compacted.code, 0, compacted.stderr);
-    for (const keys of [await remote(), await listFiles(join(cwd, "chunks"))]) {
+    for (const keys of [await listS3Keys(), await listFiles(join(cwd, "chunks"))]) {
       assert.ok(
         keys.some((key) => /loki_index_1967[56]\/fake\/.*\.tsdb\.gz$/.test(key)),
         String(keys),
@@ -137,7 +140,7 @@ test("queries span filesystem and S3 periods, cache remote index files and repor
     // A truncated chunk gives a partial result and a warning. Restart first to clear the chunk
     // cache.
     await server.stop();
-    const chunk = (await remote()).find((key) => key.startsWith("fake/"))!;
+    const chunk = (await listS3Keys()).find((key) => key.startsWith("fake/"))!;
     await objects.put(chunk, (await objects.get(chunk))!.slice(0, 40));
     server = await startServer(args, { cwd });
     const response = await queryLines(server);

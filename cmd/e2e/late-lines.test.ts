@@ -1,4 +1,7 @@
-/** The default server accepts lines of any age in any order, and searches all of them. */
+/**
+ * Tests that a server with the default configuration accepts lines of any age in any order, and
+ * that queries find all of them.
+ */
 import assert from "node:assert/strict";
 import { readdir } from "node:fs/promises";
 import { test } from "node:test";
@@ -6,7 +9,7 @@ import { inFolder, pushLines, startServer } from "../testing/process.ts";
 
 const DAY_NS = 86_400_000_000_000n;
 
-test("late lines survive a crash and a flush in their own stream, in the index of their day only", () =>
+test("out-of-order old lines stay in one stream across a crash and a flush, and only days with lines get an index table", () =>
   inFolder(async (cwd) => {
     const newest = BigInt(Date.UTC(2024, 4, 14, 12)) * 1_000_000n;
     const lines = [0, 4, 400, 0, 4, 90, 400].map((days, index): [bigint, string] => [

@@ -58,17 +58,20 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
   await inFolder(async (cwd) => {
     const text = CONFIG_TEXT;
     const old = "store: boltdb, object_store: filesystem, schema: v11, index: {prefix: index_,";
-    const read = old.replace("boltdb", "tsdb").replace("index_,", "index_late_,");
+    const rebuiltPeriod = old.replace("boltdb", "tsdb").replace("index_,", "index_late_,");
     assert.ok(text.includes(old));
-    const more =
+    const extraConfig =
       "limits_config: {reject_old_samples: false}\ningester: {wal: {flush_on_shutdown: true}}\n";
-    const file = async (name: string, schema: string) => {
-      await writeFile(join(cwd, name), `${text.replace(old, schema)}\n${more}`);
+    const writeConfig = async (name: string, schema: string) => {
+      await writeFile(join(cwd, name), `${text.replace(old, schema)}\n${extraConfig}`);
       return `-config.file=${name}`;
     };
-    const first = await startServer([await file("all.yaml", old.replace("boltdb", "tsdb"))], {
-      cwd,
-    });
+    const first = await startServer(
+      [await writeConfig("all.yaml", old.replace("boltdb", "tsdb"))],
+      {
+        cwd,
+      },
+    );
     const atMs = Date.UTC(2023, 5, 1, 12);
     await pushLines(first.url, { app: "a" }, [[BigInt(atMs) * 1_000_000n, "old"]]);
     await first.stop();
@@ -78,8 +81,8 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
     await mkdir(table);
     await writeFile(join(table, "ingester-0.db"), "bolt");
 
-    const boltdb = await file("old.yaml", old);
-    const tsdb = await file("new.yaml", read);
+    const boltdb = await writeConfig("old.yaml", old);
+    const tsdb = await writeConfig("new.yaml", rebuiltPeriod);
     const rebuilt = await lokits(["compact", "rebuild", "--config.file", "old.yaml"], { cwd });
     assert.equal(rebuilt.code, 0, rebuilt.stderr);
     for (const [config, warning] of [

@@ -1,4 +1,7 @@
-/** Authentication on every port of real processes, and the quorum of a member that restarts alone. */
+/**
+ * End-to-end tests of authentication on the HTTP, gRPC and gossip ports of cluster members. Also
+ * tests that a member that restarts without its peers still requires a quorum.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -31,8 +34,8 @@ const tokens = Object.entries(GRANTS).map(([name, grants]) => ({
 }));
 const AUTH = { auth_enabled: true, auth: { tokens } };
 const credentials = (name: string) => ({ authorization: `Bearer ${name}`, tenant: "shop" });
-const LABELS = "/loki/api/v1/labels";
-const PRIVILEGED = ["GET /config", "POST /loki/api/v1/delete", "POST /ingester/shutdown"];
+const LABELS_PATH = "/loki/api/v1/labels";
+const PRIVILEGED_REQUESTS = ["GET /config", "POST /loki/api/v1/delete", "POST /ingester/shutdown"];
 
 let folder: string;
 let port: number;
@@ -54,7 +57,10 @@ async function start(...args: string[]): Promise<RunningServer> {
   return server;
 }
 
-/** The first of `roles` has HTTP, gRPC and gossip on `port` and the two after it. */
+/**
+ * Starts the cluster member `name`. The first member in `roles` serves HTTP on `port`, gRPC on
+ * `port + 1` and gossip on `port + 2`. Each further member's ports are 5 higher.
+ */
 function startMember(
   name: string,
   roles: string[],
@@ -72,6 +78,10 @@ function startMember(
   return start(`-config.file=${file}`, `-server.http-listen-port=${placeOf(name).port}`);
 }
 
+/**
+ * Sends an HTTP request such as "GET /config" through the first member's gRPC port and returns the
+ * status. `key` is the cluster secret to authenticate with.
+ */
 async function requestOverGrpc(
   request: string,
   { headers = {}, key = "", host = "127.0.0.1" } = {},
@@ -93,10 +103,11 @@ async function requestOverGrpc(
   ).code;
 }
 
-async function assertClosed(): Promise<void> {
-  await assert.rejects(requestOverGrpc(`GET ${LABELS}`), /Unauthenticated/);
+/** Asserts that the gRPC and gossip ports reject callers that lack the cluster secret. */
+async function assertMemberPortsClosed(): Promise<void> {
+  await assert.rejects(requestOverGrpc(`GET ${LABELS_PATH}`), /Unauthenticated/);
   await assert.rejects(
-    requestOverGrpc(`GET ${LABELS}`, { key: "w".repeat(32) }),
+    requestOverGrpc(`GET ${LABELS_PATH}`, { key: "w".repeat(32) }),
     /Unauthenticated/,
   );
   const transport = await openTcpTransport({
@@ -116,13 +127,16 @@ test("a single process rejects all callers on its member ports, over IPv4 and IP
   const { url, log } = await startMember("all", ["all"], AUTH, {
     server: { grpc_listen_address: "" },
   });
-  await assertClosed();
+  await assertMemberPortsClosed();
   if (
     Object.values(networkInterfaces())
       .flat()
       .some((nic) => nic?.address === "::1")
   )
-    await assert.rejects(requestOverGrpc(`GET ${LABELS}`, { host: "[::1]" }), /Unauthenticated/);
+    await assert.rejects(
+      requestOverGrpc(`GET ${LABELS_PATH}`, { host: "[::1]" }),
+      /Unauthenticated/,
+    );
   assert.equal((await sendPush(url, "kept", credentials("ops"))).status, 204);
   assert.match(await readFirstTailFrame(url, credentials("reader")), /kept/);
   assert.doesNotMatch(log(), /without authentication/);
@@ -132,7 +146,7 @@ test("a single process rejects all callers on its member ports, over IPv4 and IP
   }
 });
 
-test("with a secret, -target=all works for a frontend, and members may only read", async () => {
+test("with a cluster secret, -target=all serves a separate frontend, and the secret does not grant admin access", async () => {
   const roles = ["all", "query-frontend"];
   const settings = {
     cluster_auth: { secret },
@@ -144,9 +158,9 @@ test("with a secret, -target=all works for a frontend, and members may only read
   await sendPush(all!.url, "queued", credentials("ops"));
   assert.match((await sendQuery(frontend!.url, credentials("reader"))).text, /queued/);
   assert.match(await readFirstTailFrame(frontend!.url, credentials("reader")), /queued/);
-  await assertClosed();
-  assert.equal(await requestOverGrpc(`GET ${LABELS}`, { key: secret }), 200);
-  for (const request of PRIVILEGED)
+  await assertMemberPortsClosed();
+  assert.equal(await requestOverGrpc(`GET ${LABELS_PATH}`, { key: secret }), 200);
+  for (const request of PRIVILEGED_REQUESTS)
     assert.equal(await requestOverGrpc(request, { key: secret }), 401);
   assert.doesNotMatch(
     (await sendRequest(`${all!.url}/config`, credentials("ops"))).text,
@@ -160,7 +174,7 @@ test("with a secret, -target=all works for a frontend, and members may only read
 
 test("a cluster without a secret runs with a warning, and a member that restarts alone waits for a quorum", async () => {
   const roles = ["all-0", "all-1"];
-  const both = await Promise.all(
+  const members = await Promise.all(
     roles.map((name) =>
       startMember(name, roles, AUTH, {
         ruler: {
@@ -169,7 +183,7 @@ test("a cluster without a secret runs with a warning, and a member that restarts
       }),
     ),
   );
-  const { url, log } = both[0]!;
+  const { url, log } = members[0]!;
   assert.match(log(), new RegExp(`gRPC 127.0.0.1:${port + 1}, gossip .* cluster_auth.secret`));
   await until(
     "both are active",
@@ -182,7 +196,8 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   );
   const query = "POST /loki/api/v1/query?query=vector(1)";
   const ruler = { headers: { "X-Query-Tags": "source=ruler" } };
-  for (const request of PRIVILEGED) assert.equal(await requestOverGrpc(request, ruler), 401);
+  for (const request of PRIVILEGED_REQUESTS)
+    assert.equal(await requestOverGrpc(request, ruler), 401);
   assert.equal(await requestOverGrpc(query), 401);
   assert.equal(await requestOverGrpc(query, ruler), 200);
   assert.equal(await requestOverGrpc(query, { headers: credentials("other") }), 403);
@@ -194,7 +209,7 @@ test("a cluster without a secret runs with a warning, and a member that restarts
     403,
   );
 
-  await Promise.all(both.map((server) => server.stop("SIGKILL")));
+  await Promise.all(members.map((server) => server.stop("SIGKILL")));
   const zoned = {
     ingester: { lifecycler: { availability_zone: "a", ring: { zone_awareness_enabled: true } } },
   };
@@ -202,7 +217,7 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   for (const { status, text } of [
     await sendPush(url, "lost", credentials("ops")),
     await sendQuery(url, credentials("ops")),
-    await sendRequest(url + LABELS, credentials("ops")),
+    await sendRequest(url + LABELS_PATH, credentials("ops")),
   ]) {
     assert.equal(status, 503);
     assert.match(text, /at least 2 live replicas required.*could only find 1/);
@@ -249,7 +264,7 @@ test("a gateway authenticates for a default server, which rejects foreign host n
     ["host.docker.internal", 200],
   ] as const)
     assert.equal(
-      (await sendRequest(server.url + LABELS, { headers: { Host } })).status,
+      (await sendRequest(server.url + LABELS_PATH, { headers: { Host } })).status,
       status,
       Host,
     );

@@ -24,7 +24,7 @@ const FLAGS = [
 const NONDETERMINISTIC =
   /_bucket\{|_bucket |_seconds_sum|per_seconds|^(process|go|lokits)_|rate_store|log_messages|oldest_|"metrics"|wal_logged_bytes|load_pending|tcp_connections|table|boltdb_shipper|objstore|message_bytes_sum|compression_ratio_sum|utilization_sum|size_bytes_sum|stored_bytes|chunk_bytes|age_seconds|bounds_hours_sum/;
 
-type Series = Readonly<Record<string, number>>;
+type SeriesDeltas = Readonly<Record<string, number>>;
 
 async function scrape({ url }: RunningServer): Promise<Map<string, number>> {
   const text = await (await fetch(`${url}/metrics`)).text();
@@ -37,11 +37,14 @@ async function scrape({ url }: RunningServer): Promise<Map<string, number>> {
   );
 }
 
-/** Runs the action and returns the change of each series. */
+/**
+ * Runs the action and returns the change of each series. If `until` names a series, waits for that
+ * series to change first.
+ */
 async function measureDeltas(
   server: RunningServer,
   { action, until }: { action: () => Promise<unknown>; until?: string },
-): Promise<Series> {
+): Promise<SeriesDeltas> {
   const before = await scrape(server);
   await action();
   let after = await scrape(server);
@@ -58,36 +61,41 @@ async function measureDeltas(
   return deltas;
 }
 
-const request = (method: string, route: string, status: number, ws = false): Series => ({
+const requestDeltas = (
+  method: string,
+  route: string,
+  status: number,
+  ws = false,
+): SeriesDeltas => ({
   [`loki_request_duration_seconds_count{method="${method}",route="${route}",status_code="${status}",ws="${ws}"}`]: 1,
   [`loki_response_message_bytes_count{method="${method}",route="${route}"}`]: 1,
   ...(method === "POST" && {
     [`loki_request_message_bytes_count{method="${method}",route="${route}"}`]: 1,
   }),
 });
-const received = (lines: number, bytes: number): Series => ({
+const receivedDeltas = (lines: number, bytes: number): SeriesDeltas => ({
   'loki_distributor_lines_received_total{tenant="fake"}': lines,
   'loki_distributor_bytes_received_total{tenant="fake",retention_hours="0"}': bytes,
   loki_bytes_per_line_count: lines,
   loki_bytes_per_line_sum: bytes,
 });
-const forwarded = (status: string): Series => ({
+const forwardedDeltas = (status: string): SeriesDeltas => ({
   'loki_distributor_ingester_appends_total{ingester="self"}': 1,
   [`loki_ingester_client_request_duration_seconds_count{operation="/logproto.Pusher/Push",status_code="${status === "success" ? "2xx" : `${status[0]}xx`}"}`]: 1,
   [`loki_request_duration_seconds_count{method="gRPC",route="/logproto.Pusher/Push",status_code="${status}",ws="false"}`]: 1,
 });
-const discarded = (reason: string, lines: number, bytes: number): Series => ({
+const discardedDeltas = (reason: string, lines: number, bytes: number): SeriesDeltas => ({
   [`loki_discarded_samples_total{reason="${reason}",tenant="fake"}`]: lines,
   [`loki_discarded_bytes_total{reason="${reason}",tenant="fake"}`]: bytes,
 });
-const indexLookup = (operation: string): Series => ({
+const indexLookupDeltas = (operation: string): SeriesDeltas => ({
   loki_chunk_store_index_lookups_per_query_count: 1,
   [`loki_index_request_duration_seconds_count{operation="${operation}",status_code="200",component="index-store"}`]: 1,
 });
-const queried = (type: string, { method = "query_range", status = 200 } = {}): Series => {
+const queryDeltas = (type: string, { method = "query_range", status = 200 } = {}): SeriesDeltas => {
   const range = method === "query" ? "instant" : "range";
   return {
-    ...request("GET", `loki_api_v1_${method}`, status),
+    ...requestDeltas("GET", `loki_api_v1_${method}`, status),
     [`cortex_frontend_query_range_duration_seconds_count{method="${method}",status_code="${status}"}`]: 1,
     [`loki_logql_querystats_latency_seconds_count{type="${type}",range="${range}",status_code="${status}"}`]: 1,
     [`logql_query_duration_seconds_count{query_type="${type}"}`]: 1,
@@ -115,7 +123,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
     const step = async (
       name: string,
       action: () => Promise<unknown>,
-      want: Series,
+      want: SeriesDeltas,
       until?: string,
     ) =>
       await t.test(name, async () => {
@@ -125,15 +133,15 @@ test("each operation changes exactly the expected metrics", async (t) => {
         });
         assert.deepEqual(found, { ...want });
       });
-    const pushed = (status: number) => request("POST", "loki_api_v1_push", status);
+    const pushDeltas = (status: number) => requestDeltas("POST", "loki_api_v1_push", status);
 
     await step(
       "two lines of a new stream, one with metadata",
       () => push({ app: "a" }, [String(now), "one", { k: "vv" }], [String(now + 1n), "two"]),
       {
-        ...pushed(204),
-        ...received(2, 6),
-        ...forwarded("success"),
+        ...pushDeltas(204),
+        ...receivedDeltas(2, 6),
+        ...forwardedDeltas("success"),
         'loki_distributor_structured_metadata_bytes_received_total{tenant="fake",retention_hours="0"}': 3,
         'loki_ingester_streams_created_total{tenant="fake"}': 1,
         'loki_ingester_memory_streams{tenant="fake"}': 1,
@@ -144,65 +152,69 @@ test("each operation changes exactly the expected metrics", async (t) => {
         loki_ingester_wal_records_logged_total: 2,
       },
     );
-    await step("one more line of it", () => push({ app: "a" }, [String(now + 2n), "three"]), {
-      ...pushed(204),
-      ...received(1, 5),
-      ...forwarded("success"),
-      loki_ingester_wal_records_logged_total: 1,
-    });
     await step(
-      "a line that is cut",
-      () => push({ app: "a" }, [String(now + 3n), "x".repeat(150)]),
+      "another line in the same stream",
+      () => push({ app: "a" }, [String(now + 2n), "three"]),
       {
-        ...pushed(204),
-        ...received(1, 150),
-        ...forwarded("success"),
-        'loki_mutated_samples_total{reason="line_too_long",truncated="fake"}': 1,
-        'loki_mutated_bytes_total{reason="line_too_long",truncated="fake"}': 50,
+        ...pushDeltas(204),
+        ...receivedDeltas(1, 5),
+        ...forwardedDeltas("success"),
         loki_ingester_wal_records_logged_total: 1,
       },
     );
+    await step("a truncated line", () => push({ app: "a" }, [String(now + 3n), "x".repeat(150)]), {
+      ...pushDeltas(204),
+      ...receivedDeltas(1, 150),
+      ...forwardedDeltas("success"),
+      'loki_mutated_samples_total{reason="line_too_long",truncated="fake"}': 1,
+      'loki_mutated_bytes_total{reason="line_too_long",truncated="fake"}': 50,
+      loki_ingester_wal_records_logged_total: 1,
+    });
     await step(
       "a stream with too many labels",
       () => push({ a: "1", b: "2", c: "3" }, [String(now), "refused"]),
-      { ...pushed(400), ...received(1, 7), ...discarded("max_label_names_per_series", 1, 7) },
+      {
+        ...pushDeltas(400),
+        ...receivedDeltas(1, 7),
+        ...discardedDeltas("max_label_names_per_series", 1, 7),
+      },
     );
     await step("a line that is too old for its stream", () => push({ app: "a" }, ["1", "old"]), {
-      ...pushed(400),
-      ...received(1, 3),
-      ...forwarded("400"),
-      ...discarded("too_far_behind", 1, 3),
+      ...pushDeltas(400),
+      ...receivedDeltas(1, 3),
+      ...forwardedDeltas("400"),
+      ...discardedDeltas("too_far_behind", 1, 3),
     });
     await step(
-      "more than the rate allows",
+      "a push over the rate limit",
       () =>
         push(
           { app: "a" },
           ...Array.from({ length: 11_000 }, (_, i) => [String(now + BigInt(i)), "y".repeat(100)]),
         ),
       {
-        ...pushed(429),
-        ...received(11_000, 1_100_000),
-        ...discarded("rate_limited", 11_000, 1_100_000),
+        ...pushDeltas(429),
+        ...receivedDeltas(11_000, 1_100_000),
+        ...discardedDeltas("rate_limited", 11_000, 1_100_000),
       },
     );
-    await step("a body that is none", () => post("/loki/api/v1/push", "{"), pushed(400));
+    await step("a malformed push body", () => post("/loki/api/v1/push", "{"), pushDeltas(400));
     await step(
-      "one over OTLP",
+      "a malformed OTLP body",
       () => post("/otlp/v1/logs", "{"),
-      request("POST", "otlp_v1_logs", 400),
+      requestDeltas("POST", "otlp_v1_logs", 400),
     );
-    await step("a path that is no route", () => get("/no/route"), request("GET", "other", 404));
+    await step("an unknown path", () => get("/no/route"), requestDeltas("GET", "other", 404));
 
     await step("a query of lines in memory", () => query('{app="a"}'), {
-      ...queried("limited"),
-      ...indexLookup("chunk_refs"),
+      ...queryDeltas("limited"),
+      ...indexLookupDeltas("chunk_refs"),
       loki_chunk_store_chunks_per_query_count: 1,
       loki_logql_querystats_ingester_sent_lines_total: 4,
     });
-    await step("one with a filter", () => query('{app="a"} |= "t"'), {
-      ...queried("filter"),
-      ...indexLookup("chunk_refs"),
+    await step("a query with a line filter", () => query('{app="a"} |= "t"'), {
+      ...queryDeltas("filter"),
+      ...indexLookupDeltas("chunk_refs"),
       loki_chunk_store_chunks_per_query_count: 1,
       loki_logql_querystats_ingester_sent_lines_total: 4,
     });
@@ -210,20 +222,20 @@ test("each operation changes exactly the expected metrics", async (t) => {
       "a metric query",
       () => get("/loki/api/v1/query", { query: 'count_over_time({app="a"}[1h])' }),
       {
-        ...queried("metric", { method: "query" }),
-        ...indexLookup("chunk_refs"),
+        ...queryDeltas("metric", { method: "query" }),
+        ...indexLookupDeltas("chunk_refs"),
         loki_chunk_store_chunks_per_query_count: 1,
         loki_logql_querystats_ingester_sent_lines_total: 4,
       },
     );
     await step(
-      "a query that is none",
+      "a query with a syntax error",
       () => query("{app="),
-      request("GET", "loki_api_v1_query_range", 400),
+      requestDeltas("GET", "loki_api_v1_query_range", 400),
     );
-    await step("names of labels", () => get("/loki/api/v1/labels"), {
-      ...request("GET", "loki_api_v1_labels", 200),
-      ...indexLookup("label_names"),
+    await step("a label names request", () => get("/loki/api/v1/labels"), {
+      ...requestDeltas("GET", "loki_api_v1_labels", 200),
+      ...indexLookupDeltas("label_names"),
     });
 
     let socket: WebSocket | undefined;
@@ -235,9 +247,9 @@ test("each operation changes exactly the expected metrics", async (t) => {
         socket!.onmessage = resolve;
       });
     };
-    await step("a tail", openTail, {
-      ...request("GET", "loki_api_v1_tail", 200, true),
-      ...indexLookup("chunk_refs"),
+    await step("opening a tail", openTail, {
+      ...requestDeltas("GET", "loki_api_v1_tail", 200, true),
+      ...indexLookupDeltas("chunk_refs"),
       loki_chunk_store_chunks_per_query_count: 1,
       loki_querier_tail_active: 1,
       // The line with metadata counts as a separate stream.
@@ -245,7 +257,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
       loki_querier_tail_bytes_total: 3 + 3 + 5 + 100,
     });
     await step(
-      "its end",
+      "closing the tail",
       async () => socket!.close(),
       { loki_querier_tail_active: -1, loki_querier_tail_active_streams: -2 },
       "loki_querier_tail_active",
@@ -265,7 +277,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
       "a flush",
       () => fetch(`${server.url}/flush`, { method: "GET" }),
       {
-        ...request("GET", "flush", 204),
+        ...requestDeltas("GET", "flush", 204),
         ...Object.fromEntries(histograms.map((name) => [`loki_ingester_${name}_count`, 1])),
         loki_ingester_blocks_per_chunk_sum: 1,
         loki_ingester_chunk_entries_sum: 4,
@@ -286,8 +298,8 @@ test("each operation changes exactly the expected metrics", async (t) => {
       "loki_ingester_checkpoint_duration_seconds_count",
     );
     await step("a query of lines in the store", () => query('{app="a"}'), {
-      ...queried("limited"),
-      ...indexLookup("chunk_refs"),
+      ...queryDeltas("limited"),
+      ...indexLookupDeltas("chunk_refs"),
       loki_chunk_store_index_lookups_per_query_sum: 1,
       loki_chunk_store_chunks_per_query_count: 1,
       loki_chunk_store_chunks_per_query_sum: 1,
@@ -298,10 +310,10 @@ test("each operation changes exactly the expected metrics", async (t) => {
 
     const params = new URLSearchParams({ query: '{app="a"} |= "one"', start: "1700000000" });
     await step(
-      "a request to delete",
+      "a delete request",
       () => fetch(`${server.url}/loki/api/v1/delete?${params}`, { method: "PUT" }),
       {
-        ...request("PUT", "loki_api_v1_delete", 204),
+        ...requestDeltas("PUT", "loki_api_v1_delete", 204),
         'loki_compactor_delete_requests_received_total{user="fake"}': 1,
         loki_compactor_pending_delete_requests_count: 1,
       },

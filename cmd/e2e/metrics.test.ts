@@ -1,4 +1,7 @@
-/** `/metrics` as Prometheus and Loki's dashboards see it, after a push, a flush, a query and a tail. */
+/**
+ * Tests that after a push, a flush, a query and a tail, `/metrics` is valid for Prometheus and has
+ * everything that Loki's dashboards use.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -118,7 +121,7 @@ const EXPECTED_METRICS: Readonly<Record<string, readonly string[]>> = {
   go_memstats_heap_inuse_bytes: [],
 };
 
-/** Buckets that dashboards take quantiles of. */
+/** The expected bucket bounds of the histograms from which dashboards compute quantiles. */
 const BUCKETS: Readonly<Record<string, string>> = {
   loki_request_duration_seconds: "0.005 0.01 0.025 0.05 0.1 0.25 0.5 1 2.5 5 10 25 50 100 +Inf",
   loki_bytes_per_line: "1 8 64 512 4096 32768 262144 2097152 +Inf",
@@ -128,7 +131,7 @@ const BUCKETS: Readonly<Record<string, string>> = {
 };
 
 /** Ignores promtool's naming advice for Loki's metrics, whose names dashboards depend on. */
-const LOKIS_NAMES = /^(loki|cortex|logql)_\w+ (?!no help text)/;
+const IGNORED_PROMTOOL_ADVICE = /^(loki|cortex|logql)_\w+ (?!no help text)/;
 
 async function withExercisedServer(
   run: (text: string, url: string) => void | Promise<void>,
@@ -211,9 +214,9 @@ test("dashboard and alert metrics have their labels and buckets, and pass promto
       input: text,
     });
     if (error !== undefined) return t.diagnostic("promtool (Debian: prometheus) is not installed");
-    const remarks = `${stdout}${stderr}`.split("\n").filter((line) => line !== "");
+    const findings = `${stdout}${stderr}`.split("\n").filter((line) => line !== "");
     assert.deepEqual(
-      remarks.filter((line) => !LOKIS_NAMES.test(line)),
+      findings.filter((line) => !IGNORED_PROMTOOL_ADVICE.test(line)),
       [],
     );
     assert.ok(status === 0 || status === 3, `promtool leaves with ${status}`);
@@ -223,7 +226,8 @@ test("dashboard and alert metrics have their labels and buckets, and pass promto
       await fetch(`${url}/metrics`, { headers: { Accept: accept } })
     ).text();
     await inFolder(async (cwd) => {
-      // promtool reads OpenMetrics only for blocks, whose samples have times.
+      // promtool parses OpenMetrics only when it creates TSDB blocks, which requires a timestamp on
+      // every sample.
       await Bun.write(`${cwd}/in.txt`, openMetrics.replace(/^[^#].*$/gm, "$& 1700000000"));
       const blocks = ["tsdb", "create-blocks-from", "openmetrics", "in.txt", "blocks"];
       const { status, stderr } = spawnSync("promtool", blocks, { cwd });

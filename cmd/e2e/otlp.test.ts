@@ -1,4 +1,7 @@
-/** OpenTelemetry's own exporters against the daemon: their lines are found by a query. */
+/**
+ * End-to-end tests of OTLP ingestion: the official OpenTelemetry exporters, compression, error
+ * responses and per-tenant label rules.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";

@@ -8,35 +8,35 @@ import { stringify } from "yaml";
 import { lokits, type RunningServer, startServer } from "../testing/process.ts";
 
 const START = Date.parse("2024-03-05T10:00:00Z") / 1000;
-const at = (seconds: number) => `${START + seconds}000000000`;
-const entries = (count: number, entry: (index: number) => unknown[]) =>
-  Array.from({ length: count }, (_, index) => [at(index + 1), ...entry(index)]);
+const timestampAt = (seconds: number) => `${START + seconds}000000000`;
+const buildEntries = (count: number, entry: (index: number) => unknown[]) =>
+  Array.from({ length: count }, (_, index) => [timestampAt(index + 1), ...entry(index)]);
 
 const STREAMS = [
   {
     stream: { app: "api", workers: "8" },
-    values: entries(1000, (ms) => [JSON.stringify({ ms, upstream_ms: 2 })]),
+    values: buildEntries(1000, (ms) => [JSON.stringify({ ms, upstream_ms: 2 })]),
   },
-  { stream: { app: "db" }, values: entries(1000, (n) => [`took=${n}s size=${n}kB`]) },
+  { stream: { app: "db" }, values: buildEntries(1000, (n) => [`took=${n}s size=${n}kB`]) },
   {
     stream: { app: "marked" },
-    values: entries(10, (index) => ["x", index === 3 ? { __error__: "mine" } : {}]),
+    values: buildEntries(10, (index) => ["x", index === 3 ? { __error__: "mine" } : {}]),
   },
   {
     stream: { app: "clash", level: "info" },
     values: [
-      [at(1), "a", { level_extracted: "m", level: "Error" }],
-      [at(2), "b", { level: "Error", level_extracted: "m" }],
+      [timestampAt(1), "a", { level_extracted: "m", level: "Error" }],
+      [timestampAt(2), "b", { level: "Error", level_extracted: "m" }],
     ],
   },
   {
     stream: { app: "slow" },
     values: [90, 10, 80, 20, 70, 30, 60, 40, 50].map((took, index) => [
-      at(60 + 1200 * index),
+      timestampAt(60 + 1200 * index),
       `took=${took} user=u${index % 2}`,
     ]),
   },
-  { stream: { app: "slow", pod: "b" }, values: [[at(15_000), "took=85"]] },
+  { stream: { app: "slow", pod: "b" }, values: [[timestampAt(15_000), "took=85"]] },
 ];
 
 let folder: string;
@@ -95,8 +95,10 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-function instant(query: string): Promise<Response> {
-  return fetch(`${server.url}/loki/api/v1/query?${new URLSearchParams({ query, time: at(3600) })}`);
+function queryInstant(query: string): Promise<Response> {
+  return fetch(
+    `${server.url}/loki/api/v1/query?${new URLSearchParams({ query, time: timestampAt(3600) })}`,
+  );
 }
 
 for (const [query, expected] of [
@@ -115,7 +117,7 @@ for (const [query, expected] of [
   ['sum(count_over_time({app="clash"} | level_extracted="m" [1h]))', 2],
 ] as const) {
   test(`stored lines: ${query}`, async () => {
-    const { data } = (await (await instant(query)).json()) as {
+    const { data } = (await (await queryInstant(query)).json()) as {
       data: { result: { value: [number, string] }[] };
     };
     assert.deepEqual(
@@ -126,7 +128,7 @@ for (const [query, expected] of [
 }
 
 test("stored lines: structured metadata named __error__ is a pipeline error", async () => {
-  const response = await instant('sum(count_over_time({app="marked"}[1h]))');
+  const response = await queryInstant('sum(count_over_time({app="marked"}[1h]))');
   assert.equal(response.status, 400);
   assert.match(await response.text(), /pipeline error: 'mine'/);
 });
@@ -140,13 +142,13 @@ for (const [stages, limit, seconds, expected] of [
   ["first 1", 100, 10_800, [90]],
   ["last 1", 100, 10_800, [50]],
 ] as const) {
-  test(`a frontend applies "${stages}" to all of ${seconds} s, limit ${limit}`, async () => {
+  test(`a frontend applies "${stages}" to the whole ${seconds} s range with limit ${limit}`, async () => {
     const params = new URLSearchParams({
       query: `{app="slow"} | logfmt | ${stages}`,
       limit: `${limit}`,
       direction: "forward",
-      start: at(0),
-      end: at(seconds),
+      start: timestampAt(0),
+      end: timestampAt(seconds),
     });
     for (const { url } of [server, frontend]) {
       const response = await fetch(`${url}/loki/api/v1/query_range?${params}`);

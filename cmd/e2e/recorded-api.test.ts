@@ -14,7 +14,10 @@ import { rawRequest } from "../testing/raw-request.ts";
 const START_MS = 1_699_999_200_000;
 const VERSIONS = ["both", "2.9.1", "3.7.6"] as const;
 
-/** The limits of the recordings. Loki 3.x's label discovery is enabled for one tenant. */
+/**
+ * Uses the limits that Loki had during the recordings. OVERRIDES enables Loki 3.x's label discovery
+ * for one tenant.
+ */
 const CONFIG = `
 common: {path_prefix: ./data, replication_factor: 1, instance_addr: 127.0.0.1, ring: {kvstore: {store: inmemory}}}
 storage_config: {filesystem: {directory: ./data/chunks}}
@@ -67,7 +70,9 @@ async function push(url: string, body: PushBody, tenant = ""): Promise<void> {
   assert.equal(response.status, 204, await response.text());
 }
 
-/** Every difference must be listed as known. */
+/**
+ * Asserts that every difference from Loki's recorded behavior is on the list of known differences.
+ */
 function assertKnownDifferences(
   file: string,
   differences: ReadonlyMap<string, string | undefined>,
@@ -104,8 +109,8 @@ test("HTTP methods, paths, parameters, headers and tenants are handled as in Lok
       const expected = VERSIONS.flatMap((version) => record[version] ?? []);
       const kind: ComparisonKind = path.includes("/index/volume") ? "volumes" : "exact";
       const actual = { status, text, type: got.get("content-type"), location: got.get("location") };
-      const more = [auth ? "auth" : "", headers ? JSON.stringify(headers) : "", body ?? ""];
-      const name = [method, path, ...more.filter((part) => part !== "")].join(" ");
+      const qualifiers = [auth ? "auth" : "", headers ? JSON.stringify(headers) : "", body ?? ""];
+      const name = [method, path, ...qualifiers.filter((part) => part !== "")].join(" ");
       differences.set(name, diffRecordings(expected, actual, kind));
     }
   }
@@ -119,10 +124,13 @@ test("HTTP methods, paths, parameters, headers and tenants are handled as in Lok
 });
 
 /** Groups corpus lines by stream. */
-function toPushBody(lines: readonly CorpusLine[], metadata?: (at: number) => Metadata): PushBody {
+function toPushBody(
+  lines: readonly CorpusLine[],
+  metadata?: (index: number) => Metadata,
+): PushBody {
   const streams = new Map<object, Entry[]>();
-  for (const [at, { labels, time, line }] of lines.entries()) {
-    const entry: Entry = metadata ? [String(time), line, metadata(at)] : [String(time), line];
+  for (const [index, { labels, time, line }] of lines.entries()) {
+    const entry: Entry = metadata ? [String(time), line, metadata(index)] : [String(time), line];
     const entries = streams.get(labels);
     if (entries === undefined) streams.set(labels, [entry]);
     else entries.push(entry);
@@ -151,7 +159,7 @@ test("Logs Drilldown patterns, fields, labels and volumes match Loki's", async (
       const part = lines.slice(from, from + 1000);
       await push(
         url,
-        toPushBody(part, (at) => createMetadata(from + at)),
+        toPushBody(part, (index) => createMetadata(from + index)),
         "drilldown-3.7.6",
       );
       await push(url, toPushBody(part), "drilldown-2.9.1");
@@ -196,7 +204,7 @@ interface CommandRecord {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
-  /** What it prints depends on the time of day. */
+  /** Whether the command's output depends on the current time. */
   readonly clock?: boolean;
 }
 
@@ -210,8 +218,8 @@ test("command output and exit codes match logcli's", async () => {
     const got = await runCommands(
       withoutStdin.map((record) => ({ args: record.args, env: { ...env, ...record.env } })),
     );
-    for (const [at, record] of withoutStdin.entries()) {
-      differences.set(describeCommand(record), diffCommand(record, got[at]!));
+    for (const [index, record] of withoutStdin.entries()) {
+      differences.set(describeCommand(record), diffCommand(record, got[index]!));
     }
     for (const record of records) {
       if (record.stdin === undefined) continue;
@@ -230,22 +238,26 @@ function describeCommand({ env = {}, args, stdin = "" }: CommandRecord): string 
 }
 
 /**
- * Does not compare stderr text: logcli logs its requests there, and makes one more than it needs.
+ * Describes how a command's result differs from logcli's, or returns undefined if they match. The
+ * text of stderr is not compared, because logcli logs its requests there and sends one redundant
+ * request.
  */
 function diffCommand(
   want: CommandRecord,
   got: { code: number; stdout: string; stderr: string },
 ): string | undefined {
-  const short = (text: string) => JSON.stringify(text).slice(0, 2000);
+  const abbreviate = (text: string) => JSON.stringify(text).slice(0, 2000);
   if ((got.code === 0) !== (want.code === 0)) {
-    return `code ${got.code}, want ${want.code}: ${short(got.stderr)}`;
+    return `code ${got.code}, want ${want.code}: ${abbreviate(got.stderr)}`;
   }
-  if (want.stderr === "" && got.stderr !== "") return `not quiet: ${short(got.stderr)}`;
+  if (want.stderr === "" && got.stderr !== "") return `not quiet: ${abbreviate(got.stderr)}`;
   const expected = want.stdout.split("{{time}}");
   const isSeries = want.args.includes("series");
   const [wantOut, gotOut] = [expected.join(""), got.stdout].map((text) =>
     // Series order is unspecified, and a {{time}} placeholder matches any time.
     isSeries ? text.split("\n").sort().join("\n") : text.slice(expected.length > 1 ? -30 : 0),
   );
-  return wantOut === gotOut ? undefined : `${short(gotOut!)}, want\n      ${short(wantOut!)}`;
+  return wantOut === gotOut
+    ? undefined
+    : `${abbreviate(gotOut!)}, want\n      ${abbreviate(wantOut!)}`;
 }

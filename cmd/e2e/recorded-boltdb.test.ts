@@ -1,6 +1,6 @@
 /**
- * Tests buckets that Loki wrote with boltdb-shipper against their lines and Loki's recorded
- * responses.
+ * Tests reading buckets that real Loki wrote with boltdb-shipper. Results are compared with the
+ * lines originally pushed and with Loki's recorded responses.
  */
 import assert from "node:assert/strict";
 import { cp, writeFile } from "node:fs/promises";
@@ -16,18 +16,18 @@ import {
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
 const RECORDED = resolve(GOLDEN, "boltdb");
-const ONE = { seed: 41, lines: 1500, pods: 2 };
-const TENANTS = {
+const SINGLE_TENANT_CORPUS = { seed: 41, lines: 1500, pods: 2 };
+const MULTI_TENANT_CORPORA = {
   "team-a": { seed: 41, lines: 800, pods: 1 },
   "team-b": { seed: 42, lines: 700, pods: 1 },
 };
 
-/** What each tenant pushed, by the name of the bucket. */
+/** For each bucket and tenant, the options that regenerate the lines that were pushed. */
 const BUCKETS: Readonly<Record<string, Readonly<Record<string, CorpusOptions>>>> = {
-  "boltdb-v11": { fake: ONE },
-  "boltdb-v11-compacted": { fake: ONE },
-  "boltdb-v12-tenants": TENANTS,
-  "boltdb-v12-tenants-compacted": TENANTS,
+  "boltdb-v11": { fake: SINGLE_TENANT_CORPUS },
+  "boltdb-v11-compacted": { fake: SINGLE_TENANT_CORPUS },
+  "boltdb-v12-tenants": MULTI_TENANT_CORPORA,
+  "boltdb-v12-tenants-compacted": MULTI_TENANT_CORPORA,
   "boltdb-then-tsdb": { fake: { seed: 43, lines: 1500, pods: 1, span: 172_800 } },
 };
 
@@ -98,9 +98,9 @@ test("mixed BoltDB and TSDB periods match Loki, except where 2.9 omits a line", 
     await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB, tsdb]));
     // When the limit is exceeded, Loki 2.9 returns the wrong lines because its heap is not
     // initialized.
-    const all =
+    const expectedScores =
       /select 19\/22 {2}series 13\/13 {2}stats 11\/11 {2}volume 12\/12 {2}metric 4\/4 {2}labels 3\/3 {2}values 9\/9/;
-    assert.match(await replayAndScore(cwd, "boltdb-then-tsdb"), all);
+    assert.match(await replayAndScore(cwd, "boltdb-then-tsdb"), expectedScores);
   });
 });
 
@@ -115,8 +115,8 @@ test("after migration to TSDB, query results are unchanged and sizes become avai
     await writeFile(join(cwd, "loki.yaml"), buildConfig([period!]));
     // For an hour without lines, TSDB returns no labels, while BoltDB returned those of the whole
     // day.
-    const all =
+    const expectedScores =
       /select 22\/22 {2}series 13\/13 {2}stats 3\/11 {2}volume 3\/12 {2}metric 4\/4 {2}labels 2\/3 {2}values 8\/9/;
-    assert.match(await replayAndScore(cwd, "boltdb-v11"), all);
+    assert.match(await replayAndScore(cwd, "boltdb-v11"), expectedScores);
   });
 });

@@ -9,7 +9,7 @@ import { readRecords } from "../../fixtures/api/records.ts";
 import { type PushRecord, replayPush } from "../../fixtures/api/replay-push.ts";
 import { InMemoryServer } from "../../fixtures/http/in-memory-server.ts";
 
-/** The limits of the servers that were recorded. */
+/** The limits that Loki ran with during the recording. */
 const RECORDED_LIMITS = {
   allow_structured_metadata: true,
   reject_old_samples: false,
@@ -52,11 +52,11 @@ test("push responses and stored lines match Loki's, except for the listed differ
   const tenants: Record<string, Limits> = {};
   for (const [index, { limits }] of records.entries())
     tenants[`t${index}`] = await loadLimits(limits);
-  const served = await new InMemoryServer({ tenants, http: { authEnabled: true } }).start();
+  const server = await new InMemoryServer({ tenants, http: { authEnabled: true } }).start();
   const unexpected: string[] = [];
   const differing = new Set<string>();
   for (const [index, record] of records.entries()) {
-    const difference = await replayPush(served, `t${index}`, record);
+    const difference = await replayPush(server, `t${index}`, record);
     if (difference === undefined) continue;
     differing.add(record.name);
     if (!(record.name in PUSH_DIFFERENCES)) unexpected.push(`${record.name}: ${difference}`);

@@ -12,7 +12,7 @@ import { openS3 } from "../stores/s3.ts";
 import { corpusEntries, printedEntries } from "../testing/corpus.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-// The commands find the keys where Amazon's tools look for them.
+// The lokits commands read their credentials from the standard AWS environment variables.
 process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
 
@@ -50,7 +50,7 @@ storage_config:
     await fetch(`${server.url}/flush`, { method: "POST" });
     const queryBucket = async () =>
       (await lokits(["query", '{app="a"}', "--store", store, "--forward", "-o", "raw"])).stdout;
-    await until("the bucket answers", async () => (await queryBucket()) !== "");
+    await until("the flushed lines are in the bucket", async () => (await queryBucket()) !== "");
     assert.equal(await queryBucket(), "one\ntwo\n");
     const compacted = await lokits(["compact", "--store", store]);
     assert.equal(compacted.code, 0, compacted.stderr);

@@ -42,21 +42,22 @@ const SECRET_FORMATS: Readonly<Record<string, (secret: string) => unknown>> = {
 function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] } {
   const root: Tree = {};
   const secrets: string[] = [];
-  const keep = (text: string) => {
+  const recordSecret = (text: string) => {
     secrets.push(text);
     return text;
   };
   const secretValue = ({ path, type }: Pick<Key, "path" | "type">): unknown => {
     // The path of a webhook is its secret.
-    if (type === "secret" && path.endsWith("_url")) return `https://localhost/${keep(next())}`;
+    if (type === "secret" && path.endsWith("_url"))
+      return `https://localhost/${recordSecret(next())}`;
     if (type === "secret") {
       const shape = SECRET_FORMATS[path.split(".").at(-1)!] ?? ((text: string) => text);
-      return keep(String(shape(next())));
+      return recordSecret(String(shape(next())));
     }
-    if (type === "url") return `https://user:${keep(next())}@localhost/x`;
+    if (type === "url") return `https://user:${recordSecret(next())}@localhost/x`;
     // Tokens appear in URLs as the user name and as a query parameter.
     if (type === "string" && path.endsWith("_url")) {
-      return `https://${keep(encodeURIComponent(next()))}@localhost/x?token=${keep(encodeURIComponent(next()))}`;
+      return `https://${recordSecret(encodeURIComponent(next()))}@localhost/x?token=${recordSecret(encodeURIComponent(next()))}`;
     }
     return undefined;
   };
@@ -83,21 +84,28 @@ function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] 
   }
   const grants = { read: ["*"] };
   setPath(root, "auth.users", [
-    { name: "u", password_hash: keep(String(SECRET_FORMATS["password_hash"]!(next()))), ...grants },
+    {
+      name: "u",
+      password_hash: recordSecret(String(SECRET_FORMATS["password_hash"]!(next()))),
+      ...grants,
+    },
   ]);
   setPath(root, "auth.tokens", [
-    { sha256: keep(String(SECRET_FORMATS["sha256"]!(next()))), ...grants },
+    { sha256: recordSecret(String(SECRET_FORMATS["sha256"]!(next()))), ...grants },
   ]);
   setPath(root, "auth.jwt.issuer", "https://issuer.example");
   setPath(root, "auth.jwt.audience", ["a"]);
   setPath(root, "ruler.remote_write.clients", {
-    one: { url: `http://u:${keep(next())}@h/`, basic_auth: { password: keep(next()) } },
+    one: {
+      url: `http://u:${recordSecret(next())}@h/`,
+      basic_auth: { password: recordSecret(next()) },
+    },
   });
-  setPath(root, "storage_config.azure", { account_key: keep(next()) });
-  setPath(root, "storage_config.swift", { password: keep(next()) });
-  setPath(root, "storage_config.gcs", { service_account: keep(next()) });
-  setPath(root, "kafka_config", { sasl_password: keep(next()) });
-  setPath(root, "chunk_store_config.chunk_cache_config.redis", { password: keep(next()) });
+  setPath(root, "storage_config.azure", { account_key: recordSecret(next()) });
+  setPath(root, "storage_config.swift", { password: recordSecret(next()) });
+  setPath(root, "storage_config.gcs", { service_account: recordSecret(next()) });
+  setPath(root, "kafka_config", { sasl_password: recordSecret(next()) });
+  setPath(root, "chunk_store_config.chunk_cache_config.redis", { password: recordSecret(next()) });
   return { root, secrets };
 }
 
@@ -121,9 +129,9 @@ test("printed configurations and errors redact secrets", async () => {
       fc.infiniteStream(SECRET),
       fc.constantFrom("", "servr: {a: 1}\n", "server: {log_level: loud}\n", "target: [1]\n"),
       fc.constantFrom("quoted", "raw"),
-      async (stream, wrong, form) => {
+      async (stream, invalidYaml, form) => {
         const { root, secrets } = buildSecretConfig(() => stream.next().value);
-        let text = BASE + wrong;
+        let text = BASE + invalidYaml;
         // Merge instead of concatenating, because both have some of the same blocks.
         text = stringify(merge(parseBase(text), root), { lineWidth: 0 });
         // Unquoted, many secrets are invalid YAML or another type. Those errors must not leak them
@@ -131,7 +139,7 @@ test("printed configurations and errors redact secrets", async () => {
         if (form === "raw") text = text.replace(/: "([^"\\]*)"$/gm, ": $1");
         try {
           const loaded = await loadConfig({
-            args: ["-config.file=c", ...(wrong === "" ? [] : ["-verify-config"])],
+            args: ["-config.file=c", ...(invalidYaml === "" ? [] : ["-verify-config"])],
             readFile: async () => text,
             env: {},
           });
@@ -139,11 +147,11 @@ test("printed configurations and errors redact secrets", async () => {
             assertHidden(loaded.text(mode), secrets, mode);
           }
           assertHidden(loaded.warnings.join("\n"), secrets, "a warning");
-          assert.equal(wrong, "");
+          assert.equal(invalidYaml, "");
         } catch (error) {
           if (!(error instanceof ConfigError)) throw error;
           const shown = [error.message, ...error.problems.map(({ text }) => text)].join("\n");
-          assertHidden(shown, secrets, `an error of ${form} ${wrong}`);
+          assertHidden(shown, secrets, `an error of ${form} ${invalidYaml}`);
         }
       },
     ),
@@ -216,10 +224,10 @@ function merge(left: Tree, right: Tree): Tree {
   const out = { ...left };
   for (const [name, value] of Object.entries(right)) {
     const existing = out[name];
-    const both = [existing, value].every(
+    const areBothObjects = [existing, value].every(
       (side) => typeof side === "object" && side !== null && !Array.isArray(side),
     );
-    out[name] = both ? merge(existing as Tree, value as Tree) : value;
+    out[name] = areBothObjects ? merge(existing as Tree, value as Tree) : value;
   }
   return out;
 }
@@ -276,12 +284,12 @@ test("errors from an unreachable store do not leak the secrets in its URL", asyn
       assertHidden([...response.headers].join() + (await response.text()), secrets, path);
     }
     // Both the store query and the flush fail and are logged.
-    const failed = () =>
+    const isFailureLogged = () =>
       server
         .log()
         .split("\n")
         .some((line) => /"level":"(warn|error)"/.test(line) && /127\.0\.0\.1/.test(line));
-    await until("a failure is in the log", failed);
+    await until("a failure is in the log", isFailureLogged);
     assert.match(server.log(), /access_token=\*{8}/);
     await server.stop("SIGKILL");
     assertHidden(server.log(), secrets, "the log");

@@ -64,7 +64,7 @@ test("flush writes chunks and an index that can be queried without the server", 
     assert.deepEqual(await readdir(join(chunks, "index", table!)), ["fake"]);
     const again = await lokits(["query", '{app="a"}', "--store", store, "--forward", "-o", "raw"]);
     assert.equal(again.stdout, "one\ntwo\n", again.stderr);
-    // The server's listing names a file that is gone by now.
+    // The server's cached listing still names the index file that the compaction deleted.
     const served = await lokits([
       "query",
       '{app="a"}',
@@ -97,7 +97,7 @@ test("tail follows a query over WebSocket", async () => {
     await new Promise((resolve) => {
       socket.onopen = resolve;
     });
-    await until("the tail has what was there", () => lines.length > 0);
+    await until("the tail delivers the existing line", () => lines.length > 0);
     await pushLines(server.url, { app: "a" }, [
       [now(), "live"],
       [now() + 1n, "no"],
@@ -110,7 +110,7 @@ test("tail follows a query over WebSocket", async () => {
   });
 });
 
-test("pino-loki and winston-loki push to it and their lines are found", async () => {
+test("lines pushed by pino-loki and winston-loki can be queried", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
     const transport = pino.transport({

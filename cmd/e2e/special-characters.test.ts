@@ -17,8 +17,14 @@ const TENANTS = [
 ];
 const DAY_MS = 86_400_000;
 
-/** `storage` is `common.storage`; `store` is what the schema calls it. */
-function config(folder: string, { storage, store }: { storage: string; store: string }): string {
+/**
+ * Builds a configuration. `storage` is the YAML content of `common.storage`, and `store` is the
+ * matching `object_store` name.
+ */
+function buildConfig(
+  folder: string,
+  { storage, store }: { storage: string; store: string },
+): string {
   return `
 auth_enabled: true
 server: {http_listen_address: 127.0.0.1}
@@ -100,7 +106,7 @@ test("unusual names work on disk through flush, retention and compaction", async
     const folder = join(cwd, "a b%20c#?ü");
     await mkdir(folder);
     const storage = `filesystem: {chunks_directory: "${folder}/chunks", rules_directory: "${folder}/rules"}`;
-    await assertLinesSurvive(cwd, config(folder, { storage, store: "filesystem" }));
+    await assertLinesSurvive(cwd, buildConfig(folder, { storage, store: "filesystem" }));
   });
 });
 
@@ -111,7 +117,7 @@ test("unusual names work on S3", async (t) => {
   await inFolder(async (cwd) => {
     const storage = `s3: {endpoint: "${s3.endpoint}", region: us-east-1, bucketnames: names, s3forcepathstyle: true,
       access_key_id: ${TEST_KEYS.accessKeyId}, secret_access_key: ${TEST_KEYS.secretAccessKey}}`;
-    const text = config(join(cwd, "data"), { storage, store: "s3" });
+    const text = buildConfig(join(cwd, "data"), { storage, store: "s3" });
     await assertLinesSurvive(cwd, `${text}storage_config: {object_prefix: "l ogs/50%/ü+/"}\n`);
   });
   await s3.close();

@@ -55,20 +55,20 @@ async function queryApp(server: RunningServer, app: string): Promise<QueryOutcom
 const push = (server: RunningServer, app: string, line: string) =>
   pushLines(server.url, { app }, [[BigInt(Date.now()) * 1_000_000n, line]]);
 
-const faulty = (fault: MockS3["fault"]) => ({
-  go: (s3: MockS3): unknown => Object.assign(s3, { fault }),
-  come: (s3: MockS3): unknown => Object.assign(s3, { fault: () => undefined }),
+const createOutage = (fault: MockS3["fault"]) => ({
+  begin: (s3: MockS3): unknown => Object.assign(s3, { fault }),
+  end: (s3: MockS3): unknown => Object.assign(s3, { fault: () => undefined }),
 });
-const OUTAGES: Readonly<Record<string, ReturnType<typeof faulty>>> = {
-  "refuses connections": { go: (s3) => s3.close(), come: (s3) => s3.listen() },
-  hangs: faulty(() => "silence"),
-  "answers after eight seconds": faulty(async () => void (await Bun.sleep(8000))),
-  "says 503": faulty(() => failure(503, "SlowDown")),
-  breaks: faulty(() => failure(500, "InternalError")),
+const OUTAGES: Readonly<Record<string, ReturnType<typeof createOutage>>> = {
+  "refuses connections": { begin: (s3) => s3.close(), end: (s3) => s3.listen() },
+  hangs: createOutage(() => "silence"),
+  "answers after eight seconds": createOutage(async () => void (await Bun.sleep(8000))),
+  "responds with 503": createOutage(() => failure(503, "SlowDown")),
+  breaks: createOutage(() => failure(500, "InternalError")),
 };
 
-for (const [what, { go, come }] of Object.entries(OUTAGES)) {
-  test(`while the bucket ${what}, pushes and cached queries work, and all data is there after recovery`, async () => {
+for (const [symptom, { begin, end }] of Object.entries(OUTAGES)) {
+  test(`while the bucket ${symptom}, pushes and cached queries work, and all data is there after recovery`, async () => {
     await withMockS3Server(async (server, s3) => {
       await push(server, "stored", "one");
       await push(server, "unread", "none yet");
@@ -82,9 +82,10 @@ for (const [what, { go, come }] of Object.entries(OUTAGES)) {
         warnings: [],
       });
 
-      await go(s3);
+      await begin(s3);
       await push(server, "fresh", "two");
-      // A listing is fresh for one second here, and is served for another while it is refreshed.
+      // Wait until the cached index listing expires. It is fresh for one second here, and is served
+      // for another second while it is refreshed.
       await Bun.sleep(2500);
       const fresh = await queryApp(server, "fresh");
       assert.deepEqual([fresh.status, fresh.lines], [200, ["two"]], String(fresh.warnings));
@@ -98,7 +99,7 @@ for (const [what, { go, come }] of Object.entries(OUTAGES)) {
         "stored",
         "unread",
       ]);
-      // What an earlier query fetched is still in memory.
+      // The chunk that the earlier query fetched is still cached.
       assert.deepEqual((await queryApp(server, "stored")).lines, ["one"]);
       const unread = await queryApp(server, "unread");
       assert.deepEqual([unread.status, unread.lines], [200, []]);
@@ -106,7 +107,7 @@ for (const [what, { go, come }] of Object.entries(OUTAGES)) {
       await push(server, "fresh", "three");
       assert.deepEqual((await queryApp(server, "fresh")).lines, ["two", "three"]);
 
-      await come(s3);
+      await end(s3);
       await until(
         "the bucket is back",
         async () => (await queryApp(server, "unread")).lines.length > 0,
@@ -116,8 +117,8 @@ for (const [what, { go, come }] of Object.entries(OUTAGES)) {
         lines: ["one"],
         warnings: [],
       });
-      const back = { status: 200, lines: ["two", "three"], warnings: [] };
-      assert.deepEqual(await queryApp(server, "fresh"), back);
+      const recovered = { status: 200, lines: ["two", "three"], warnings: [] };
+      assert.deepEqual(await queryApp(server, "fresh"), recovered);
     });
   });
 }

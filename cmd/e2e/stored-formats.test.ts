@@ -21,7 +21,7 @@ process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
 
 /** Keeps the server's compactor idle, so that the test controls compaction. */
-const IDLE = "compaction_interval: 100h";
+const IDLE_COMPACTOR_SETTING = "compaction_interval: 100h";
 
 for (const format of FORMATS) {
   test(`a folder of ${format} gives the recorded results`, async () => {
@@ -51,7 +51,7 @@ for (const format of FORMATS) {
       await cp(join(STORED, format, "bucket-folder"), folder, { recursive: true });
       await assertCompatible({ folder, endpoint: s3.endpoint }, expected);
     });
-    // A new node knows from the bucket alone what was deleted.
+    // A new node without local state must load the delete requests from the bucket.
     await inFolder(async (folder) => {
       await withServer({ folder, endpoint: s3.endpoint }, async ({ url }) => {
         assert.deepEqual(await fetchQueryResults(url), expected.answers);
@@ -78,13 +78,13 @@ async function assertCompatible(location: FixtureLocation, expected: Expected): 
   });
   const file = await writeConfig(location);
   // A delete request is processed only when the replaced chunks are swept.
-  const sweeping = buildFixtureConfig(location, "retention_delete_delay: 0s");
-  await writeFile(file, sweeping);
+  const immediateSweepConfig = buildFixtureConfig(location, "retention_delete_delay: 0s");
+  await writeFile(file, immediateSweepConfig);
   const compacted = await lokits(["compact", "--config.file", file]);
   assert.equal(compacted.code, 0, compacted.stderr);
   assert.match(compacted.stdout, /delete request/);
   // The last applied retention rules are stored, so shortening them needs confirmation.
-  await writeFile(file, sweeping.replace("876000h", "24h"));
+  await writeFile(file, immediateSweepConfig.replace("876000h", "24h"));
   const shorter = await lokits(["compact", "--config.file", file]);
   assert.match(shorter.stdout + shorter.stderr, /--confirm/);
   const verified = await lokits(["compact", "verify", "--config.file", file]);
@@ -96,7 +96,10 @@ async function assertCompatible(location: FixtureLocation, expected: Expected): 
 }
 
 interface Expected {
-  /** Stored index segments must be used: a fallback to the chunks would give the same answers. */
+  /**
+   * Whether the fixture contains index segments. Their use is checked through metrics, because a
+   * fallback to scanning chunks would give the same results.
+   */
   readonly hasSegments: boolean;
   readonly deletes: unknown;
   readonly answers: unknown;
@@ -109,7 +112,7 @@ async function readExpected(name: string): Promise<Expected> {
 
 async function writeConfig(location: FixtureLocation): Promise<string> {
   const file = join(location.folder, "config.yaml");
-  await writeFile(file, buildFixtureConfig(location, IDLE));
+  await writeFile(file, buildFixtureConfig(location, IDLE_COMPACTOR_SETTING));
   return file;
 }
 

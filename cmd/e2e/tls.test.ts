@@ -27,20 +27,20 @@ import {
 import type { RunningServer } from "../testing/process.ts";
 
 const PASSWORD = "correct horse";
-const TLS = (mode: string, more = "") =>
-  `http_listen_address: 127.0.0.1, http_tls_config: {cert_file: server.pem, key_file: server.key, client_ca_file: ca.pem, client_auth_type: ${mode}}${more}`;
+const buildTlsConfig = (mode: string, extraSettings = "") =>
+  `http_listen_address: 127.0.0.1, http_tls_config: {cert_file: server.pem, key_file: server.key, client_ca_file: ca.pem, client_auth_type: ${mode}}${extraSettings}`;
 
-const source = mkdtempSync(join(tmpdir(), "lokits-tls-"));
-after(() => rmSync(source, { recursive: true, force: true }));
+const certificateDir = mkdtempSync(join(tmpdir(), "lokits-tls-"));
+after(() => rmSync(certificateDir, { recursive: true, force: true }));
 if (hasOpenssl) {
-  const certificates = new TestCertificates(source);
+  const certificates = new TestCertificates(certificateDir);
   for (const name of ["ca", "foreign"]) certificates.authority(name);
   for (const name of ["server", "server2", "anna", "bert", "carl", "root"])
     certificates.issue(name, "ca");
   certificates.issue("mallory", "foreign", { subject: "/CN=anna" });
   certificates.issue("late", "ca", { subject: "/CN=anna", days: -1 });
 }
-const copyAll = (cwd: string) => cpSync(source, cwd, { recursive: true });
+const copyCertificates = (cwd: string) => cpSync(certificateDir, cwd, { recursive: true });
 
 interface Fixture {
   readonly server: RunningServer;
@@ -59,7 +59,7 @@ async function withTlsServer(
   run: (fixture: Fixture) => Promise<void>,
 ): Promise<void> {
   await withServer(
-    { server: TLS(mode, more), more: auth, prepare: copyAll },
+    { server: buildTlsConfig(mode, more), more: auth, prepare: copyCertificates },
     async (server, cwd) => {
       const certificates = new TestCertificates(cwd);
       const clientTls = (name?: string) => ({
@@ -96,16 +96,19 @@ auth:
       assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
       assert.match((await sendQuery(url, anna)).text, /line of anna/);
       assert.match((await sendQuery(url, bert)).text, /line of bert/);
-      for (const [client, foreign] of [
+      for (const [client, forbiddenTenant] of [
         [anna, "two"],
         [bert, "one"],
         [anna, "one|two"],
         [bert, "two|one"],
       ] as const) {
-        const response = await sendQuery(url, { ...client, tenant: foreign });
-        assert.equal(response.status, 403, foreign);
+        const response = await sendQuery(url, { ...client, tenant: forbiddenTenant });
+        assert.equal(response.status, 403, forbiddenTenant);
         assert.equal(response.text, "these credentials may not read the tenant of this request\n");
-        assert.equal((await sendPush(url, "x", { ...client, tenant: foreign })).status, 403);
+        assert.equal(
+          (await sendPush(url, "x", { ...client, tenant: forbiddenTenant })).status,
+          403,
+        );
       }
       assert.match((await sendQuery(url, { ...bert, tenant: "two|three" })).text, /line of bert/);
       assert.equal((await sendPush(url, "x", { ...bert, tenant: "three" })).status, 403);
@@ -122,7 +125,7 @@ auth:
           "the client certificate of this connection is none of those that auth.certificates lists\n",
         );
       }
-      await until("the refusal to be told", () =>
+      await until("the rejection is logged", () =>
         /sign-in refused.*kind=certificate common_name=carl sha256=[\da-f]{64}/.test(log()),
       );
       for (const name of ["mallory", "late"]) {
@@ -132,7 +135,7 @@ auth:
         );
       }
       await assert.rejects(sendQuery(url, { tls: clientTls() }));
-      await until("the handshake to be told", () => log().includes("TLS handshake refused"));
+      await until("the handshake failure is logged", () => log().includes("TLS handshake refused"));
       assert.match(
         log(),
         /level=warn .*msg="TLS handshake refused" peer=127.0.0.1 why="unable to verify the first/,
@@ -188,7 +191,7 @@ tlsTest(
 );
 
 tlsTest(
-  "any certificate of the authority may be enough, and one that is listed has its own tenants",
+  "auth.client_certificate applies to any certificate signed by the CA, unless auth.certificates lists that certificate",
   async () => {
     const auth = `auth:
   certificates: [{common_name: anna, read: [one]}]
@@ -204,7 +207,7 @@ tlsTest(
 );
 
 tlsTest(
-  "without sign-in the listener speaks TLS and nothing else, and only as it is told to",
+  "without authentication, the listener still requires TLS and enforces tls_min_version",
   async () => {
     const more = ", tls_min_version: VersionTLS13";
     await withTlsServer(
@@ -233,7 +236,7 @@ async function fetchCommonName(url: string): Promise<unknown> {
 }
 
 tlsTest(
-  "files are read again while it runs, and one that is of no use keeps what was there",
+  "certificate and credential files are reloaded at runtime, and an invalid file leaves the previous values in effect",
   async () => {
     const token = (text: string) => text.repeat(20);
     const auth = `auth:
@@ -241,11 +244,11 @@ tlsTest(
   tokens: [{token_file: agent.token, write: [one]}]
 `;
     const prepare = async (cwd: string) => {
-      copyAll(cwd);
+      copyCertificates(cwd);
       writeFileSync(join(cwd, "dora.hash"), await hashPassword("first"));
       writeFileSync(join(cwd, "agent.token"), token("a"));
     };
-    const server = `${TLS("NoClientCert")}, files_reload_period: 50ms`;
+    const server = `${buildTlsConfig("NoClientCert")}, files_reload_period: 50ms`;
     await withServer({ server, more: auth, prepare }, async ({ url, log }, cwd) => {
       const tls = { ca: new TestCertificates(cwd).text("ca.pem") };
       const copy = (from: string, to: string) => copyFileSync(join(cwd, from), join(cwd, to));
@@ -263,7 +266,9 @@ tlsTest(
       assert.deepEqual([await gauge("tls"), await gauge("sign-in")], ["1", "1"]);
 
       copy("server2.pem", "server.pem");
-      await until("the half of a pair is told", () => log().includes("files not reloaded"));
+      await until("the mismatch of certificate and key is logged", () =>
+        log().includes("files not reloaded"),
+      );
       assert.equal(await fetchCommonName(url), "server");
       assert.equal(await gauge("tls"), "0");
       copy("server2.key", "server.key");
@@ -274,20 +279,23 @@ tlsTest(
       assert.equal(await gauge("tls"), "1");
 
       writeFileSync(join(cwd, "agent.token"), token("b"));
-      await until("the new token is taken", async () => (await byToken(token("b"))) === 204);
+      await until("the new token is accepted", async () => (await byToken(token("b"))) === 204);
       assert.equal(await byToken(token("a")), 401);
 
       writeFileSync(join(cwd, "dora.hash"), await hashPassword("second"));
-      await until("the new password is taken", async () => (await byPassword("second")) === 200);
+      await until("the new password is accepted", async () => (await byPassword("second")) === 200);
       assert.equal(await byPassword("first"), 401);
 
       writeFileSync(join(cwd, "dora.hash"), "hunter2");
-      await until("the bad hash is told", async () => (await gauge("sign-in")) === "0");
+      await until("the invalid hash is reported", async () => (await gauge("sign-in")) === "0");
       assert.equal(await byPassword("second"), 200);
       writeFileSync(join(cwd, "dora.hash"), await hashPassword("third"));
-      await until("the third password is taken", async () => (await byPassword("third")) === 200);
+      await until(
+        "the third password is accepted",
+        async () => (await byPassword("third")) === 200,
+      );
       rmSync(join(cwd, "agent.token"));
-      await until("the missing file is told", () => /not reloaded.*ENOENT/.test(log()));
+      await until("the missing file is logged", () => /not reloaded.*ENOENT/.test(log()));
       assert.equal(await byToken(token("b")), 204);
       const digest = createHash("sha256").update(token("b")).digest("hex");
       assert.doesNotMatch(log(), new RegExp(`hunter2|${token("a")}|${token("b")}|${digest}|\\$2b`));

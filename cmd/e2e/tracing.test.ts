@@ -39,8 +39,8 @@ async function startReceiver() {
   return { url, bodies, close: () => server.close() };
 }
 
-const TRACE = "0af7651916cd43dd8448eb211c80319c";
-const PARENT = "b7ad6b7169203331";
+const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
+const PARENT_SPAN_ID = "b7ad6b7169203331";
 
 test("requests become spans of the client's trace", async () => {
   const { url, bodies, close } = await startReceiver();
@@ -49,17 +49,17 @@ test("requests become spans of the client's trace", async () => {
       cwd,
     });
     await pushLines(server.url, { app: "a" }, [[BigInt(Date.now()) * 1_000_000n, "one"]]);
-    const headers = { traceparent: `00-${TRACE}-${PARENT}-01` };
+    const headers = { traceparent: `00-${TRACE_ID}-${PARENT_SPAN_ID}-01` };
     const query = `${server.url}/loki/api/v1/query_range?query=${encodeURIComponent('{app="a"}')}`;
     await (await fetch(query, { headers })).arrayBuffer();
     await (
-      await fetch(query, { headers: { traceparent: `00-${TRACE}-${PARENT}-00` } })
+      await fetch(query, { headers: { traceparent: `00-${TRACE_ID}-${PARENT_SPAN_ID}-00` } })
     ).arrayBuffer();
     await (
       await fetch(`${server.url}/loki/api/v1/query?query=x`, { headers: { traceparent: "no" } })
     ).text();
     await server.stop();
-    assert.match(server.log(), new RegExp(`traceID=${TRACE}`));
+    assert.match(server.log(), new RegExp(`traceID=${TRACE_ID}`));
   });
   const exports = bodies.map((text) => JSON.parse(text.slice("/v1/traces ".length)) as Export);
   const resources = exports.flatMap(({ resourceSpans }) => resourceSpans);
@@ -68,17 +68,20 @@ test("requests become spans of the client's trace", async () => {
     Object.values(span.attributes.find((attribute) => attribute.key === key)?.value ?? {})[0];
   assert.equal(value(resources[0]!.resource, "service.name"), "lokits-all");
 
-  const named = (name: string) => spans.filter((span) => span.name === name);
-  const [push] = named("POST loki_api_v1_push");
+  const findSpans = (name: string) => spans.filter((span) => span.name === name);
+  const [push] = findSpans("POST loki_api_v1_push");
   assert.equal(value(push!, "http.response.status_code"), 204);
   assert.equal(push!.kind, 2); // SPAN_KIND_SERVER.
   assert.ok(!push!.parentSpanId);
   // The client marked the second request as not sampled.
-  const [range, ...others] = named("GET loki_api_v1_query_range");
-  assert.deepEqual([range!.traceId, range!.parentSpanId, others.length], [TRACE, PARENT, 0]);
-  const [wrong] = named("GET loki_api_v1_query");
-  assert.equal(value(wrong!, "http.response.status_code"), 400);
-  assert.notEqual(wrong!.traceId, TRACE);
+  const [range, ...others] = findSpans("GET loki_api_v1_query_range");
+  assert.deepEqual(
+    [range!.traceId, range!.parentSpanId, others.length],
+    [TRACE_ID, PARENT_SPAN_ID, 0],
+  );
+  const [invalidQuerySpan] = findSpans("GET loki_api_v1_query");
+  assert.equal(value(invalidQuerySpan!, "http.response.status_code"), 400);
+  assert.notEqual(invalidQuerySpan!.traceId, TRACE_ID);
   assert.doesNotMatch(bodies.join(), /app=/);
   close();
 });

@@ -20,19 +20,21 @@ import { createIngester, ingesterModules } from "./modules/ingester.ts";
 import { querierModule, querierWorkerModule } from "./modules/querier.ts";
 import { frontendDrainModule, frontendModule } from "./modules/query-frontend.ts";
 import { QUERY_SCHEDULER_MODULE, schedulerModule } from "./modules/query-scheduler.ts";
-import { rulerModule, rulesModule } from "./modules/ruler.ts";
+import { rulerApiModule, rulerEvaluationModule } from "./modules/ruler.ts";
 import { grpcModule, httpModule, INDEX_GATEWAY_MODULE, tracingModule } from "./modules/servers.ts";
 
+/** A running server process. */
 export interface App {
   readonly url: string;
   readonly logger: LineLogger;
-  /** Resolves when a request asked the process to end. */
+  /** Resolves when an HTTP request asks the process to shut down. */
   readonly stopRequested: Promise<void>;
   /** Makes /ready report the coming shutdown while the server keeps serving. */
   leave(): void;
   stop(): Promise<void>;
 }
 
+/** Starts the modules of the configured `-target`, and resolves once they have all started. */
 export async function startApp(settings: AppSettings): Promise<App> {
   const context = await createContext(settings);
   const { logger } = context.telemetry;
@@ -42,7 +44,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const querier = querierModule(context, ingester);
   const frontend = frontendModule(context, querier);
   const scheduler = schedulerModule(context);
-  const rules = rulesModule(context, querier);
+  const rules = rulerApiModule(context, querier);
   const tracing = tracingModule(context);
   const served = { ingester, querier, frontend, scheduler, rules };
   const admin = (): Admin => createAdmin(settings, { target: manager, logger });
@@ -64,7 +66,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     INDEX_GATEWAY_MODULE,
     compactorModule(context, ingester),
     rules,
-    rulerModule(context, rules),
+    rulerEvaluationModule(context, rules),
   ];
   const manager = new ModuleManager(listModuleNames(settings, context.roles), modules, {
     logger,
@@ -93,17 +95,18 @@ function listModuleNames(
   roles: readonly Role[],
 ): string[] {
   const { config } = loaded;
-  const isShared = sharesRings(config);
-  // A querier beside an ingester answers its own port, and works for a queue only when one is configured.
+  const hasSharedRings = sharesRings(config);
+  // A querier in the same process as an ingester serves queries directly. It pulls queries from a
+  // frontend or scheduler queue only if one is configured.
   const hasQueue =
     config.text("frontend_worker.frontend_address") !== "" ||
     config.text("frontend_worker.scheduler_address") !== "" ||
-    (isShared &&
+    (hasSharedRings &&
       loaded.isSet("query_scheduler.use_scheduler_ring") &&
       config.bool("query_scheduler.use_scheduler_ring"));
   return [
     "server",
-    ...(isShared ? ["ring"] : []),
+    ...(hasSharedRings ? ["ring"] : []),
     ...(usesStore(roles) ? ["store"] : []),
     ...(config.bool("pattern_ingester.enabled") && !roles.includes("pattern-ingester")
       ? ["pattern-ingester"]
@@ -116,7 +119,9 @@ function listModuleNames(
   ];
 }
 
-/** Distributors, frontends and schedulers never see a chunk. */
+/**
+ * Whether any of the roles needs the chunk store. Distributors, frontends and schedulers do not.
+ */
 function usesStore(roles: readonly Role[]): boolean {
   return (["ingester", "querier", "index-gateway", "compactor"] as const).some((role) =>
     roles.includes(role),

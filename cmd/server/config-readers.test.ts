@@ -22,13 +22,13 @@ const KVSTORES = [
   ...["compactor.compactor_ring", "query_scheduler.scheduler_ring"],
 ].map((ring) => `${ring}.kvstore`);
 
-/** The same names below each of several blocks. */
+/** Builds `READERS` entries that list the same keys for several blocks. */
 function underBlocks(
   blocks: readonly string[],
-  below: string,
+  suffix: string,
   list: string,
 ): Record<string, string> {
-  return Object.fromEntries(blocks.map((block) => [block + below, list]));
+  return Object.fromEntries(blocks.map((block) => [block + suffix, list]));
 }
 
 /** For each file, the keys or whole blocks that it reads, grouped by parent block. */
@@ -300,8 +300,11 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** Blocks whose keys are read one by one, under names that are written in files of these folders. */
-const WIRED = [
+/**
+ * Blocks that are not listed in `READERS`. A key in one of them counts as read if any of the
+ * server's wiring source files mentions it.
+ */
+const SEARCHED_BLOCKS = [
   ...["alertmanager_client", "ruler_client", "evaluation.query_frontend", "storage"].map(
     (name) => `ruler.${name}`,
   ),
@@ -310,25 +313,25 @@ const WIRED = [
 ];
 
 /** Keys of `common` that are copied to other blocks and read there. */
-const COPIED = [
+const COPIED_KEYS = [
   ...["s3", "gcs", "azure", "bos", "filesystem"].map((name) => `common.storage.${name}`),
   ...["common.instance_addr", "common.ring", "common.replication_factor", "common.persist_tokens"],
 ];
 
 /** Keys that describe a ring member. */
-const MEMBERS =
+const RING_MEMBER_KEYS =
   /^(common\.ring|common|ingester\.lifecycler|\w+\.(ring|compactor_ring|scheduler_ring))\.(instance_\w+|heartbeat_period|num_tokens|id|address|port|availability_zone|interface_names)$/;
 
 const ROOT = join(import.meta.dirname, "../..");
 const sources = new Map<string, string>();
 
 function readSource(file: string): string {
-  const known = sources.get(file) ?? readFileSync(join(ROOT, file), "utf8");
-  sources.set(file, known);
-  return known;
+  const text = sources.get(file) ?? readFileSync(join(ROOT, file), "utf8");
+  sources.set(file, text);
+  return text;
 }
 
-const WIRE = [
+const WIRING_FILES = [
   "cmd/server",
   "cmd/stores",
   "cmd/platform",
@@ -341,11 +344,14 @@ const WIRE = [
     .map((name) => `${folder}/${name}`),
 );
 
-/** Whether a file has the end of a path in quotes: "wal.dir", or "dir" where the block is put before it. */
+/**
+ * Whether the source file contains a quoted suffix of the key path, such as "wal.dir" or "dir" for
+ * `ingester.wal.dir`.
+ */
 function mentionsKey(file: string, path: string): boolean {
   const parts = path.split(".");
-  return parts.some((_, at) =>
-    new RegExp(`["'\`.]${parts.slice(at).join("\\.")}["'\`]`).test(readSource(file)),
+  return parts.some((_, index) =>
+    new RegExp(`["'\`.]${parts.slice(index).join("\\.")}["'\`]`).test(readSource(file)),
   );
 }
 
@@ -360,7 +366,7 @@ function readers(): Map<string, string> {
   return out;
 }
 
-/** Some value that is not the key's default. */
+/** Returns an arbitrary value that differs from the key's default. */
 function nonDefaultValue({ type, initial }: Key): Value {
   if (typeof type === "object") return "list" in type ? [{}] : { a: {} };
   if (type === "bool") return initial !== true;
@@ -375,7 +381,7 @@ const COMPANION_SETTINGS = new Map<string, Value>([
   ["internal_server.enable", true],
 ]);
 
-function warns(key: Key): boolean {
+function warnsWhenSet(key: Key): boolean {
   const layers = [new Map([[key.path, nonDefaultValue(key)]])];
   // Some keys warn when they are explicitly set to their default.
   const explicitDefault = [new Map([[key.path, key.initial ?? ""]])];
@@ -385,33 +391,35 @@ function warns(key: Key): boolean {
 }
 
 test("every key has a reader or a warning", () => {
-  const known = readers();
-  const silent = [...KEYS.values()].filter((key) => {
+  const readerByPath = readers();
+  const unhandledKeys = [...KEYS.values()].filter((key) => {
     const { path } = key;
-    if (warns(key) || MEMBERS.test(path)) return false;
-    const above = path.split(".").map((_, at, parts) => parts.slice(0, at + 1).join("."));
-    if (above.some((name) => known.has(name) || COPIED.includes(name))) return false;
+    if (warnsWhenSet(key) || RING_MEMBER_KEYS.test(path)) return false;
+    const ancestors = path.split(".").map((_, index, parts) => parts.slice(0, index + 1).join("."));
+    if (ancestors.some((name) => readerByPath.has(name) || COPIED_KEYS.includes(name)))
+      return false;
     return (
-      !WIRED.some((block) => above.includes(block)) || !WIRE.some((file) => mentionsKey(file, path))
+      !SEARCHED_BLOCKS.some((block) => ancestors.includes(block)) ||
+      !WIRING_FILES.some((file) => mentionsKey(file, path))
     );
   });
   assert.deepEqual(
-    silent.map(({ path }) => path),
+    unhandledKeys.map(({ path }) => path),
     [],
   );
 });
 
 test("every file in READERS mentions the keys listed for it", () => {
-  const wrong = [...readers()].flatMap(([path, file]) =>
+  const staleEntries = [...readers()].flatMap(([path, file]) =>
     keysBelow(path).length === 0 || !mentionsKey(file, path) ? [`${file}: ${path}`] : [],
   );
-  assert.deepEqual(wrong, []);
+  assert.deepEqual(staleEntries, []);
 });
 
 test("no key that is read warns that it has no effect", () => {
   const paths = [...readers().keys()].flatMap(keysBelow).filter(({ note }) => !note.deprecated);
   assert.deepEqual(
-    paths.filter(warns).map(({ path }) => path),
+    paths.filter(warnsWhenSet).map(({ path }) => path),
     [],
   );
 });

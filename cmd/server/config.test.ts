@@ -24,7 +24,7 @@ const SCHEMA = `schema_config:
   configs:
     - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v12, index: {prefix: loki_index_, period: 24h}}
 `;
-const FOLDER = "storage_config: {filesystem: {directory: ./data}}\n";
+const FILESYSTEM_STORAGE = "storage_config: {filesystem: {directory: ./data}}\n";
 
 function fixture(name: string): string {
   return fileURLToPath(new URL(`../../fixtures/config/${name}`, import.meta.url));
@@ -36,16 +36,16 @@ async function writeConfig(text: string): Promise<string> {
   return file;
 }
 
-test("settings of a file that sets nothing are core's defaults, but chunks are zstd", async () => {
+test("a minimal configuration gives the library defaults, except for zstd chunk encoding", async () => {
   const { limits, ingester } = await loadSettings([
-    `-config.file=${await writeConfig(SCHEMA + FOLDER)}`,
+    `-config.file=${await writeConfig(SCHEMA + FILESYSTEM_STORAGE)}`,
     "-ingester.wal-replay-memory-ceiling=4GB",
   ]);
   // Level field names have defaults even while level discovery is off.
   const { logLevelFields, ...own } = limits.of(TENANT);
-  const { logLevelFields: none, ...defaults } = DEFAULT_LIMITS;
+  const { logLevelFields: defaultLevelFields, ...defaults } = DEFAULT_LIMITS;
   assert.deepEqual(own, defaults);
-  assert.ok(logLevelFields.length > 0 && none.length === 0);
+  assert.ok(logLevelFields.length > 0 && defaultLevelFields.length === 0);
   assert.deepEqual(ingester, { ...DEFAULT_INGESTER, chunkEncoding: "zstd" });
 });
 
@@ -92,7 +92,7 @@ test("an unsupported or incomplete store is rejected with the reason", async () 
   const seed = await openStoresFromConfigFile(fixture("seed-rendered.yaml"), undefined);
   assert.equal(seed.stores[0]?.form, "plain");
   const assertRejected = async (change: [string, string], message: string) => {
-    const file = await writeConfig((SCHEMA + FOLDER).replace(...change));
+    const file = await writeConfig((SCHEMA + FILESYSTEM_STORAGE).replace(...change));
     await assert.rejects(openStoresFromConfigFile(file, undefined), { message });
   };
   await assertRejected(
@@ -112,12 +112,12 @@ test("an unsupported or incomplete store is rejected with the reason", async () 
     "Unrecognized storage client foo, choose one of: boltdb-shipper, tsdb",
   );
   await assertRejected(
-    [FOLDER, ""],
+    [FILESYSTEM_STORAGE, ""],
     "the object store filesystem has no folder: set storage_config.filesystem.directory",
   );
 });
 
-test("storeOfConfig() gives the bucket of a file with its schema", async () => {
+test("openStoresFromConfigFile() returns the configured store and schema", async () => {
   const { schema, stores } = await openStoresFromConfigFile(fixture("push-limits.yaml"), undefined);
   const [{ form, indexPrefix, periods = [] }, ...others] = stores as [PeriodStore];
   assert.deepEqual([form, indexPrefix, schema.length], ["filesystem", "index/", 1]);
@@ -125,7 +125,7 @@ test("storeOfConfig() gives the bucket of a file with its schema", async () => {
   assert.equal(schema[0]?.fromMs, Date.UTC(2020, 0, 1));
 });
 
-test("storeOfConfig() gives another bucket with a file's schema", async () => {
+test("openStoresFromConfigFile() keeps the file's schema when the store URL is overridden", async () => {
   const { schema } = await openStoresFromConfigFile(
     fixture("seed-rendered.yaml"),
     "file:///tmp/nowhere",
@@ -133,7 +133,7 @@ test("storeOfConfig() gives another bucket with a file's schema", async () => {
   assert.equal(schema[0]?.indexPrefix, "loki_index_");
 });
 
-test("a schema that moves from store to store opens each of them once, the oldest first", async () => {
+test("a schema with several stores opens each store once, oldest first", async () => {
   const period = (from: string, store: string, rest = "") =>
     `    - {from: ${from}, store: tsdb, object_store: ${store}, schema: v13, index: {prefix: i_, period: 24h${rest}}}\n`;
   const text = `schema_config:
@@ -190,7 +190,9 @@ test("a period's index prefix overrides the shipper's", async () => {
 
 test("overrides are reloaded, and an invalid file keeps the previous ones", async () => {
   const overrides = await writeConfig("overrides: {a: {max_query_series: 7}}");
-  const file = await writeConfig(`${SCHEMA}${FOLDER}runtime_config: {file: ${overrides}}\n`);
+  const file = await writeConfig(
+    `${SCHEMA}${FILESYSTEM_STORAGE}runtime_config: {file: ${overrides}}\n`,
+  );
   const { limits } = await loadSettings([`-config.file=${file}`]);
   assert.equal(limits.of(TENANT).maxQuerySeries, 7);
   assert.equal(limits.of(checkTenant("b")).maxQuerySeries, 500);
@@ -212,19 +214,22 @@ test("a file that is not UTF-8 is rejected with the line number", async () => {
   });
 });
 
-test("memoryLimit() is the control group's, but never more than the machine has", () => {
-  const group = (files: Record<string, string>) => memoryLimit((path) => files[path]);
-  assert.equal(group({ "/sys/fs/cgroup/memory.max": "1048576\n" }), 1048576);
-  assert.equal(group({ "/sys/fs/cgroup/memory/memory.limit_in_bytes": "2097152\n" }), 2097152);
-  const whole = group({});
-  assert.equal(group({ "/sys/fs/cgroup/memory.max": "max\n" }), whole);
+test("memoryLimit() returns the cgroup limit, capped at the machine's memory", () => {
+  const limitWithFiles = (files: Record<string, string>) => memoryLimit((path) => files[path]);
+  assert.equal(limitWithFiles({ "/sys/fs/cgroup/memory.max": "1048576\n" }), 1048576);
   assert.equal(
-    group({ "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712" }),
-    whole,
+    limitWithFiles({ "/sys/fs/cgroup/memory/memory.limit_in_bytes": "2097152\n" }),
+    2097152,
+  );
+  const machineMemory = limitWithFiles({});
+  assert.equal(limitWithFiles({ "/sys/fs/cgroup/memory.max": "max\n" }), machineMemory);
+  assert.equal(
+    limitWithFiles({ "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712" }),
+    machineMemory,
   );
 });
 
-test("memoryLimit() knows the limit of a service of systemd, and of its slice", () => {
+test("memoryLimit() honors the limits of a systemd service and its slice", () => {
   const limitOf = (groups: string, files: Record<string, string>) =>
     memoryLimit((path) => (path === "/proc/self/cgroup" ? groups : files[path]));
   const slice = "/sys/fs/cgroup/system.slice";
@@ -232,8 +237,8 @@ test("memoryLimit() knows the limit of a service of systemd, and of its slice", 
   const service = { [`${slice}/lokits.service/memory.max`]: "2097152\n" };
   assert.equal(limitOf(`0::${own}\n`, service), 2097152);
   assert.equal(limitOf(`0::${own}\n`, { ...service, [`${slice}/memory.max`]: "4096\n" }), 4096);
-  const older = { [`/sys/fs/cgroup/memory${own}/memory.limit_in_bytes`]: "8192\n" };
-  assert.equal(limitOf(`5:cpu:/\n4:memory:${own}\n0::/\n`, older), 8192);
+  const cgroupV1Files = { [`/sys/fs/cgroup/memory${own}/memory.limit_in_bytes`]: "8192\n" };
+  assert.equal(limitOf(`5:cpu:/\n4:memory:${own}\n0::/\n`, cgroupV1Files), 8192);
 });
 
 test("object_prefix puts every object of a bucket below a folder", async () => {

@@ -30,10 +30,13 @@ import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts"
 import { openPortWarnings } from "./auth/open-ports.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { isNewFolder } from "./data-folder.ts";
-import { abandonedChunks, locateData } from "./data-location.ts";
+import { abandonedChunkWarnings, locateData } from "./data-location.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 
-/** Everything but the store, which is opened only when the program is to run. */
+/**
+ * The validated server settings. They exclude the object stores, which are opened only when the
+ * server really starts.
+ */
 export interface CheckedSettings {
   readonly loaded: LoadedConfig;
   readonly warnings: readonly string[];
@@ -45,18 +48,18 @@ export interface CheckedSettings {
    * defaults.
    */
   readonly isNewFolder: boolean;
-  /** The folder that holds everything, for messages; "" when the file names none. */
+  /** The data directory (`common.path_prefix`), or "" if none is configured. */
   readonly dataDir: string;
   readonly walDir: string;
   readonly http: ListenerSettings;
   readonly ingester: IngesterSettings;
   readonly schema: Schema;
   readonly limits: TenantLimits;
-  /** How often the overrides of tenants are to be read again. */
+  /** The interval between reloads of the per-tenant overrides. */
   readonly limitsReloadMs: number;
   readonly logLevel: Level;
   readonly logFormat: "logfmt" | "json";
-  /** This member's name when the configuration gives it one. */
+  /** The configured ring instance ID (`ingester.lifecycler.id`), if any. */
   readonly instanceId: string | undefined;
   /** The time between SIGTERM and shutdown, during which /ready fails. */
   readonly shutdownDelayMs: number;
@@ -70,6 +73,7 @@ export interface VerifiedSettings extends CheckedSettings {
   readonly verifyOnly: true;
 }
 
+/** The settings of a server that is about to start, including its opened object stores. */
 export interface AppSettings extends CheckedSettings {
   readonly verifyOnly: false;
   readonly storage: ConfiguredStore;
@@ -99,15 +103,15 @@ export async function loadSettings(
     ...checked.warnings,
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
     ...(loaded.health === undefined ? await openPortWarnings(loaded.config) : []),
-    ...(await abandonedChunks(loaded)),
+    ...(await abandonedChunkWarnings(loaded)),
   ];
   const settings = { ...checked, warnings, isNewFolder: isNew };
-  if (loaded.print) process.stderr.write(`${heading()}${loaded.text("all")}`);
+  if (loaded.print) process.stderr.write(`${formatConfigHeading()}${loaded.text("all")}`);
   if (loaded.logReversed) logReversed(loaded.text("all"));
   if (loaded.verify || loaded.listTargets || loaded.health !== undefined)
     return { ...settings, verifyOnly: true };
   await readOverrides(settings);
-  return await appSettings(settings);
+  return await withOpenedStores(settings);
 }
 
 /** Performs the first load of the per-tenant overrides. */
@@ -118,7 +122,7 @@ export async function readOverrides({ limits, loaded }: CheckedSettings): Promis
 }
 
 /** Opens the store. */
-async function appSettings(settings: CheckedSettings): Promise<AppSettings> {
+async function withOpenedStores(settings: CheckedSettings): Promise<AppSettings> {
   return { ...settings, verifyOnly: false, storage: await openConfigured(settings.loaded.config) };
 }
 
@@ -138,7 +142,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
   const endedPeriods = findUnreadablePeriods(config).filter(({ endMs }) => Number.isFinite(endMs));
   const advice = suggestTsdbMigration(config, runtime.clock.nowMs());
   const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");
-  const store = isStoreSet ? storeProblem(config) : undefined;
+  const ringStoreWarning = isStoreSet ? storeProblem(config) : undefined;
   const target = loaded.target.split(",").map((name) => name.trim());
   return {
     loaded,
@@ -148,7 +152,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
       ...(target.includes("pattern-ingester") && !config.bool("pattern_ingester.enabled")
         ? ["-target=pattern-ingester has no effect without pattern_ingester.enabled"]
         : []),
-      ...(store === undefined ? [] : [store]),
+      ...(ringStoreWarning === undefined ? [] : [ringStoreWarning]),
       ...endedPeriods.map(
         (period) =>
           `${describeUnsupportedPeriod(period)}; \`lokits compact rebuild\` creates a readable index`,
@@ -207,13 +211,16 @@ function handleVersionAndHelp(args: readonly string[]): void {
   }
 }
 
-/** Last line first, so that a viewer that shows the newest line on top shows the file as it reads. */
+/**
+ * Logs the lines in reverse, so that they appear in the right order in a viewer that shows the
+ * newest line first.
+ */
 function logReversed(text: string): void {
   const logger = stderrLogger();
   for (const line of text.trimEnd().split("\n").reverse()) logger.log("info", line);
 }
 
-function heading(): string {
+function formatConfigHeading(): string {
   return `---\n# Loki Config\n# (version=${BUILD.version}, branch=${BUILD.branch}, revision=${BUILD.revision})\n`;
 }
 
@@ -249,8 +256,8 @@ function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
 }
 
 /**
- * Time for other processes to read new index files, after using a listing for up to twice its
- * lifetime.
+ * The time allowed for other processes to read a new index file once it appears in their listing.
+ * They may use a cached listing for up to twice its lifetime before that.
  */
 const INDEX_READ_MS = 10_000;
 
@@ -263,5 +270,5 @@ function defaultReplayCeiling(config: Config): number {
 /** Names are case-insensitive, as in Loki. */
 function parseEncoding(name: string): EncodingName {
   const names = Object.keys(ENCODINGS) as EncodingName[];
-  return names.find((known) => known.toLowerCase() === name.toLowerCase()) ?? "gzip";
+  return names.find((candidate) => candidate.toLowerCase() === name.toLowerCase()) ?? "gzip";
 }

@@ -1,3 +1,6 @@
+/**
+ * Tests the `begun.json` marker, which records the defaults that a data directory was created with.
+ */
 import assert from "node:assert/strict";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -14,9 +14,9 @@ import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/v
 import { Corrupt } from "../../core/model/errors.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 
-const FILE = "begun.json";
+const MARKER_FILE = "begun.json";
 /** The Loki 3 defaults that Logs Drilldown needs. */
-const DEFAULTS = "3";
+const CURRENT_DEFAULTS = "3";
 
 /**
  * Whether the directory is empty or has the newer defaults. Throws if the marker is corrupt or from
@@ -27,11 +27,12 @@ export async function isNewFolder(folder: string): Promise<boolean> {
     const names = await undefinedOn(["ENOENT"], readdir(folder));
     // A freshly formatted volume contains lost+found.
     if (names === undefined || names.every((name) => name === "lost+found")) return true;
-    const bytes = await new DiskObjectStore(folder).get(FILE);
+    const bytes = await new DiskObjectStore(folder).get(MARKER_FILE);
     if (bytes === undefined) return false;
-    await withKeysInError(join(folder, FILE), () => {
+    await withKeysInError(join(folder, MARKER_FILE), () => {
       const { defaults } = decodeVersionedJson(bytes);
-      if (defaults !== DEFAULTS) throw new Corrupt(`defaults are ${JSON.stringify(defaults)}`);
+      if (defaults !== CURRENT_DEFAULTS)
+        throw new Corrupt(`defaults are ${JSON.stringify(defaults)}`);
     });
     return true;
   });
@@ -44,6 +45,8 @@ export async function isNewFolder(folder: string): Promise<boolean> {
 export async function initDataFolder(folder: string): Promise<void> {
   await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const store = new DiskObjectStore(folder);
-    await store.put(FILE, encodeVersionedJson({ defaults: DEFAULTS }), { ifAbsent: true });
+    await store.put(MARKER_FILE, encodeVersionedJson({ defaults: CURRENT_DEFAULTS }), {
+      ifAbsent: true,
+    });
   });
 }

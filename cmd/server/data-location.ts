@@ -1,8 +1,9 @@
 /**
- * Where a server without a configuration file keeps chunks and rules: in its data directory.
+ * Decides where a server without a configuration file keeps chunks and rules. Normally that is its
+ * data directory.
  *
- * Earlier releases moved only the WAL with `common.path_prefix` and left chunks and rules in ./lokits-data.
- * Such an installation goes on using them there until its operator moves them.
+ * In earlier releases, `common.path_prefix` moved only the WAL, and chunks and rules stayed in
+ * ./lokits-data. Such an installation keeps using ./lokits-data until the operator moves the files.
  */
 import { readdir, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -10,6 +11,10 @@ import { undefinedOn } from "../../adapters/disk/files.ts";
 import { DEFAULT_DATA_DIR } from "../../core/config/default-server.ts";
 import type { DataLocation, LoadedConfig } from "../../core/config/load.ts";
 
+/**
+ * Returns the directory to use for chunks or rules, with a warning if the old location still has
+ * data.
+ */
 export async function locateData(
   dataDir: string,
   name: "chunks" | "rules",
@@ -17,13 +22,14 @@ export async function locateData(
 ): Promise<DataLocation> {
   const path = `${dataDir}/${name}`;
   const oldPath = `${defaultDir}/${name}`;
-  if (path === oldPath || (await entries(oldPath)).length === 0) return { path };
+  if (path === oldPath || (await listEntries(oldPath)).length === 0) return { path };
   if ((await realpath(oldPath)) === (await realpath(path).catch(() => ""))) return { path };
 
-  const present = await entries(dataDir);
-  const hasRunWithoutChunks = isServerDirectory(present) && !present.includes("chunks");
-  const isSplit = hasRunWithoutChunks || !isServerDirectory(await entries(defaultDir));
-  if (isSplit && (await entries(path)).length === 0) {
+  const dataDirEntries = await listEntries(dataDir);
+  const hasRunWithoutChunks =
+    isServerDirectory(dataDirEntries) && !dataDirEntries.includes("chunks");
+  const hasLegacyLayout = hasRunWithoutChunks || !isServerDirectory(await listEntries(defaultDir));
+  if (hasLegacyLayout && (await listEntries(path)).length === 0) {
     return {
       path: oldPath,
       warning: `${name} are still kept in ${oldPath}, outside the data directory: stop the server and move that directory to ${path}`,
@@ -32,8 +38,11 @@ export async function locateData(
   return { path, warning: `${oldPath} is not read: this server keeps its ${name} in ${path}` };
 }
 
-/** A warning if the default server was given another store while its data directory has chunks. */
-export async function abandonedChunks({
+/**
+ * Returns a warning if the data directory contains chunks that are no longer read because another
+ * store is configured.
+ */
+export async function abandonedChunkWarnings({
   config,
   isDefaultServer,
 }: LoadedConfig): Promise<string[]> {
@@ -41,7 +50,7 @@ export async function abandonedChunks({
   const isInUse =
     config.items("schema_config.configs")[0]?.["object_store"] === "filesystem" &&
     resolve(config.text("storage_config.filesystem.directory")) === resolve(path);
-  if (!isDefaultServer || isInUse || !(await entries(path)).includes("index")) return [];
+  if (!isDefaultServer || isInUse || !(await listEntries(path)).includes("index")) return [];
   return [
     `the logs in ${path} are not read, because another store is configured: lokits compact migrate copies them`,
   ];
@@ -51,6 +60,6 @@ function isServerDirectory(names: readonly string[]): boolean {
   return names.includes("wal") || names.includes("begun.json");
 }
 
-async function entries(directory: string): Promise<string[]> {
+async function listEntries(directory: string): Promise<string[]> {
   return (await undefinedOn(["ENOENT", "ENOTDIR", "EACCES"], readdir(directory))) ?? [];
 }

@@ -17,7 +17,7 @@ import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { createHttpListener } from "./auth/http-listener.ts";
-import { QUERY_QUEUE, rpcCallers } from "./auth/rpc-caller.ts";
+import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
@@ -25,7 +25,10 @@ import { ingesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
 
-/** A role that this process does not run is undefined. */
+/**
+ * The services behind the HTTP routes. A role's field is undefined if this process does not run
+ * that role.
+ */
 export interface ServerDeps {
   readonly admin: Admin;
   readonly logger: Logger;
@@ -42,7 +45,7 @@ export interface ServerDeps {
   readonly patterns: PatternSource | undefined;
   readonly metrics: Metrics;
   readonly tracer: Tracer | undefined;
-  /** Called when a request wants the process to end. */
+  /** Called when an HTTP request asks the process to shut down. */
   readonly requestStop: () => void;
 }
 
@@ -56,7 +59,10 @@ export interface Server {
   stop(waitMs: number): Promise<void>;
 }
 
-/** The signal stops file reloading. */
+/**
+ * Builds the routes and starts listening. Aborting the signal stops the reloading of certificate
+ * and credential files.
+ */
 export async function openServer(
   settings: AppSettings,
   deps: ServerDeps,
@@ -96,18 +102,20 @@ export async function openServer(
     gate: listener.gate,
   };
   const routes = [...(deletes?.routes ?? []), ...deps.retention, ...deps.routes];
-  const web = createHttpApp(services, settings.http, routes);
-  const identify = await rpcCallers(config, { isFrontend: deps.frontend !== undefined });
-  const inner = createHttpApp(services, { ...settings.http, pathPrefix: "" }, routes);
-  const queued =
+  const publicApp = createHttpApp(services, settings.http, routes);
+  const identifyCaller = await createRpcCallerResolver(config, {
+    isFrontend: deps.frontend !== undefined,
+  });
+  const grpcApp = createHttpApp(services, { ...settings.http, pathPrefix: "" }, routes);
+  const queueApp =
     deps.frontend && querier
       ? createHttpApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
-      : inner;
+      : grpcApp;
   const listening = await listener.listen(
     {
       hostname: settings.http.address,
       port: settings.http.port,
-      fetch: (request, env) => web.fetch(request, env as object),
+      fetch: (request, env) => publicApp.fetch(request, env as object),
       // Each handler limits the body that it reads and returns its own error. Unread bodies are not
       // buffered.
       bodyBytesMax: Number.MAX_SAFE_INTEGER,
@@ -122,8 +130,8 @@ export async function openServer(
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,
-    handleRpc: (request, call) => inner.fetch(request, identify(request, call)),
-    handleQueued: (request) => queued.fetch(request, QUERY_QUEUE),
+    handleRpc: (request, call) => grpcApp.fetch(request, identifyCaller(request, call)),
+    handleQueued: (request) => queueApp.fetch(request, QUERY_QUEUE_CALLER),
     stop: (waitMs) => {
       stopped ??= listening.stop(waitMs);
       return stopped;

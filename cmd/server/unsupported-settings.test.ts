@@ -1,11 +1,14 @@
-/** Settings that would do harm if they were ignored either work or stop the start. */
+/**
+ * Tests the Loki settings that would be dangerous to ignore. Each must either work or be reported
+ * as an error.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePorts } from "../../scripts/integration/free-port.ts";
 import { inProcessCluster } from "../testing/in-process-cluster.ts";
 import { loadSettings } from "./config.ts";
 
-test("unsupported settings stop the start by name, unless they are off", async () => {
+test("enabling an unsupported setting fails startup with an error that names the setting", async () => {
   await using cluster = await inProcessCluster(["all"]);
   for (const [block, key, on, off] of [
     ["server", "proxy_protocol_enabled", true, false],

@@ -1,4 +1,7 @@
-/** The checks of `-verify-config` beside the configuration itself: files, folders and stores that a start needs. */
+/**
+ * The part of `-verify-config` that checks the environment: the files, folders and stores that the
+ * server needs in order to start.
+ */
 
 import { constants } from "node:fs";
 import { access, readFile, stat } from "node:fs/promises";
@@ -25,7 +28,8 @@ import { type CheckedSettings, readOverrides } from "./config.ts";
 
 /** Each message is the one that start-up would fail with. */
 export interface StartProblems {
-  readonly wrong: readonly string[];
+  /** Problems that make `-verify-config` fail. */
+  readonly errors: readonly string[];
   /**
    * Files that are missing here but may exist where the server runs. Loki's own check ignores them.
    */
@@ -54,10 +58,13 @@ export async function findStartProblems(settings: CheckedSettings): Promise<Star
       (error.cause?.code === "ENOENT" ? missing : errors).push(error.message);
     });
   }
-  return { wrong: errors, missing };
+  return { errors, missing };
 }
 
-/** Opened by its name when retention is on, whatever the schema says. */
+/**
+ * Checks the delete request store. With retention on, the server opens it even if no schema period
+ * uses it.
+ */
 async function checkDeleteStore(config: Config): Promise<void> {
   const name = config.text("compactor.delete_request_store");
   if (config.bool("compactor.retention_enabled") && name !== "") await openNamed(config, name);
@@ -82,15 +89,16 @@ async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
 
 async function checkCredentials(config: Config): Promise<void> {
   if (!hasAuthentication(config)) return;
-  const files = new CredentialLoader(config, { clock: runtime.clock, logger: NOOP_LOGGER });
-  await withKeysInError("auth", () => files.settings(readText));
+  const loader = new CredentialLoader(config, { clock: runtime.clock, logger: NOOP_LOGGER });
+  await withKeysInError("auth", () => loader.settings(readText));
 }
 
 const readText = (path: string) => readFile(path, "utf8");
 
-// Checks that the server could write to its folders, without creating or locking anything.
-
-/** Throws, naming the setting, for the first folder that cannot be created or written. */
+/**
+ * Checks that the server could write to its folders, without creating or locking anything. Throws
+ * for the first unusable folder, naming its setting.
+ */
 async function checkFolders(
   { loaded, ingester, schema, walDir }: CheckedSettings,
   roles: readonly Role[],
@@ -99,13 +107,13 @@ async function checkFolders(
   const { config } = loaded;
   const folders: [key: string, folder: string][] = [];
   if (ingests && ingester.wal.enabled) folders.push(["ingester.wal.dir", walDir]);
-  const chunks = "storage_config.filesystem.directory";
+  const chunkDirKey = "storage_config.filesystem.directory";
   if (ingests && schema.some(({ objectStore }) => objectStore === "filesystem")) {
-    folders.push([chunks, config.text(chunks)]);
+    folders.push([chunkDirKey, config.text(chunkDirKey)]);
   }
-  const compactor = "compactor.working_directory";
+  const compactorDirKey = "compactor.working_directory";
   if (roles.includes("compactor") && config.bool("compactor.retention_enabled"))
-    folders.push([compactor, config.text(compactor)]);
+    folders.push([compactorDirKey, config.text(compactorDirKey)]);
   for (const [key, folder] of folders) {
     if (folder !== "")
       await withKeysInError(`${key} ${folder}`, () => assertWritable(resolve(folder)));

@@ -112,11 +112,11 @@ async function verifyConfig(settings: VerifiedSettings): Promise<number> {
     console.error(`supported targets: ${SUPPORTED_TARGETS.join(", ")}`);
     return 0;
   }
-  const { wrong, missing } = await findStartProblems(settings);
+  const { errors, missing } = await findStartProblems(settings);
   for (const warning of [...warnings, ...limits.overrides.warnings]) logger.log("warn", warning);
   for (const problem of missing) logger.log("warn", `a start would fail: ${problem}`);
-  for (const problem of wrong) logger.log("error", `a start would fail: ${problem}`);
-  if (wrong.length > 0) return 1;
+  for (const problem of errors) logger.log("error", `a start would fail: ${problem}`);
+  if (errors.length > 0) return 1;
   logger.log("info", "config is valid");
   return 0;
 }

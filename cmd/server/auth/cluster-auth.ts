@@ -1,4 +1,7 @@
-/** How this process authenticates to other members, and what it requires of them. */
+/**
+ * Authentication between cluster members. A shared secret (`cluster_auth`) signs the tokens sent
+ * with calls to other members, and provides the keys that encrypt gossip.
+ */
 import { readFile } from "node:fs/promises";
 import type {
   EncryptionMode,
@@ -13,13 +16,17 @@ import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 
 export interface ClusterAuth {
-  /** For outgoing calls to other members. */
+  /** Returns the headers that authenticate an outgoing call to another member. */
   headers(): Record<string, string>;
+  /** Whether the token of an incoming call proves that the caller is a member. */
   verify(token: string | null | undefined): boolean;
   /** Whether the gRPC port refuses calls without a valid token. */
   requiresToken(): boolean;
   readonly gossip: Pick<EnvelopeSettings, "keyring" | "mode">;
-  /** Opens the ports of a process that turns out not to be single. Returns whether that changed anything. */
+  /**
+   * Call when other members are discovered. If the gRPC and gossip ports were closed only because
+   * the process appeared to run alone, this opens them and returns true.
+   */
   peersFound(): boolean;
 }
 
@@ -33,34 +40,37 @@ const NO_SECRET: ClusterAuth = {
 
 const instances = new WeakMap<Config, Promise<ClusterAuth>>();
 
-/** All listeners and clients of one configuration share an instance, because its secret may be random. */
+/**
+ * Returns the ClusterAuth for a configuration. All listeners and clients must share one instance,
+ * because its secret may be randomly generated.
+ */
 export function clusterAuth(config: Config): Promise<ClusterAuth> {
   if (!instances.has(config))
     instances.set(
       config,
-      withKeysInError("cluster_auth", () => load(config)),
+      withKeysInError("cluster_auth", () => createClusterAuth(config)),
     );
   return instances.get(config)!;
 }
 
-async function load(config: Config): Promise<ClusterAuth> {
-  const isRandom = closedWhileSingle(config);
-  if (!isRandom && !hasClusterSecret(config)) return NO_SECRET;
-  // With a secret that nobody else knows, the process can still call itself.
-  const text = isRandom ? toHex(runtime.random.bytes(32)) : await readSecret(config);
+async function createClusterAuth(config: Config): Promise<ClusterAuth> {
+  const usesRandomSecret = closedWhileSingle(config);
+  if (!usesRandomSecret && !hasClusterSecret(config)) return NO_SECRET;
+  // A random secret locks out all other processes, while this process can still call itself.
+  const text = usesRandomSecret ? toHex(runtime.random.bytes(32)) : await readSecret(config);
   const secret = new ClusterSecret(text, runtime.clock);
   const keyring = await Keyring.of(secret.gossipKeys(), runtime.random);
   let mode = config.text("cluster_auth.mode") as EncryptionMode;
-  const coversGrpc = !(isRandom && hasGrpcMtls(config));
-  const coversGossip = !(isRandom && hasGossipMtls(config));
-  const usesTokens = () => !isRandom || mode === "enforce";
+  const coversGrpc = !(usesRandomSecret && hasGrpcMtls(config));
+  const coversGossip = !(usesRandomSecret && hasGossipMtls(config));
+  const usesTokens = () => !usesRandomSecret || mode === "enforce";
   return {
     headers: () => (usesTokens() ? { [MEMBER_HEADER]: secret.token() } : {}),
     verify: (token) => usesTokens() && secret.verify(token),
     requiresToken: () => coversGrpc && mode === "enforce",
     gossip: coversGossip ? { keyring, mode: () => mode } : {},
     peersFound: () => {
-      if (!isRandom || mode !== "enforce") return false;
+      if (!usesRandomSecret || mode !== "enforce") return false;
       mode = "accept";
       return true;
     },
@@ -72,7 +82,11 @@ async function readSecret(config: Config): Promise<string> {
   return file === "" ? config.text("cluster_auth.secret") : await readFile(file, "utf8");
 }
 
-/** Whether the member ports stay closed until `join_members`, Consul or etcd names another process. */
+/**
+ * Whether the gRPC and gossip ports reject other processes until a peer appears in `join_members`,
+ * Consul or etcd. This is the default for `-target=all` with authentication but without a cluster
+ * secret.
+ */
 export function closedWhileSingle(config: Config): boolean {
   return (
     hasAuthentication(config) &&

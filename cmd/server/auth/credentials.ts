@@ -33,8 +33,11 @@ export interface CredentialLoaderDeps {
 export class CredentialLoader {
   readonly #config: Config;
   readonly #deps: CredentialLoaderDeps;
-  /** A verifier that fetches keys by URL survives reloads, because it caches them. */
-  #remote: TokenVerifier | undefined;
+  /**
+   * The JWT verifier, if it fetches its keys by URL. It is reused across reloads so that its key
+   * cache is not lost.
+   */
+  #remoteVerifier: TokenVerifier | undefined;
 
   constructor(config: Config, deps: CredentialLoaderDeps) {
     this.#config = config;
@@ -49,7 +52,7 @@ export class CredentialLoader {
       realm: config.text("auth.realm"),
       users: await Promise.all(users.map((item, index) => readUser(item, index, read))),
       tokens: await Promise.all(tokens.map((item, index) => readToken(item, index, read))),
-      ...(acceptsJwt(config) ? { jwt: await this.#jwt(read) } : {}),
+      ...(acceptsJwt(config) ? { jwt: await this.#loadJwtSettings(read) } : {}),
       certificates: config.items("auth.certificates").map(readCertificate),
       ...(acceptsAnyCertificate(config)
         ? { certificate: createGrants(readGrantLists(config, "auth.client_certificate")) }
@@ -61,7 +64,7 @@ export class CredentialLoader {
     };
   }
 
-  async #jwt(read: ReadText): Promise<NonNullable<AuthenticatorSettings["jwt"]>> {
+  async #loadJwtSettings(read: ReadText): Promise<NonNullable<AuthenticatorSettings["jwt"]>> {
     const config = this.#config;
     const claim = (name: string) => config.text(`auth.jwt.${name}_claim`);
     return {
@@ -73,15 +76,15 @@ export class CredentialLoader {
         admin: claim("admin"),
       },
       base: readGrantLists(config, "auth.jwt"),
-      verifier: await this.#verifier(read),
+      verifier: await this.#getVerifier(read),
     };
   }
 
-  async #verifier(read: ReadText): Promise<TokenVerifier> {
-    if (this.#remote !== undefined) return this.#remote;
-    const keys = await keySource(this.#config, read);
+  async #getVerifier(read: ReadText): Promise<TokenVerifier> {
+    if (this.#remoteVerifier !== undefined) return this.#remoteVerifier;
+    const keys = await readKeySource(this.#config, read);
     const verifier = await openVerifier(this.#config, { keys, ...this.#deps });
-    if (keys.kind === "url" || keys.kind === "discovery") this.#remote = verifier;
+    if (keys.kind === "url" || keys.kind === "discovery") this.#remoteVerifier = verifier;
     return verifier;
   }
 }
@@ -114,7 +117,7 @@ async function readToken(item: Item, index: number, read: ReadText): Promise<Sto
 }
 
 function readCertificate(item: Item, index: number): KnownCertificate {
-  const by = CERTIFICATE_FIELDS.find((mark) => item[mark] !== "")!;
+  const by = CERTIFICATE_FIELDS.find((field) => item[field] !== "")!;
   const name = String(item["name"]) || `certificates[${index}]`;
   return { name, by, value: String(item[by]), grants: itemGrants(item) };
 }
@@ -159,7 +162,7 @@ async function openVerifier(
   });
 }
 
-async function keySource(config: Config, read: ReadText): Promise<KeySource> {
+async function readKeySource(config: Config, read: ReadText): Promise<KeySource> {
   const text = (key: string) => config.text(`auth.jwt.${key}`);
   if (text("jwks_url") !== "") return { kind: "url", url: text("jwks_url") };
   if (text("jwks_file") !== "") return { kind: "jwks", text: await read(text("jwks_file")) };

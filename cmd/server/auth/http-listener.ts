@@ -49,11 +49,13 @@ export interface HttpListenerDeps {
   readonly signal: AbortSignal;
 }
 
-export interface Entrance {
+/** The authentication middleware and a function that starts listening. */
+export interface ListenerSetup {
   readonly gate: AuthMiddleware;
   /**
-   * Opens the listeners, with TLS where the configuration names a certificate; from then on files are watched.
-   * `pathPrefix` is what `options.fetch` expects before `/ready`.
+   * Opens the main listener and, if enabled, the internal one, and starts reloading certificate and
+   * credential files. A listener uses TLS if a certificate is configured for it. `pathPrefix` is
+   * the prefix of the routes that `options.fetch` serves.
    */
   listen(options: ListenOptions, pathPrefix?: string): Promise<HttpListener>;
 }
@@ -61,18 +63,18 @@ export interface Entrance {
 export async function createHttpListener(
   config: Config,
   deps: HttpListenerDeps,
-): Promise<Entrance> {
+): Promise<ListenerSetup> {
   const { logger, meter, signal } = deps;
   const { clock } = runtime;
   const read = (path: string) => readFile(path, "utf8");
   const reload: ReloadDeps = { clock, logger, meter, read };
-  const groups: FileReloader[] = [];
+  const reloaders: FileReloader[] = [];
   const authenticator = hasAuthentication(config)
-    ? await openAuthenticator(config, reload, groups)
+    ? await openAuthenticator(config, reload, reloaders)
     : undefined;
-  const members = await clusterAuth(config);
+  const memberAuth = await clusterAuth(config);
   const address = config.text("server.http_listen_address");
-  const isPrivate =
+  const isLocalOnly =
     deps.zeroConfig &&
     authenticator === undefined &&
     (address === "localhost" || isLoopback(address));
@@ -82,18 +84,20 @@ export async function createHttpListener(
     openPaths: config.list("auth.open_paths"),
     adminRoutes: config.text("server.admin_routes") as AdminRoutes,
     trustedProxies: config.list("server.trusted_proxies").map((text) => parseNetwork(text)!),
-    hostNames: isPrivate ? [hostname().toLowerCase(), ...CONTAINER_HOSTS] : undefined,
+    hostNames: isLocalOnly ? [hostname().toLowerCase(), ...CONTAINER_HOSTS] : undefined,
     peerOf: (request, env) => (env instanceof RpcCaller ? env.peer : getPeerAddress(request, env)),
     certificateOf: (request, env) =>
       env instanceof RpcCaller ? undefined : getClientCertificate(request, env),
     isMember: (request, env) =>
-      env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
+      env instanceof RpcCaller
+        ? env.isMember
+        : memberAuth.verify(request.headers.get(MEMBER_HEADER)),
     closed: logOncePerPath(logger),
   });
   const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
     isTlsEnabled(config, block)
-      ? openTls(config, block, { options, reload, groups })
-      : withKeysInError(listenerKeys(config, block), () => listen(options));
+      ? openTls(config, block, { options, reload, groups: reloaders })
+      : withKeysInError(describeListenSettings(config, block), () => listen(options));
   return {
     gate,
     listen: async (options, pathPrefix = "") => {
@@ -107,7 +111,7 @@ export async function createHttpListener(
         throw error;
       }
       const periodMs = config.ms("server.files_reload_period");
-      void reloadEvery(groups, { periodMs, clock, signal });
+      void reloadEvery(reloaders, { periodMs, clock, signal });
       return {
         url: server.url,
         connections: () => server.connections(),
@@ -124,7 +128,7 @@ function internalOptions(config: Config, main: ListenOptions, pathPrefix: string
   const address = config.text("internal_server.http_listen_address");
   return {
     ...main,
-    // Go prefers IPv4 for this name, and probes rely on that.
+    // Loki binds "localhost" to the IPv4 address, and existing health probes rely on that.
     hostname: address === "localhost" ? "127.0.0.1" : address,
     port: config.number("internal_server.http_listen_port"),
     fetch: (request, env) => {
@@ -166,7 +170,7 @@ function logOncePerPath(logger: Logger): (path: string, peer: string) => void {
   };
 }
 
-function listenerKeys(config: Config, block: ListenerBlock): string {
+function describeListenSettings(config: Config, block: ListenerBlock): string {
   const address = config.text(`${block}.http_listen_address`);
   const port = `${block}.http_listen_port ${config.number(`${block}.http_listen_port`)}`;
   return address === "" ? port : `${port}, ${block}.http_listen_address ${address}`;
@@ -175,12 +179,12 @@ function listenerKeys(config: Config, block: ListenerBlock): string {
 async function openAuthenticator(
   config: Config,
   reload: ReloadDeps,
-  groups: FileReloader[],
+  reloaders: FileReloader[],
 ): Promise<Authenticator> {
   const { clock, logger, meter } = reload;
   const source = new CredentialLoader(config, { clock, logger, fetch: systemFetch });
   let authenticator: Authenticator | undefined;
-  const files = new FileReloader(
+  const reloader = new FileReloader(
     "sign-in",
     async (read) => {
       const settings = await source.settings(read);
@@ -190,8 +194,8 @@ async function openAuthenticator(
     },
     reload,
   );
-  await withKeysInError("auth", () => files.open());
-  groups.push(files);
+  await withKeysInError("auth", () => reloader.open());
+  reloaders.push(reloader);
   return authenticator!;
 }
 
@@ -201,12 +205,12 @@ async function openTls(
   {
     options,
     reload,
-    groups,
+    groups: reloaders,
   }: { options: ListenOptions; reload: ReloadDeps; groups: FileReloader[] },
 ): Promise<ListeningTls> {
   let server: ListeningTls | undefined;
   const refused = reportHandshakeFailures(reload);
-  const files = new FileReloader(
+  const reloader = new FileReloader(
     block === "server" ? "tls" : "internal-tls",
     async (read) => {
       const tls = await withKeysInError(describeTlsSettings(config, block), async () => {
@@ -217,20 +221,23 @@ async function openTls(
       if (server !== undefined) server.renew(tls);
       else {
         const open = () => listenTls({ ...options, tls, refused }, listen);
-        server = await withKeysInError(listenerKeys(config, block), open);
+        server = await withKeysInError(describeListenSettings(config, block), open);
       }
     },
     reload,
   );
-  await files.open();
-  groups.push(files);
+  await reloader.open();
+  reloaders.push(reloader);
   return server!;
 }
 
 /** The minimum interval between logged handshake failures of one peer. */
 const HANDSHAKE_LOG_INTERVAL_MS = 60_000;
 
-/** Ignores connection resets, which TCP health checks cause. */
+/**
+ * Returns a handler that counts and logs failed TLS handshakes. It ignores connection resets, which
+ * TCP health checks cause.
+ */
 function reportHandshakeFailures({ clock, logger, meter }: ReloadDeps): HandshakeErrorHandler {
   const peers = new Throttle({ failuresMax: 1, windowMs: HANDSHAKE_LOG_INTERVAL_MS }, clock);
   return ({ code, why }, peer) => {

@@ -1,4 +1,8 @@
-/** The ports on which a configuration serves unauthenticated callers. */
+/**
+ * Finds the ports (HTTP, gRPC, gossip) that a configuration leaves open to unauthenticated callers,
+ * and builds the startup warnings about them. "Member ports" are the gRPC and gossip ports that
+ * other cluster members connect to.
+ */
 
 import type { Config } from "../../../core/config/config.ts";
 import { rolesOf } from "../../../core/config/targets.ts";
@@ -17,35 +21,45 @@ export interface OpenPort {
   readonly address: string;
   /** Whether only this machine can connect. */
   readonly isLoopback: boolean;
-  /** The setting that closes the port. */
+  /** Advice for the operator on how to secure the port. */
   readonly fix: string;
 }
 
-/** Includes the ports of a process that cannot be shown to be single, such as one whose seeds do not resolve here. */
+/**
+ * Lists the unauthenticated ports. A process that runs alone closes its member ports automatically.
+ * If we cannot tell that it runs alone, for example because `join_members` does not resolve on this
+ * machine, those ports are listed.
+ */
 export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> {
-  const members = (await isSingle(config)) ? [] : openMemberPorts(config);
+  const memberPorts = (await runsAloneWithClosedPorts(config)) ? [] : listOpenMemberPorts(config);
   const clientAuth = config.text("server.http_tls_config.client_auth_type");
-  if (hasAuthentication(config) || clientAuth === "RequireAndVerifyClientCert") return members;
-  const http = listener(
+  if (hasAuthentication(config) || clientAuth === "RequireAndVerifyClientCert") return memberPorts;
+  const http = describeListener(
     config.text("server.http_listen_address"),
     config.number("server.http_listen_port"),
   );
   return [
     { protocol: "HTTP", ...http, fix: "add an auth block with users, tokens, jwt or certificates" },
-    ...members,
+    ...memberPorts,
   ];
 }
 
-/** For start and `-verify-config`. A configuration that asks for no authentication gets no warning. */
+/**
+ * Returns the warnings for startup and `-verify-config`. There are none if no authentication is
+ * configured at all.
+ */
 export async function openPortWarnings(config: Config): Promise<string[]> {
   if (!hasAuthentication(config) && !hasClusterSecret(config)) return [];
   const warning = memberPortsWarning(config);
   if (warning === undefined) return [];
-  if (await isSingle(config)) return closedSeedWarnings(config);
+  if (await runsAloneWithClosedPorts(config)) return closedSeedWarnings(config);
   return [closedWhileSingle(config) ? `once this process has peers, ${warning}` : warning];
 }
 
-/** Replication suggests that this is the seed of a cluster, whose other members would be locked out. */
+/**
+ * Warns if a process with closed member ports has a replication factor above 1. It is then probably
+ * the first node of a cluster, and the other nodes would be locked out.
+ */
 function closedSeedWarnings(config: Config): string[] {
   const factor = config.number("ingester.lifecycler.ring.replication_factor");
   if (factor <= 1) return [];
@@ -57,20 +71,20 @@ function closedSeedWarnings(config: Config): string[] {
 }
 
 export function memberPortsWarning(config: Config): string | undefined {
-  const ports = openMemberPorts(config);
+  const ports = listOpenMemberPorts(config);
   if (ports.length === 0) return undefined;
   const names = ports.map(({ protocol, address }) => `${protocol} ${address}`).join(", ");
   return `these ports serve callers without authentication, which exposes the logs of all tenants: ${names}; ${ports[0]!.fix}`;
 }
 
-async function isSingle(config: Config): Promise<boolean> {
+async function runsAloneWithClosedPorts(config: Config): Promise<boolean> {
   if (!closedWhileSingle(config) || findRingBackend(config, "ingester")?.store !== "memberlist")
     return false;
   const { addresses, failures } = await resolveSeeds(config);
   return failures.length === 0 && !(await includesPeer(config, addresses));
 }
 
-function openMemberPorts(config: Config): OpenPort[] {
+function listOpenMemberPorts(config: Config): OpenPort[] {
   const targets = config
     .text("target")
     .split(",")
@@ -84,24 +98,24 @@ function openMemberPorts(config: Config): OpenPort[] {
   const ports: OpenPort[] = [];
   const isShared = sharesRings(config);
   if ((isShared || !rolesOf(targets).includes("distributor")) && !hasGrpcMtls(config)) {
-    const grpc = listener(
+    const grpc = describeListener(
       config.text("server.grpc_listen_address"),
       config.number("server.grpc_listen_port"),
     );
     ports.push({ protocol: "gRPC", ...grpc, fix });
   }
   const rings = Object.keys(RING_KEYS) as RingName[];
-  const gossips =
+  const usesGossip =
     isShared && rings.some((name) => findRingBackend(config, name)?.store === "memberlist");
-  if (gossips && !hasGossipMtls(config)) {
+  if (usesGossip && !hasGossipMtls(config)) {
     const port = config.number("memberlist.bind_port");
     for (const host of bindHosts(config))
-      ports.push({ protocol: "gossip", ...listener(host, port), fix });
+      ports.push({ protocol: "gossip", ...describeListener(host, port), fix });
   }
   return ports;
 }
 
-function listener(host: string, port: number) {
+function describeListener(host: string, port: number) {
   return {
     address: joinHost(host || "0.0.0.0", port),
     isLoopback: host === "localhost" || isLoopback(host),

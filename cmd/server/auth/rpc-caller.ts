@@ -1,11 +1,16 @@
-/** Identifies the sender of an HTTP request that arrived over gRPC, so that it passes the checks of the HTTP port. */
+/**
+ * Identifies the sender of an HTTP request that was tunneled over gRPC, so that the HTTP
+ * authentication middleware can check it like any other request.
+ */
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ServerCallContext } from "../../../core/ports/rpc.ts";
 import { clusterAuth, hasGrpcMtls } from "./cluster-auth.ts";
 
 export class RpcCaller {
+  /** The sender's network address, if known. */
   readonly peer: string | undefined;
+  /** Whether the sender is trusted as a cluster member. */
   readonly isMember: boolean;
 
   constructor(peer: string | undefined, isMember: boolean) {
@@ -14,16 +19,25 @@ export class RpcCaller {
   }
 }
 
-/** A frontend has authenticated the user. The origin is unknown, so the request never counts as local. */
-export const QUERY_QUEUE = new RpcCaller(undefined, true);
+/**
+ * The caller for requests taken from the query queue. A frontend has already authenticated the
+ * user. The user's address is unknown, so the request is never treated as coming from localhost.
+ */
+export const QUERY_QUEUE_CALLER = new RpcCaller(undefined, true);
 
-export async function rpcCallers(config: Config, { isFrontend }: { readonly isFrontend: boolean }) {
+/** Returns a function that determines the caller of each tunneled request. */
+export async function createRpcCallerResolver(
+  config: Config,
+  { isFrontend }: { readonly isFrontend: boolean },
+) {
   const auth = await clusterAuth(config);
-  const hasCertificate = hasGrpcMtls(config);
+  const requiresClientCert = hasGrpcMtls(config);
   const servesRulers = isFrontend || config.text("ruler.evaluation.mode") === "remote";
   return (request: Request, { peer, metadata }: ServerCallContext): RpcCaller => {
-    const isVerified = hasCertificate || auth.verify(metadata[MEMBER_HEADER]);
-    // An unverified call gets here only on an open port, where rulers have no credential to show and alerts must go on.
+    const isVerified = requiresClientCert || auth.verify(metadata[MEMBER_HEADER]);
+    // An unverified call reaches this point only if the gRPC port requires no authentication.
+    // Rulers then have no credentials, so rule queries are trusted in order to keep alerting
+    // working.
     return new RpcCaller(peer, isVerified || (servesRulers && isRuleQuery(request)));
   };
 }

@@ -24,7 +24,7 @@ import { openRings, type Rings, sharesRings } from "./rings.ts";
 
 export interface Cluster {
   readonly rings: Rings;
-  /** Ingesters and pattern ingesters by their addresses. */
+  /** The pool of gRPC connections to ingesters and pattern ingesters. */
   readonly peers: PeerPool;
   readonly routes: readonly Route[];
   /** Starts the gRPC server. Returns undefined if no other process would call it. */
@@ -45,10 +45,13 @@ const STANDALONE_DIALER: RpcDialer = {
   },
 };
 
+/**
+ * Opens the ring stores, joins the rings of this process's roles and starts the connection pool.
+ */
 export async function openCluster(settings: AppSettings, deps: ClusterDeps): Promise<Cluster> {
   const { config } = settings.loaded;
   const { logger, roles } = deps;
-  const isShared = roles.length > 0 && sharesRings(config);
+  const hasSharedRings = roles.length > 0 && sharesRings(config);
   const auth = await clusterAuth(config);
   const peersFound = () => {
     const warning = auth.peersFound() && memberPortsWarning(config);
@@ -58,9 +61,9 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     ? settings.walDir
     : settings.dataDir || settings.walDir;
   const history =
-    isShared && roles.includes("ingester") ? new PeerHistory(folder, logger) : undefined;
+    hasSharedRings && roles.includes("ingester") ? new PeerHistory(folder, logger) : undefined;
   const mayStartAlone = isSelfContained(roles) && history?.hadPeers === false;
-  const stores = isShared
+  const stores = hasSharedRings
     ? await (await import("./ring-stores.ts")).openRingStores(
         config,
         { ...deps, peersFound },
@@ -90,10 +93,11 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     : ["ingester"];
   const addresses = () =>
     peerRings.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
-  // A ring in Consul or etcd is followed from its first read, which finds it empty.
+  // Read each ring once now. With Consul or etcd, the first read only starts the watch and returns
+  // an empty ring.
   for (const name of peerRings) rings.members(name);
   const peers = new PeerPool({
-    dialer: isShared
+    dialer: hasSharedRings
       ? await grpcDialer(config, "ingester_client.grpc_client_config")
       : STANDALONE_DIALER,
     clock: runtime.clock,
@@ -106,13 +110,13 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   // The connections have their own signal because in-flight requests need them during shutdown.
   const shutdown = new AbortController();
   void peers.run(shutdown.signal);
-  if (isShared) deps.meter.onPrint((meter) => updateClusterGauges(meter, rings, gossip));
+  if (hasSharedRings) deps.meter.onPrint((meter) => updateClusterGauges(meter, rings, gossip));
   return {
     rings,
     peers,
     routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
     serve: async (handlers) =>
-      isShared || !roles.includes("distributor")
+      hasSharedRings || !roles.includes("distributor")
         ? await serveGrpc(config, handlers, deps)
         : undefined,
     close: async () => {
@@ -123,11 +127,14 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   };
 }
 
-/** Unauthenticated callers cannot enter a closed ring, so a peer in it came through Consul, etcd or mutual TLS. */
-function watchForPeers(rings: Rings, found: () => void): void {
+/**
+ * Runs the callback when another ingester appears in the ring. Unauthenticated processes cannot
+ * join while the member ports are closed, so such a peer joined through Consul, etcd or mutual TLS.
+ */
+function watchForPeers(rings: Rings, onPeerFound: () => void): void {
   const ring = rings.ring("ingester");
   const check = () => {
-    if (ring.instances().some(({ id }) => id !== rings.lifecycler("ingester").id)) found();
+    if (ring.instances().some(({ id }) => id !== rings.lifecycler("ingester").id)) onPeerFound();
   };
   ring.watch(check);
   check();
@@ -151,9 +158,9 @@ export function ringsToJoin(
   { loaded: { config } }: AppSettings,
   roles: readonly Role[],
 ): RingName[] {
-  const isGlobal = config.text("limits_config.ingestion_rate_strategy") === "global";
+  const usesGlobalRateLimit = config.text("limits_config.ingestion_rate_strategy") === "global";
   return [
-    ...(roles.includes("distributor") && isGlobal ? (["distributor"] as const) : []),
+    ...(roles.includes("distributor") && usesGlobalRateLimit ? (["distributor"] as const) : []),
     ...(roles.includes("compactor") ? (["compactor"] as const) : []),
     ...((isSelfContained(roles) && config.bool("query_scheduler.use_scheduler_ring")) ||
     (roles.includes("query-scheduler") && usesSchedulerRing(config))

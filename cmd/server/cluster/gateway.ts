@@ -41,7 +41,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     fetch: async (request, env) =>
       (await authenticate(request, env)) ??
       (new URL(request.url).pathname === "/ready" ? ready() : await gateway(request, env)),
-    // The upstream role enforces its own limit.
+    // The gateway does not limit the body size, because the upstream role does.
     bodyBytesMax: Number.MAX_SAFE_INTEGER,
     idleMs: config.ms("server.http_server_idle_timeout"),
     writeMs: config.ms("server.http_server_write_timeout"),
@@ -80,8 +80,8 @@ const proxyHttp: ProxyHandler = async (base, request) => {
 };
 
 /**
- * If the querier rejects the upgrade, the request is repeated over plain HTTP to get the error
- * response.
+ * Proxies a tail WebSocket to the querier. If the querier rejects the upgrade, the request is
+ * repeated over plain HTTP to get the error response.
  */
 const proxyWebSocket: ProxyHandler = async (base, request, env) => {
   const url = base.replace(/^http/, "ws") + pathAndQuery(request);
@@ -90,12 +90,12 @@ const proxyWebSocket: ProxyHandler = async (base, request, env) => {
   );
   const socket = await openWebSocket(url, { headers });
   const frames = new AsyncQueue<string>();
-  let end = { code: 1000, reason: "" };
+  let closeStatus = { code: 1000, reason: "" };
   socket.onmessage = ({ data }) => frames.put(String(data));
   const isOpen = await new Promise<boolean>((resolve) => {
     socket.onopen = () => resolve(true);
     socket.onclose = ({ code, reason }) => {
-      end = { code, reason };
+      closeStatus = { code, reason };
       frames.end();
       resolve(false);
     };
@@ -105,7 +105,7 @@ const proxyWebSocket: ProxyHandler = async (base, request, env) => {
     client.gone.addEventListener("abort", () => socket.close(), { once: true });
     for await (const text of frames) await client.send(text);
     // 1005 stands for a close frame without a code, and may not be sent.
-    client.close(end.code === 1005 ? 1000 : end.code, end.reason);
+    client.close(closeStatus.code === 1005 ? 1000 : closeStatus.code, closeStatus.reason);
   });
   if (upgraded !== undefined) return upgraded;
   socket.close();

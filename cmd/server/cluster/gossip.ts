@@ -21,7 +21,7 @@ import type { RingStore } from "../../../core/ports/ring.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
-import { advertisable, joinHost, wildcardHost } from "./member-address.ts";
+import { joinHost, sortByAdvertisePreference, wildcardHost } from "./member-address.ts";
 import { readMemberTls } from "./member-tls.ts";
 import { includesPeer, resolveSeeds } from "./seeds.ts";
 
@@ -43,7 +43,7 @@ export interface GossipDeps {
 }
 
 /** The memberlist protocol versions that Loki uses, followed by its unused delegate versions. */
-const VERSIONS = [1, 5, 2, 0, 0, 0] as const;
+const PROTOCOL_VERSIONS = [1, 5, 2, 0, 0, 0] as const;
 
 export async function openGossip(config: Config, deps: GossipDeps): Promise<Gossip> {
   const { clock, random } = runtime;
@@ -60,7 +60,7 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
       name: nodeName(config),
       address: normalizePeerAddress(transport.address),
       meta: new Uint8Array(),
-      versions: VERSIONS,
+      versions: PROTOCOL_VERSIONS,
     },
     settings: gossipSettings(config),
     envelope: new Envelope({
@@ -78,7 +78,10 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
     meter,
   });
   store.setBroadcaster((broadcast) => member.broadcast(broadcast));
-  await join(config, member, { ...deps, own: normalizePeerAddress(transport.address) });
+  await joinCluster(config, member, {
+    ...deps,
+    ownAddress: normalizePeerAddress(transport.address),
+  });
   return {
     member,
     store,
@@ -128,33 +131,33 @@ async function openTransport(config: Config) {
     writeTimeoutMs: config.ms("memberlist.packet_write_timeout"),
     tls: await readMemberTls(config),
   });
-  const bound = Number(transport.address.slice(transport.address.lastIndexOf(":") + 1));
+  const boundPort = Number(transport.address.slice(transport.address.lastIndexOf(":") + 1));
   // The advertised address is often shared by all listeners, so the port defaults to the bound one.
   const isPortGiven = !config.isDefault("memberlist.advertise_port");
-  const port = isPortGiven ? config.number("memberlist.advertise_port") : bound;
+  const port = isPortGiven ? config.number("memberlist.advertise_port") : boundPort;
   if (advertised !== "") transport.address = joinHost(advertised, port);
   else if (/^(0\.0\.0\.0|\[::\]):/.test(transport.address))
-    transport.address = joinHost(privateAddress(), bound);
+    transport.address = joinHost(privateAddress(), boundPort);
   return transport;
 }
 
 /** Returns the first private address, else any external address, else the loopback address. */
 function privateAddress(): string {
-  const all = advertisable(
+  const all = sortByAdvertisePreference(
     Object.values(networkInterfaces())
       .flatMap((addresses) => addresses ?? [])
       .filter(({ internal, address }) => !internal && !address.startsWith("fe80:")),
   );
-  return all.find((address) => PRIVATE.test(address)) ?? all[0] ?? "127.0.0.1";
+  return all.find((address) => PRIVATE_IPV4.test(address)) ?? all[0] ?? "127.0.0.1";
 }
 
-const PRIVATE =
+const PRIVATE_IPV4 =
   /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
-async function join(
+async function joinCluster(
   config: Config,
   member: GossipMember,
-  { logger, signal, own, peersFound }: GossipDeps & { readonly own: string },
+  { logger, signal, ownAddress, peersFound }: GossipDeps & { readonly ownAddress: string },
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
@@ -163,7 +166,7 @@ async function join(
       const { addresses, failures } = await resolveSeeds(config);
       if (addresses.length === 0 && failures.length > 0) throw failures[0];
       if (await includesPeer(config, addresses)) peersFound?.();
-      return addresses.filter((address) => address !== own);
+      return addresses.filter((address) => address !== ownAddress);
     },
     join: (addresses) => member.join(addresses),
     isMember: (address) => member.hasAliveMember(address),
@@ -181,8 +184,8 @@ async function join(
   void rejoinPeriodically(joinDeps);
   if ((await joinOnce(joinDeps)) > 0) return;
   const { promise, reject } = Promise.withResolvers<void>();
-  const found = joinWithRetry(joinDeps, reject);
+  const joined = joinWithRetry(joinDeps, reject);
   // Start-up waits for the join only if it is required.
-  if (isRequired) await Promise.race([found, promise]);
+  if (isRequired) await Promise.race([joined, promise]);
   else promise.catch(() => {});
 }

@@ -19,7 +19,7 @@ import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
 import { wildcardHost } from "./member-address.ts";
 
 /** The health check always returns SERVING. */
-const SERVING = handleUnary(HEALTH.check, async () => ({ status: 1 }));
+const HEALTH_HANDLER = handleUnary(HEALTH.check, async () => ({ status: 1 }));
 
 interface Telemetry {
   readonly logger: Logger;
@@ -35,9 +35,9 @@ export async function serveGrpc(
   const { listenGrpc } = await import("../../../adapters/cluster/grpc/server.ts");
   const tls = await serverTls(config);
   const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
-  const authenticate = await memberCheck(config, telemetry);
+  const authenticate = await createMemberAuthenticator(config, telemetry);
   return await withKeysInError("server.grpc_listen_port", () =>
-    listenGrpc(meteredHandlers({ ...SERVING, ...handlers }, telemetry.meter), {
+    listenGrpc(meteredHandlers({ ...HEALTH_HANDLER, ...handlers }, telemetry.meter), {
       hostname,
       port: number("grpc_listen_port"),
       receiveBytesMax: number("grpc_server_max_recv_msg_size"),
@@ -49,9 +49,16 @@ export async function serveGrpc(
   );
 }
 
-async function memberCheck(config: Config, { logger, meter }: Telemetry): Promise<Authenticate> {
+/**
+ * Returns a check for incoming calls. The check returns the reason for rejecting a call, or
+ * undefined if the call is allowed.
+ */
+async function createMemberAuthenticator(
+  config: Config,
+  { logger, meter }: Telemetry,
+): Promise<Authenticate> {
   const auth = await clusterAuth(config);
-  const logged = new Throttle({ failuresMax: 1, windowMs: 60_000 }, runtime.clock);
+  const logThrottle = new Throttle({ failuresMax: 1, windowMs: 60_000 }, runtime.clock);
   return (metadata, peer) => {
     const token = metadata[MEMBER_HEADER];
     if (!auth.requiresToken() || auth.verify(token)) return undefined;
@@ -60,7 +67,8 @@ async function memberCheck(config: Config, { logger, meter }: Telemetry): Promis
         ? "this port serves cluster members only: they need the same cluster_auth.secret"
         : "invalid member token: cluster_auth.secret differs, or the clocks do by over 10 minutes";
     meter.count("lokits_auth_failures_total", 1, { kind: "member" });
-    if (logged.recordFailure(peer) === 1) logger.log("warn", "gRPC call refused", { peer, why });
+    if (logThrottle.recordFailure(peer) === 1)
+      logger.log("warn", "gRPC call refused", { peer, why });
     return why;
   };
 }
@@ -84,7 +92,10 @@ export async function serverTls(config: Config) {
   return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
 }
 
-/** `client` is the block of a client's settings, such as `ingester_client.grpc_client_config`. */
+/**
+ * Creates a dialer from the configuration block at the path `client`, such as
+ * `ingester_client.grpc_client_config`.
+ */
 export async function grpcDialer(config: Config, client: string): Promise<RpcDialer> {
   const text = (key: string) => config.text(`${client}.${key}`);
   // Imported lazily, so that a standalone process does not load gRPC.
@@ -98,7 +109,7 @@ export async function grpcDialer(config: Config, client: string): Promise<RpcDia
   });
 }
 
-/** Undefined where the block does not ask for TLS. */
+/** Reads a gRPC client's TLS settings. Returns undefined if `tls_enabled` is off. */
 export async function clientTls(config: Config, client: string) {
   if (!config.bool(`${client}.tls_enabled`)) return undefined;
   if (config.text(`${client}.tls_ca_path`) === "") await trustSystemAuthorities();
@@ -118,7 +129,10 @@ export async function clientTls(config: Config, client: string) {
   };
 }
 
-/** With `checkMs` 0, only gRPC keepalives check the connections. */
+/**
+ * Opens a connection pool that lives until the signal aborts. `checkMs` is the health check
+ * interval; 0 leaves only gRPC keepalives.
+ */
 export async function openPeerPool(
   config: Config,
   client: string,

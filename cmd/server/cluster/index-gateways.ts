@@ -16,17 +16,17 @@ import { grpcDialer } from "./grpc.ts";
 interface IndexDeps {
   readonly buckets: Buckets;
   readonly logger: Logger;
-  /** Ends the connections. */
+  /** Closes the connections when aborted. */
   readonly signal: AbortSignal;
 }
 
 /** The interval between DNS lookups. */
-const LOOKUP_MS = 10_000;
+const DNS_LOOKUP_INTERVAL_MS = 10_000;
 /**
  * Health checks are frequent: there is often one gateway, and queries block until a hang is
  * detected.
  */
-const CHECKS = { checkMs: 2000, checkTimeoutMs: 2000 };
+const HEALTH_CHECKS = { checkMs: 2000, checkTimeoutMs: 2000 };
 
 /** Returns an index source backed by the gateways, or the local index if none is configured. */
 export async function openIndex(
@@ -41,7 +41,7 @@ export async function openIndex(
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
   const dialer = await grpcDialer(config, `${client}.grpc_client_config`);
-  const peers = new PeerPool({ dialer, clock, ...CHECKS });
+  const peers = new PeerPool({ dialer, clock, ...HEALTH_CHECKS });
   void peers.run(signal);
   const rotateRandomly = (tenant: Tenant) => {
     const all = gateways(tenant);
@@ -79,7 +79,7 @@ async function discoverGateways(
   await refresh();
   void (async () => {
     while (!signal.aborted) {
-      await runtime.clock.sleep(LOOKUP_MS, signal);
+      await runtime.clock.sleep(DNS_LOOKUP_INTERVAL_MS, signal);
       if (!signal.aborted) await refresh();
     }
   })();

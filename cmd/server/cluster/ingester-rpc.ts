@@ -33,7 +33,7 @@ export function createIngesterHandlers(
   const readsStore =
     target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
   const store = readsStore ? buckets.source : undefined;
-  const hashesLabels = sampleHashChoice(config, logger);
+  const hashesLabels = createSampleHashPolicy(config, logger);
   return serveIngester(
     ingester,
     { source, store, schema, limits, search, clock, uploaded, hashesLabels },
@@ -41,8 +41,12 @@ export function createIngesterHandlers(
   );
 }
 
-/** A plan shows that the caller is Loki 3, but not which release. */
-function sampleHashChoice(config: Config, logger: Logger): (hasPlan: boolean) => boolean {
+/**
+ * Returns a function that decides whether sample hashes include the labels, as they do since Loki
+ * 3.6. Unless the configuration names a release, it has to guess: a request with a query plan comes
+ * from Loki 3, which is assumed to be 3.6 or later.
+ */
+function createSampleHashPolicy(config: Config, logger: Logger): (hasPlan: boolean) => boolean {
   const configured = hashesSampleLabels(config);
   if (configured !== undefined) return () => configured;
   let hasWarned = false;
@@ -63,15 +67,17 @@ function sampleHashChoice(config: Config, logger: Logger): (hasPlan: boolean) =>
 
 interface StoreDeps {
   readonly buckets: Buckets;
+  /** The store's index, read locally or through index gateways. */
   readonly index: LogSource;
   readonly schema: Schema;
-  /** `querier.query_ingesters_within`. */
+  /** Ingesters are queried only for data this recent (`querier.query_ingesters_within`). */
   readonly withinMs: number;
 }
 
 /**
- * A standalone process reads its ingester directly. `index` is the store's index, local or behind
- * index gateways.
+ * Builds the sources that a querier can read: the ingesters, the store, and the store extended with
+ * the recently flushed chunks that ingesters report. A standalone process reads its own ingester
+ * directly, without gRPC.
  */
 export function createQuerySources(
   local: LocalIngester | undefined,
@@ -80,7 +86,7 @@ export function createQuerySources(
 ): AvailableSources {
   const store = index;
   const ring = rings.ring("ingester");
-  const all = new IngestersSource({
+  const ringIngesters = new IngestersSource({
     ring,
     peers,
     schema,
@@ -88,15 +94,19 @@ export function createQuerySources(
     release: PLAN_VERSION,
     withinMs,
   });
-  const named = withIngesterChunks({ buckets, index, names: (select) => all.chunkNames(select) });
-  if (local === undefined) return { ingester: all, store, named };
+  const storeWithRecentChunks = withIngesterChunks({
+    buckets,
+    index,
+    names: (select) => ringIngesters.chunkNames(select),
+  });
+  if (local === undefined) return { ingester: ringIngesters, store, named: storeWithRecentChunks };
   const localSource = local.source;
   if (!rings.isShared) return { ingester: localSource, store, named: store };
   const isAlone = () => rings.history?.isStandalone;
   return {
-    ingester: dynamicSource(() => (isAlone() ? localSource : all)),
+    ingester: dynamicSource(() => (isAlone() ? localSource : ringIngesters)),
     store,
-    named: dynamicSource(() => (isAlone() ? store : named)),
+    named: dynamicSource(() => (isAlone() ? store : storeWithRecentChunks)),
   };
 }
 

@@ -1,4 +1,4 @@
-/** Chooses the address to advertise when none is configured. */
+/** Chooses the default addresses that a cluster member advertises and listens on. */
 
 import { createServer } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -10,14 +10,19 @@ import { networkInterfaces } from "node:os";
 export function firstAddress(names: readonly string[]): string {
   const interfaces = networkInterfaces();
   for (const name of names.length > 0 ? names : ["eth0", "en0"]) {
-    const [found] = advertisable(interfaces[name] ?? []);
+    const [found] = sortByAdvertisePreference(interfaces[name] ?? []);
     if (found !== undefined) return found;
   }
   return "127.0.0.1";
 }
 
-/** Best first: IPv4, then IPv6, then link-local addresses, which other hosts can seldom reach. */
-export function advertisable(addresses: readonly { readonly address: string }[]): string[] {
+/**
+ * Sorts addresses by how suitable they are to advertise: IPv4, then IPv6, then link-local
+ * addresses, which other hosts can seldom reach.
+ */
+export function sortByAdvertisePreference(
+  addresses: readonly { readonly address: string }[],
+): string[] {
   const rank = (address: string) =>
     (/^(169\.254\.|fe[89ab].:)/i.test(address) ? 2 : 0) + (address.includes(":") ? 1 : 0);
   return addresses.map(({ address }) => address).sort((a, b) => rank(a) - rank(b));
@@ -27,9 +32,10 @@ export function joinHost(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-// Chooses the wildcard address for listening on all interfaces.
-
-/** `::` accepts both IP families, but cannot be bound on a system without IPv6. */
+/**
+ * Returns the address for listening on all interfaces: `::`, which accepts both IP families, or
+ * `0.0.0.0` on a system without IPv6.
+ */
 export function wildcardHost(): Promise<string> {
   return new Promise((resolve) => {
     const probe = createServer((socket) => socket.destroy());

@@ -9,17 +9,17 @@ import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
 export async function readMemberTls(config: Config): Promise<TcpTransportOptions["tls"]> {
   if (!config.bool("memberlist.tls_enabled")) return undefined;
   const text = (key: string) => config.text(`memberlist.${key}`);
-  const file = async (key: string) => {
+  const readPem = async (key: string) => {
     const path = text(key);
     return path === "" ? undefined : await readFile(path, "utf8");
   };
   const [cert, key, ca] = await Promise.all(
-    ["tls_cert_path", "tls_key_path", "tls_ca_path"].map(file),
+    ["tls_cert_path", "tls_key_path", "tls_ca_path"].map(readPem),
   );
   if (ca === undefined) await trustSystemAuthorities();
   const versions = { minVersion: tlsVersionMin(text("tls_min_version")) ?? "TLSv1.2" } as const;
   const ciphers = tlsCiphers(text("tls_cipher_suites"))?.join(":");
-  const both = {
+  const sharedOptions = {
     ...versions,
     ...(cert !== undefined && { cert }),
     ...(key !== undefined && { key }),
@@ -28,9 +28,13 @@ export async function readMemberTls(config: Config): Promise<TcpTransportOptions
   };
   const servername = text("tls_server_name");
   return {
-    server: { ...both, requestCert: ca !== undefined, rejectUnauthorized: ca !== undefined },
+    server: {
+      ...sharedOptions,
+      requestCert: ca !== undefined,
+      rejectUnauthorized: ca !== undefined,
+    },
     client: {
-      ...both,
+      ...sharedOptions,
       rejectUnauthorized: !config.bool("memberlist.tls_insecure_skip_verify"),
       ...(servername !== "" && { servername }),
     },

@@ -1,6 +1,6 @@
 /**
- * Tests the responses that Loki members get in a mixed cluster. Expected shards and hashes were
- * recorded from Loki.
+ * Tests how lokits responds to Loki processes in a cluster that runs both programs. The expected
+ * shards and hashes were recorded from Loki.
  */
 import assert from "node:assert/strict";
 import { readdir, readFile, rm } from "node:fs/promises";
@@ -16,13 +16,16 @@ import { pushLines } from "../../testing/process.ts";
 
 const AS_LOKI = asTenant("fake");
 const AS_LOKITS = asTenant("fake", { metadata: { [OUR_QUERIER]: MERGING } });
-const LOGGED_MS = Date.now() - 120_000;
-const MS = { from: LOGGED_MS - 1000, through: LOGGED_MS + 1000 };
-const NS = { start: msToNs(MS.from), end: msToNs(MS.through) };
-const ALL = '{app=~".+"}';
-const SINGLE = { common: { replication_factor: 1 }, compactor: { retention_enabled: false } };
-const BOLT = {
-  ...SINGLE,
+const FIRST_LINE_MS = Date.now() - 120_000;
+const RANGE_MS = { from: FIRST_LINE_MS - 1000, through: FIRST_LINE_MS + 1000 };
+const RANGE_NS = { start: msToNs(RANGE_MS.from), end: msToNs(RANGE_MS.through) };
+const ALL_STREAMS = '{app=~".+"}';
+const TSDB_SETTINGS = {
+  common: { replication_factor: 1 },
+  compactor: { retention_enabled: false },
+};
+const BOLT_SETTINGS = {
+  ...TSDB_SETTINGS,
   schema_config: {
     configs: [
       {
@@ -36,19 +39,23 @@ const BOLT = {
   },
 };
 
-function pushTen(url: string, app: string, width = 0): Promise<void> {
+function pushTenLines(url: string, app: string, lineLength = 0): Promise<void> {
   return pushLines(
     url,
     { app },
     Array.from({ length: 10 }, (_, at) => [
-      msToNs(LOGGED_MS) + BigInt(at),
-      `line ${at} plain`.padEnd(width, "."),
+      msToNs(FIRST_LINE_MS) + BigInt(at),
+      `line ${at} plain`.padEnd(lineLength, "."),
     ]),
   );
 }
 
-async function samples(peer: RpcPeer, overrides: object = {}) {
-  const request = { selector: `sum(count_over_time(${ALL}[1h]))`, ...NS, ...overrides };
+async function querySamples(peer: RpcPeer, overrides: object = {}) {
+  const request = {
+    selector: `sum(count_over_time(${ALL_STREAMS}[1h]))`,
+    ...RANGE_NS,
+    ...overrides,
+  };
   const responses = await Array.fromAsync(
     callServerStream(peer, QUERIER.samples, request, AS_LOKI),
   );
@@ -57,7 +64,12 @@ async function samples(peer: RpcPeer, overrides: object = {}) {
 
 async function lineCount(peer: RpcPeer, caller = AS_LOKI, overrides: object = {}): Promise<number> {
   const responses = await Array.fromAsync(
-    callServerStream(peer, QUERIER.query, { selector: ALL, ...NS, ...overrides }, caller),
+    callServerStream(
+      peer,
+      QUERIER.query,
+      { selector: ALL_STREAMS, ...RANGE_NS, ...overrides },
+      caller,
+    ),
   );
   return responses.flatMap(({ streams }) => streams.flatMap(({ entries }) => entries)).length;
 }
@@ -72,15 +84,15 @@ async function findFiles(folder: string, pattern: RegExp): Promise<string[]> {
 
 test("with boltdb-shipper, querier, ingester and index gateway shard as Loki does", async () => {
   const shardByApp = { a: 2, b: 3, c: 2, d: 5, e: 11, f: 3, g: 8, h: 1 };
-  await using cluster = await inProcessCluster(["all"], BOLT);
+  await using cluster = await inProcessCluster(["all"], BOLT_SETTINGS);
   const url = await cluster.start("all", { target: "all,index-gateway" });
   const peer = cluster.dial("all");
-  for (const app of Object.keys(shardByApp)) await pushTen(url, app);
+  for (const app of Object.keys(shardByApp)) await pushTenLines(url, app);
   await flush(url);
   for (let index = 0; index < 16; index++) {
     const shard = `${index}_of_16`;
     const expected = Object.entries(shardByApp)
-      .filter(([, own]) => own === index)
+      .filter(([, appShard]) => appShard === index)
       .map(([app]) => app);
     const get = async (path: string, params: Record<string, string>) =>
       (
@@ -91,24 +103,26 @@ test("with boltdb-shipper, querier, ingester and index gateway shard as Loki doe
     const apps = (json: string) =>
       Array.from(json.matchAll(/"(?:app|value)":"(\w)"/g), ([, app]) => app).sort();
     const responses = [
-      await get("query", { query: `count_over_time(${ALL}[30m])` }),
-      await get("series", { "match[]": ALL }),
-      JSON.stringify(await callUnary(peer, QUERIER.series, { ...NS, shards: [shard] }, AS_LOKI)),
+      await get("query", { query: `count_over_time(${ALL_STREAMS}[30m])` }),
+      await get("series", { "match[]": ALL_STREAMS }),
+      JSON.stringify(
+        await callUnary(peer, QUERIER.series, { ...RANGE_NS, shards: [shard] }, AS_LOKI),
+      ),
       JSON.stringify(
         await callUnary(
           peer,
           INDEX_GATEWAY.series,
-          { ...MS, matchers: `{app=~".+", __cortex_shard__="${shard}"}` },
+          { ...RANGE_MS, matchers: `{app=~".+", __cortex_shard__="${shard}"}` },
           AS_LOKI,
         ),
       ),
     ];
     for (const response of responses) assert.deepEqual(apps(response), expected, response);
-    assert.equal((await samples(peer, { shards: [shard] })).length, 10 * expected.length);
+    assert.equal((await querySamples(peer, { shards: [shard] })).length, 10 * expected.length);
   }
 });
 
-test("samples are hashed as by the release that compatibility names", async () => {
+test("sample hashes match those of the Loki release named by the compatibility setting", async () => {
   const lineOnly = 8664174787276302308n;
   const withLabels = 15556455501041674668n;
   for (const [compatibility, hash] of [
@@ -116,21 +130,21 @@ test("samples are hashed as by the release that compatibility names", async () =
     ["3.6", withLabels],
     ["3", withLabels],
   ] as const) {
-    await using cluster = await inProcessCluster(["write"], { ...SINGLE, compatibility });
-    await pushTen(await cluster.start("write"), "a");
-    const [first] = await samples(cluster.dial("write"), { plan: Uint8Array.of(1) });
+    await using cluster = await inProcessCluster(["write"], { ...TSDB_SETTINGS, compatibility });
+    await pushTenLines(await cluster.start("write"), "a");
+    const [first] = await querySamples(cluster.dial("write"), { plan: Uint8Array.of(1) });
     assert.equal(first?.hash, hash, compatibility);
   }
 });
 
-for (const [index, settings, copy] of [
-  ["tsdb", SINGLE, /^index\/multitenant\/index_\d+\/.+\.tsdb$/],
-  ["boltdb-shipper", BOLT, /^[\w-]+\/index_\d+\/\d+$/],
+for (const [index, settings, localCopyPattern] of [
+  ["tsdb", TSDB_SETTINGS, /^index\/multitenant\/index_\d+\/.+\.tsdb$/],
+  ["boltdb-shipper", BOLT_SETTINGS, /^[\w-]+\/index_\d+\/\d+$/],
 ] as const) {
   test(`an uploaded ${index} file stays on disk for Loki, and is not uploaded again`, async () => {
     await using cluster = await inProcessCluster(["write"], settings);
     const url = await cluster.start("write");
-    await pushTen(url, "a");
+    await pushTenLines(url, "a");
     await flush(url);
     await cluster.stop("write");
     const inBucket = () => findFiles(`${cluster.folder}/store/index`, /\.gz$/);
@@ -138,17 +152,17 @@ for (const [index, settings, copy] of [
     const content = gunzipSync(await readFile(stored!));
     await rm(stored!);
     await cluster.start("write");
-    const [kept] = await findFiles(`${cluster.folder}/write`, copy);
+    const [kept] = await findFiles(`${cluster.folder}/write`, localCopyPattern);
     assert.deepEqual(await readFile(kept!), content);
     assert.deepEqual(await inBucket(), []);
   });
 }
 
-test("Loki's queriers get labels and sizes of chunks just stored, and from target=all their lines", async () => {
-  await using cluster = await inProcessCluster(["write"], SINGLE);
+test("an ingester gives Loki queriers the labels and sizes of recently flushed chunks, and with -target=all also their lines", async () => {
+  await using cluster = await inProcessCluster(["write"], TSDB_SETTINGS);
   const assertIndexed = async () => {
     const peer = cluster.dial("write");
-    const request = { matchers: ALL, ...MS, limit: 10 };
+    const request = { matchers: ALL_STREAMS, ...RANGE_MS, limit: 10 };
     assert.deepEqual(await callUnary(peer, QUERIER.stats, request, AS_LOKI), {
       streams: 1,
       chunks: 1,
@@ -159,9 +173,10 @@ test("Loki's queriers get labels and sizes of chunks just stored, and from targe
       { name: '{app="a"}', volume: 10240 },
     ]);
     assert.deepEqual((await callUnary(peer, QUERIER.volume, request, AS_LOKITS)).volumes, []);
-    assert.deepEqual((await callUnary(peer, QUERIER.label, NS, AS_LOKI)).values, ["app"]);
+    assert.deepEqual((await callUnary(peer, QUERIER.label, RANGE_NS, AS_LOKI)).values, ["app"]);
     assert.deepEqual(
-      (await callUnary(peer, QUERIER.label, { ...NS, name: "app", values: true }, AS_LOKI)).values,
+      (await callUnary(peer, QUERIER.label, { ...RANGE_NS, name: "app", values: true }, AS_LOKI))
+        .values,
       ["a"],
     );
   };
@@ -171,7 +186,7 @@ test("Loki's queriers get labels and sizes of chunks just stored, and from targe
     return await cluster.start("write", { target });
   };
   const first = await cluster.start("write");
-  await pushTen(first, "a", 1000);
+  await pushTenLines(first, "a", 1000);
   await flush(first);
   await assertIndexed();
   await restart("write");
@@ -181,10 +196,12 @@ test("Loki's queriers get labels and sizes of chunks just stored, and from targe
   const url = await restart("all");
   const peer = cluster.dial("write");
   assert.equal(await lineCount(peer), 10);
-  assert.equal((await samples(peer)).length, 10);
+  assert.equal((await querySamples(peer)).length, 10);
   assert.equal(await lineCount(peer, AS_LOKITS), 0);
   assert.equal(
-    await lineCount(peer, AS_LOKI, { deletes: [{ selector: '{app="a"} |= "line 3"', ...NS }] }),
+    await lineCount(peer, AS_LOKI, {
+      deletes: [{ selector: '{app="a"} |= "line 3"', ...RANGE_NS }],
+    }),
     9,
   );
 
@@ -197,19 +214,19 @@ test("Loki's queriers get labels and sizes of chunks just stored, and from targe
   assert.match(metrics, /^loki_objstore_bucket_operation_failures_total\{operation="get"\} 0$/m);
 });
 
-test("a frontend shards tsdb periods only, since it cannot choose the count for boltdb-shipper", async () => {
+test("a frontend shards queries on TSDB periods but not on boltdb-shipper periods", async () => {
   for (const [settings, isSharded] of [
-    [SINGLE, true],
-    [BOLT, false],
+    [TSDB_SETTINGS, true],
+    [BOLT_SETTINGS, false],
   ] as const) {
     await using cluster = await inProcessCluster(["all", "query-frontend"], settings);
     const querier = await cluster.start("all", { frontend_worker: { frontend_address: "" } });
-    await pushTen(querier, "a", 1000);
+    await pushTenLines(querier, "a", 1000);
     const url = await cluster.start("query-frontend", {
       frontend: { downstream_url: querier },
       limits_config: { tsdb_max_bytes_per_shard: "4KB" },
     });
-    const query = new URLSearchParams({ query: `sum(count_over_time(${ALL}[5m]))` });
+    const query = new URLSearchParams({ query: `sum(count_over_time(${ALL_STREAMS}[5m]))` });
     const { data } = JSON.parse(await (await fetch(`${url}/loki/api/v1/query?${query}`)).text());
     assert.deepEqual([data.result[0].value[1], data.stats.summary.shards > 0], ["10", isSharded]);
   }

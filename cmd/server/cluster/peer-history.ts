@@ -1,6 +1,7 @@
 /**
- * Remembers on disk that this ingester has had peers. A gossiped ring starts empty, so without the marker a member that
- * restarts alone would take itself for a single process and bypass the quorum.
+ * Records in a marker file that this ingester has had peers. A gossiped ring is empty after a
+ * restart. Without the marker, an ingester that restarts while its peers are down would assume that
+ * it is standalone and bypass the quorum.
  */
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +11,7 @@ import type { Ring } from "../../../core/ports/ring.ts";
 
 export class PeerHistory {
   readonly #folder: string;
-  readonly #marker: string;
+  readonly #markerPath: string;
   readonly #logger: Logger;
   readonly #firstPeer = Promise.withResolvers<void>();
   #hadPeers: boolean;
@@ -18,16 +19,19 @@ export class PeerHistory {
 
   constructor(folder: string, logger: Logger) {
     this.#folder = folder;
-    this.#marker = join(folder, "had-peers");
+    this.#markerPath = join(folder, "had-peers");
     this.#logger = logger;
-    this.#hadPeers = existsSync(this.#marker);
+    this.#hadPeers = existsSync(this.#markerPath);
   }
 
   get hadPeers(): boolean {
     return this.#hadPeers;
   }
 
-  /** Whether this ingester serves by itself: it is alone, and either always was or keeps only one replica. */
+  /**
+   * Whether this ingester may serve without a quorum. That requires it to be the ring's only
+   * member, and either to have never had peers or to have a replication factor of 1.
+   */
   get isStandalone(): boolean {
     return this.#isStandalone;
   }
@@ -41,13 +45,13 @@ export class PeerHistory {
     let wasAlone = false;
     const check = () => {
       const isAlone = ring.instances().every((instance) => instance.id === id);
-      if (!isAlone && !this.#hadPeers) this.#remember();
+      if (!isAlone && !this.#hadPeers) this.#writeMarker();
       this.#isStandalone = isAlone && (!this.#hadPeers || replicationFactor <= 1);
       if (isAlone && !wasAlone && !this.#isStandalone) {
         this.#logger.log(
           "warn",
           "this member has had peers and sees none: pushes and queries fail until a quorum is back; to run it alone, set replication_factor to 1",
-          { marker: this.#marker },
+          { marker: this.#markerPath },
         );
       }
       wasAlone = isAlone;
@@ -56,11 +60,14 @@ export class PeerHistory {
     check();
   }
 
-  /** Synchronous, so that the marker exists before the first replicated push is acknowledged. */
-  #remember(): void {
+  /**
+   * Writes the marker file. This is synchronous so that the marker exists before the first
+   * replicated push is acknowledged.
+   */
+  #writeMarker(): void {
     this.#hadPeers = true;
     this.#firstPeer.resolve();
-    const failed = (err: unknown) =>
+    const logFailure = (err: unknown) =>
       this.#logger.log(
         "error",
         "cannot record that this member has peers: after a restart it may serve without a quorum",
@@ -68,12 +75,12 @@ export class PeerHistory {
       );
     try {
       mkdirSync(this.#folder, { recursive: true });
-      const file = openSync(this.#marker, "w");
+      const file = openSync(this.#markerPath, "w");
       fsyncSync(file);
       closeSync(file);
-      syncFolder(this.#folder).catch(failed);
+      syncFolder(this.#folder).catch(logFailure);
     } catch (error) {
-      failed(error);
+      logFailure(error);
     }
   }
 }

@@ -1,3 +1,6 @@
+/**
+ * Tests the Consul ring store against a mock server: ACL token lookup, error handling and metrics.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
@@ -10,7 +13,7 @@ import { openKeyValue, openRingStores } from "./ring-stores.ts";
 
 const BLOCK = "common.ring.kvstore";
 
-async function read(host: string, token = "") {
+async function readFromConsul(host: string, token = "") {
   const config = new Config([
     new Map([
       [`${BLOCK}.consul.host`, host],
@@ -20,16 +23,16 @@ async function read(host: string, token = "") {
   return await (await openKeyValue(config, BLOCK, new AbortController().signal, "consul")).get("k");
 }
 
-test("Consul's token is that of the setting, the file variable or the variable, in this order", () =>
+test("the Consul token comes from acl_token, else CONSUL_HTTP_TOKEN_FILE, else CONSUL_HTTP_TOKEN", () =>
   inFolder(async (folder) => {
     await using consul = await startTokenServer(() => []);
     writeFileSync(`${folder}/token`, "file\n");
     try {
       process.env["CONSUL_HTTP_TOKEN"] = "variable";
-      await read(consul.url);
+      await readFromConsul(consul.url);
       process.env["CONSUL_HTTP_TOKEN_FILE"] = `${folder}/token`;
-      await read(consul.url);
-      await read(consul.url, "setting");
+      await readFromConsul(consul.url);
+      await readFromConsul(consul.url, "setting");
     } finally {
       delete process.env["CONSUL_HTTP_TOKEN"];
       delete process.env["CONSUL_HTTP_TOKEN_FILE"];
@@ -40,15 +43,15 @@ test("Consul's token is that of the setting, the file variable or the variable, 
     );
   }));
 
-test("Consul is read without a leader, and a proxy's 404 is no empty ring", async () => {
+test("reads succeed while Consul has no leader, and a 404 from a proxy is an error rather than an empty ring", async () => {
   await using consul = await startTokenServer(({ path }) =>
     path.endsWith("?stale")
       ? [{ Value: "", ModifyIndex: 7 }]
       : new Response("No cluster leader", { status: 500 }),
   );
-  assert.equal((await read(consul.url)).version, 7n);
+  assert.equal((await readFromConsul(consul.url)).version, 7n);
   await using proxy = await startTokenServer(() => new Response("page not found", { status: 404 }));
-  await assert.rejects(read(proxy.url), /404 page not found/);
+  await assert.rejects(readFromConsul(proxy.url), /404 page not found/);
 });
 
 test("requests to Consul are timed", async () => {

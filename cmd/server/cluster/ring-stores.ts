@@ -26,8 +26,8 @@ export interface RingStores {
 const MESSAGE_BYTES = { receiveBytesMax: 16 << 20, sendBytesMax: 16 << 20 };
 
 /**
- * Only for shared rings. Throws if the ingester ring's store is unreachable, unless `mayStartAlone`
- * is set.
+ * Opens the stores of all rings. Call this only if the rings are shared with other processes.
+ * Throws if the ingester ring's store is unreachable, unless `mayStartAlone` is set.
  */
 export async function openRingStores(
   config: Config,
@@ -80,7 +80,10 @@ export async function openRingStores(
   return { store, gossip, close };
 }
 
-/** The Consul or etcd of a `kvstore` block. The signal closes its connections. */
+/**
+ * Opens the Consul or etcd client that a `kvstore` block configures. Aborting the signal closes its
+ * connections.
+ */
 export async function openKeyValue(
   config: Config,
   block: string,
@@ -90,7 +93,7 @@ export async function openKeyValue(
   return store === "etcd" ? await openEtcd(config, block, signal) : openConsul(config, block);
 }
 
-/** Reads the same variables as Consul's own clients. */
+/** Reads the ACL token from the environment variables that Consul's own clients use. */
 function consulToken(
   { CONSUL_HTTP_TOKEN_FILE: file, CONSUL_HTTP_TOKEN: token } = process.env,
 ): string {

@@ -1,4 +1,7 @@
-/** Gives access to the hash rings and to this process's lifecycler in each. */
+/**
+ * Gives access to the hash rings and to this process's lifecyclers. A lifecycler registers the
+ * process in one ring and sends its heartbeats.
+ */
 
 import { hostname } from "node:os";
 import { Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
@@ -22,13 +25,19 @@ export interface Rings {
   /** Whether other processes can join the rings. */
   readonly isShared: boolean;
   readonly store: RingStore;
-  /** Defined for an ingester in a shared ring. */
+  /**
+   * Tracks whether this ingester has had peers. Undefined unless the process is an ingester in a
+   * shared ring.
+   */
   readonly history: PeerHistory | undefined;
   config(name: RingName): RingConfig;
   ring(name: RingName): Ring;
   /** Returns all stored members, healthy or not. */
   members(name: RingName): RingMembers;
-  /** Returns this process's one lifecycler for a ring. It is not a member until `join()`. */
+  /**
+   * Returns this process's lifecycler for a ring, creating it on first use. The process enters the
+   * ring only when `join()` is called.
+   */
   lifecycler(name: RingName): Lifecycler;
   /** Returns the lifecyclers created so far. */
   lifecyclers(): ReadonlyMap<RingName, Lifecycler>;
@@ -81,7 +90,10 @@ export function openRings(
   };
 }
 
-/** Whether the ingesters' ring is kept where other processes see it. */
+/**
+ * Whether the ingester ring is stored in memberlist, Consul or etcd, so that other processes can
+ * join it.
+ */
 export function sharesRings(config: Config): boolean {
   return findRingBackend(config, "ingester") !== undefined;
 }

@@ -10,16 +10,16 @@ import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
 import { findStartProblems } from "../verify-config.ts";
 
-const LOGGED_MS = Date.now() - 120_000;
-const text = async (url: string) => (await fetch(url)).text();
+const FIRST_LINE_MS = Date.now() - 120_000;
+const fetchText = async (url: string) => (await fetch(url)).text();
 
 function waitForText(url: string, pattern: RegExp) {
-  return until(`${url} shows ${pattern}`, async () => pattern.test(await text(url)));
+  return until(`${url} shows ${pattern}`, async () => pattern.test(await fetchText(url)));
 }
 
-/** Lines counted, by the first word of their pattern. */
+/** Returns the number of lines per pattern, keyed by the pattern's first word. */
 async function patternCounts(url: string): Promise<Record<string, number>> {
-  const body = await text(
+  const body = await fetchText(
     `${url}/loki/api/v1/patterns?query=${encodeURIComponent('{app=~".+"}')}&step=60`,
   );
   const data: { pattern: string; samples: [number, number][] }[] = JSON.parse(body).data;
@@ -46,7 +46,7 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   });
   const write = await cluster.start("write-0");
   const compactor = await cluster.start("compactor");
-  const range = `start=${Math.floor(LOGGED_MS / 1000) - 1}&end=${Math.floor(LOGGED_MS / 1000) + 5}`;
+  const range = `start=${Math.floor(FIRST_LINE_MS / 1000) - 1}&end=${Math.floor(FIRST_LINE_MS / 1000) + 5}`;
   const deleted = await fetch(`${compactor}/loki/api/v1/delete?query={app="secret"}&${range}`, {
     method: "POST",
   });
@@ -56,12 +56,12 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   for (const url of members)
     await waitForText(`${url}/metrics`, /ring_members\{name="ingester",state="ACTIVE"\} 2/);
   await waitForText(`${frontend}/ready`, /^ready/);
-  let time = msToNs(LOGGED_MS);
+  let time = msToNs(FIRST_LINE_MS);
   const push = (app: string, line: string) =>
     pushLines(
       write,
       { app },
-      Array.from({ length: 40 }, (_, at) => [time++, `${line} ${at}`]),
+      Array.from({ length: 40 }, (_, index) => [time++, `${line} ${index}`]),
     );
   const pushBoth = async () => {
     await push("secret", "password of the admin is now");
@@ -95,13 +95,16 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   assert.deepEqual(await patternCounts(frontend), { served: 40 });
 });
 
-test("overrides-exporter follows the runtime file", async () => {
+test("overrides-exporter reflects changes to the runtime configuration file", async () => {
   await using cluster = await inProcessCluster(["overrides-exporter"]);
   const file = `${cluster.folder}/runtime.yaml`;
   await writeFile(file, "overrides: {a: {ingestion_rate_mb: 10, ingestion_burst_size_mb: 6}}");
   const url = `${await cluster.start("overrides-exporter", { runtime_config: { file, period: "50ms" } })}/metrics`;
-  const overrides = async () => (await text(url)).match(/^loki_overrides\{.*/gm);
-  assert.match(await text(url), /^loki_overrides_defaults\{limit_name="ingestion_rate_mb"\} 4$/m);
+  const overrides = async () => (await fetchText(url)).match(/^loki_overrides\{.*/gm);
+  assert.match(
+    await fetchText(url),
+    /^loki_overrides_defaults\{limit_name="ingestion_rate_mb"\} 4$/m,
+  );
   assert.deepEqual(await overrides(), [
     'loki_overrides{limit_name="ingestion_rate_mb",user="a"} 10',
   ]);
@@ -127,10 +130,10 @@ test("an unneeded target warns and becomes ready, alone or with other targets", 
   }
 });
 
-test("-verify-config and a start agree", async () => {
+test("-verify-config accepts exactly the configurations that can start", async () => {
   await using cluster = await inProcessCluster(["member"]);
-  const noFolder = { ingester: { wal: { dir: `${cluster.folder}/member.yaml/wal` } } };
-  for (const [starts, overrides] of [
+  const invalidWalDir = { ingester: { wal: { dir: `${cluster.folder}/member.yaml/wal` } } };
+  for (const [shouldStart, overrides] of [
     [false, { target: "querier,ingest-limits" }],
     [false, { target: "gateway,querier" }],
     [false, { target: "ruler" }],
@@ -142,14 +145,18 @@ test("-verify-config and a start agree", async () => {
         server: { grpc_tls_config: { cert_file: import.meta.filename } },
       },
     ],
-    [false, { target: "ingester", ...noFolder }],
-    [true, { target: "distributor,ui", ...noFolder }],
+    [false, { target: "ingester", ...invalidWalDir }],
+    [true, { target: "distributor,ui", ...invalidWalDir }],
   ] as const) {
-    const { wrong } = await findStartProblems(await cluster.load("member", overrides));
+    const { errors } = await findStartProblems(await cluster.load("member", overrides));
     const hasStarted = await cluster.start("member", overrides).then(
       () => true,
       () => false,
     );
-    assert.deepEqual([wrong.length === 0, hasStarted], [starts, starts], overrides.target);
+    assert.deepEqual(
+      [errors.length === 0, hasStarted],
+      [shouldStart, shouldStart],
+      overrides.target,
+    );
   }
 });

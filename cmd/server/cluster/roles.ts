@@ -19,8 +19,8 @@ export function resolveRoles(settings: CheckedSettings): readonly Role[] {
   } = settings;
   const targetError = targetProblem(target);
   if (targetError !== undefined) throw new Error(targetError);
-  const named = rolesOf(target, { legacy: config.bool("legacy_read_target") });
-  const roles = dropRulerWithoutStorage(named, config).filter(
+  const targetRoles = rolesOf(target, { legacy: config.bool("legacy_read_target") });
+  const roles = dropRulerWithoutStorage(targetRoles, config).filter(
     (role) => role !== "pattern-ingester" || config.bool("pattern_ingester.enabled"),
   );
   const ringError =
@@ -29,7 +29,10 @@ export function resolveRoles(settings: CheckedSettings): readonly Role[] {
   return roles;
 }
 
-/** Consul is the default store, but is used only if configured explicitly. */
+/**
+ * Returns an error message if there is no usable ring store. Consul is Loki's default store, but
+ * lokits uses it only if it is configured explicitly.
+ */
 function ringProblem({ loaded: { config, isSet } }: CheckedSettings): string | undefined {
   const blocks = ["ingester.lifecycler.ring.kvstore", "common.ring.kvstore"];
   const isConfigured = blocks.some(

@@ -1,4 +1,7 @@
-/** Resolves `memberlist.join_members`, and recognizes this process among the results. */
+/**
+ * Resolves the gossip seed addresses in `memberlist.join_members`, and determines whether any of
+ * them belongs to another process.
+ */
 import { networkInterfaces } from "node:os";
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -9,16 +12,19 @@ const DEFAULT_PORT = 7946;
 
 const resolve = (seed: string) => findMembers(seed, systemResolver, DEFAULT_PORT);
 
-/** Each entry resolves or fails by itself. */
+/**
+ * Resolves all seeds. A failed lookup is returned in `failures` and does not affect the other
+ * seeds.
+ */
 export async function resolveSeeds(
   config: Config,
 ): Promise<{ addresses: string[]; failures: unknown[] }> {
-  const found = await Promise.allSettled(config.list("memberlist.join_members").map(resolve));
+  const results = await Promise.allSettled(config.list("memberlist.join_members").map(resolve));
   return {
     addresses: [
-      ...new Set(found.flatMap((each) => (each.status === "fulfilled" ? each.value : []))),
+      ...new Set(results.flatMap((result) => (result.status === "fulfilled" ? result.value : []))),
     ],
-    failures: found.flatMap((each) => (each.status === "rejected" ? [each.reason] : [])),
+    failures: results.flatMap((result) => (result.status === "rejected" ? [result.reason] : [])),
   };
 }
 
@@ -49,12 +55,13 @@ function isOwnAddress(config: Config, address: string): boolean {
     : config.number("memberlist.advertise_port");
   if (port === advertisedPort && isHost(config.text("memberlist.advertise_addr"))) return true;
   if (port !== bindPort) return false;
-  return bindHosts(config).some((bound) => {
-    // `localhost` resolves to both, whichever of them is bound.
+  return bindHosts(config).some((bindHost) => {
+    // `localhost` resolves to both 127.0.0.1 and ::1, so treat both as this process, whichever one
+    // is bound.
     const localhost = ["localhost", "127.0.0.1", "::1"];
-    if (localhost.includes(bound)) return localhost.some(isHost);
-    if (bound !== "0.0.0.0" && bound !== "::") return isHost(bound);
+    if (localhost.includes(bindHost)) return localhost.some(isHost);
+    if (bindHost !== "0.0.0.0" && bindHost !== "::") return isHost(bindHost);
     const local = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-    return isHost(bound) || isLoopback(host) || local.some((each) => isHost(each.address));
+    return isHost(bindHost) || isLoopback(host) || local.some((nic) => isHost(nic.address));
   });
 }

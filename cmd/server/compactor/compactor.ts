@@ -28,18 +28,21 @@ export const DEFAULT_CHUNK_MERGE: ChunkMergeSettings = {
   targetSize: DEFAULT_INGESTER.chunkTargetSize,
 };
 
-/** The settings recompress cold chunks on background threads. */
+/**
+ * Reads the compactor's settings, including those for merging small chunks and for recompressing
+ * old chunks on background threads.
+ */
 export function compactorSettings(config: Config): CompactorSettings & {
   readonly joining: ChunkMergeSettings;
   readonly packing: RecompressSettings;
 } {
-  const packing = recompressionAfter(config.ms("compactor.pack_after"));
-  const joining = {
+  const recompression = recompressionAfter(config.ms("compactor.pack_after"));
+  const chunkMerge = {
     afterMs: config.ms("compactor.join_after"),
     blockSize: config.number("ingester.chunk_block_size"),
     targetSize: config.number("ingester.chunk_target_size") || DEFAULT_CHUNK_MERGE.targetSize,
   };
-  return { ...settingsOf(config), joining, packing };
+  return { ...settingsOf(config), joining: chunkMerge, packing: recompression };
 }
 
 export function recompressionAfter(afterMs: number): RecompressSettings {

@@ -21,6 +21,7 @@ const SLOW_ENCODINGS: ReadonlySet<Encoding> = new Set([
   ENCODINGS.zstd,
 ]);
 
+/** Returns codecs that run the slow encodings on background threads. */
 export function createCompactorCodecs(codecs: Codecs): Codecs {
   return withOffload(codecs, (encoding, bytes, hard) =>
     SLOW_ENCODINGS.has(encoding) ? compressInBackground(encoding, bytes, hard) : undefined,
@@ -28,7 +29,8 @@ export function createCompactorCodecs(codecs: Codecs): Codecs {
 }
 
 /**
- * The runtime's thread pool also writes the WAL, so slow (`hard`) compression is not sent to it.
+ * Returns codecs that compress on the runtime's thread pool. That pool also writes the WAL, so slow
+ * high-ratio compression (`hard`) is not sent to it.
  */
 export function createIngesterCodecs(codecs: Codecs): Codecs {
   const compress: Codecs["compress"] = (encoding, bytes, options) =>

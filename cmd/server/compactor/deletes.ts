@@ -1,6 +1,8 @@
 /**
- * Delete requests of a server: in SQLite under the compactor's folder with their copy in the bucket,
- * or in the bucket alone when there is no folder. Only when retention is on, as in Loki.
+ * Sets up delete requests in a process that runs the compactor: their storage, the HTTP routes and
+ * query-time filtering. Requests are stored in the bucket and, if the compactor has a working
+ * directory, mirrored in a local SQLite file. As in Loki, deletes are available only if retention
+ * is enabled.
  */
 
 import { mkdir, rename } from "node:fs/promises";
@@ -45,10 +47,10 @@ export interface Deletes {
    * process's compactor.
    */
   readonly generation?: GenerationLookup;
-  /** Absent when retention is off. */
+  /** The per-tenant filters that hide deleted lines. Absent when retention is off. */
   readonly filters?: DeleteFilters & { readonly generation: GenerationLookup };
   readonly isActive?: ActiveDeletes["isActive"];
-  /** For the compactor; undefined when retention is off. */
+  /** The request store that the compactor processes. Undefined when retention is off. */
   readonly requests: DeleteRequests | undefined;
   readonly routes: readonly Route[];
   /** Wraps a source so that it omits deleted lines. */
@@ -57,8 +59,8 @@ export interface Deletes {
 }
 
 /**
- * How long start-up waits for the first import. Later imports back off from this to
- * `IMPORT_PERIOD_MS`.
+ * How long startup waits for the first import of Loki's pending delete requests. The interval
+ * between later imports grows from this value to `IMPORT_PERIOD_MS`.
  */
 const IMPORT_WAIT_MS = 10_000;
 const IMPORT_PERIOD_MS = 300_000;
@@ -133,11 +135,12 @@ async function openRequestStore(settings: AppSettings, logger: Logger): Promise<
   if (folder === "") return bucket;
   const path = join(folder, "deletion", "delete_requests", "delete_requests.sqlite");
   await mkdir(dirname(path), { recursive: true });
-  const local = await openFile(path, logger);
+  const local = await openSqliteStore(path, logger);
   if (local === undefined) return bucket;
   const pending = local.foreign().filter(({ status }) => status === "received");
   for (const [, parts] of groupBy(pending, ({ id }) => id)) {
-    // Imports Loki's requests. A duplicate was already imported before a crash.
+    // Copy the requests that Loki left in the SQLite file to the bucket. A BadRequest means that
+    // the request was already copied before a crash.
     await bucket.add(parts).catch((error) => {
       if (!(error instanceof BadRequest)) throw error;
     });
@@ -161,12 +164,16 @@ export async function openBucketRequests(
 }
 
 /**
- * The bucket has every request, so a corrupt file is set aside. Returns undefined for a file of a
- * later release, which stays untouched.
+ * Opens the local SQLite file. A corrupt file is renamed and replaced, which is safe because the
+ * bucket has every request. If a newer release wrote the file, it is left untouched and undefined
+ * is returned.
  */
-async function openFile(path: string, logger: Logger): Promise<SqliteDeleteRequests | undefined> {
+async function openSqliteStore(
+  path: string,
+  logger: Logger,
+): Promise<SqliteDeleteRequests | undefined> {
   const { clock } = runtime;
-  // Loaded only here: a server without retention starts without it.
+  // Imported lazily, so that a server without retention does not load SQLite.
   const { SqliteDeleteRequests } = await import("../../../adapters/sqlite/delete-requests.ts");
   try {
     return new SqliteDeleteRequests(path, { clock });
@@ -195,7 +202,10 @@ async function openFile(path: string, logger: Logger): Promise<SqliteDeleteReque
   }
 }
 
-/** The store that the configuration names for requests; that of the newest period when it names none. */
+/**
+ * Returns the store named by `compactor.delete_request_store`, or by default the store of the
+ * newest schema period.
+ */
 export async function deleteRequestStore({
   loaded,
   schema,
@@ -204,11 +214,14 @@ export async function deleteRequestStore({
   const name = loaded.config.text("compactor.delete_request_store");
   if (name !== "") return await openNamed(loaded.config, name);
   const newest = schema.at(-1);
-  const own = newest && storage.stores.find(({ periods }) => periods?.has(newest));
-  return own ?? storage.stores[0]!;
+  const newestStore = newest && storage.stores.find(({ periods }) => periods?.has(newest));
+  return newestStore ?? storage.stores[0]!;
 }
 
-/** The requests that lokits or Loki has applied to a bucket, also if deletes are disabled by now. */
+/**
+ * Lists the delete requests that lokits or Loki has already applied to the bucket, even if deletes
+ * have since been disabled.
+ */
 export async function appliedDeletes(
   settings: RequestSources,
   logger: Logger,
@@ -217,16 +230,19 @@ export async function appliedDeletes(
   const stores = new Set(settings.storage.stores.map(({ objects }) => objects));
   const name = config.text("compactor.delete_request_store");
   if (name !== "") stores.add((await openNamed(config, name)).objects);
-  const own: DeleteRequest[][] = [];
+  const fromLokits: DeleteRequest[][] = [];
   for (const objects of stores)
-    own.push(
+    fromLokits.push(
       await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, logger })),
     );
   const fromLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
-  return [...own.flat(), ...fromLoki.filter(({ status }) => status === "processed")];
+  return [...fromLokits.flat(), ...fromLoki.filter(({ status }) => status === "processed")];
 }
 
-/** Takes over what Loki's compactor had pending. True if delete requests changed. */
+/**
+ * Imports the pending delete requests and retention marks of Loki's compactor. Returns true if the
+ * delete requests changed.
+ */
 export async function importFromLoki(
   settings: AppSettings,
   requests: DeleteRequests,

@@ -1,6 +1,7 @@
 /**
- * Ensures that the lines selected by delete requests are flushed, for a server and for `lokits
- * compact`.
+ * Builds the flush barriers of the server and of `lokits compact`. The compactor can delete lines
+ * only from stored chunks, so a flush barrier holds back each delete request until the ingesters
+ * have flushed the lines that it matches.
  */
 import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
 import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
@@ -23,6 +24,9 @@ import { sharesRings } from "../cluster/rings.ts";
 import type { CheckedSettings } from "../config.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 
+/**
+ * Returns a function that flushes the local ingester's chunks that match the given delete requests.
+ */
 export function localFlush({
   lifecycle,
   patterns,
@@ -44,6 +48,7 @@ export function localFlush({
   };
 }
 
+/** Returns a barrier that asks every ingester in the ring to flush. */
 export function serverBarrier(
   settings: CheckedSettings,
   { rings, peers }: Cluster,
@@ -51,18 +56,18 @@ export function serverBarrier(
   logger: Logger,
 ): FlushBarrier {
   const ingesters = () => {
-    const all = new Map<string, FlushForDeletes>();
+    const flushers = new Map<string, FlushForDeletes>();
     if (localIngester !== undefined)
-      all.set(localIngester.lifecycler().id, localFlush(localIngester));
+      flushers.set(localIngester.lifecycler().id, localFlush(localIngester));
     for (const { id, address } of rings.ring("ingester").instances()) {
-      if (!all.has(id)) all.set(id, remoteFlush(peers.at(address)));
+      if (!flushers.has(id)) flushers.set(id, remoteFlush(peers.at(address)));
     }
     // Pattern ingesters must drop the lines too, but their acknowledgement does not prove a flush.
-    if (all.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
+    if (flushers.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
       for (const { id, address } of rings.ring("pattern-ingester").instances())
-        all.set(`pattern ingester ${id}`, remoteFlush(peers.at(address)));
+        flushers.set(`pattern ingester ${id}`, remoteFlush(peers.at(address)));
     }
-    return all;
+    return flushers;
   };
   return flushBarrier({
     ingesters,
@@ -73,22 +78,23 @@ export function serverBarrier(
 }
 
 /**
- * A command cannot call ingesters. It reads the WAL of a local standalone server, or else relies on
- * the flush delay.
+ * Returns the barrier for `lokits compact`, which cannot call ingesters. For a standalone server on
+ * this machine, it holds back the requests that match lines in the WAL. Otherwise it holds back
+ * requests until the flush delay has passed.
  */
 export function commandBarrier(settings: CheckedSettings, logger: Logger): FlushBarrier {
   const { loaded, ingester, schema, walDir } = settings;
-  const byTime = flushBarrier({
+  const delayBarrier = flushBarrier({
     ingesters: () => new Map(),
     flushDelayMs: flushDelayMs(settings),
     clock: runtime.clock,
     logger,
   });
-  if (sharesRings(loaded.config) || !ingester.wal.enabled) return byTime;
+  if (sharesRings(loaded.config) || !ingester.wal.enabled) return delayBarrier;
   return async (requests) => {
     const disk = new DiskLogDisk(walDir);
     const isLocal = schema.at(-1)?.objectStore === "filesystem" || (await disk.list("")).length > 0;
-    if (!isLocal) return await byTime(requests);
+    if (!isLocal) return await delayBarrier(requests);
     const waiting = await findRequestsMatchingWal(requests, disk, runtime.codecs);
     if (waiting.size > 0) {
       logger.log("warn", "delete requests wait for unflushed lines in the WAL", {
@@ -118,6 +124,7 @@ export async function findRequestsMatchingWal(
   return matching;
 }
 
+/** Returns the time within which an ingester flushes and indexes a line without being asked. */
 export function flushDelayMs({ ingester }: Pick<CheckedSettings, "ingester">): number {
   const { maxChunkAgeMs, chunkIdlePeriodMs, flushCheckPeriodMs, indexUploadPeriodMs } = ingester;
   return maxChunkAgeMs + chunkIdlePeriodMs + flushCheckPeriodMs + 2 * indexUploadPeriodMs;

@@ -17,15 +17,18 @@ import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 
-/** Has an empty object `<tenant>/<id>` for each imported request. */
-const IMPORTED = `${STATE_PREFIX}deletes-from-loki/`;
+/** Each imported request is recorded as an empty object `<tenant>/<id>` under this prefix. */
+const IMPORTED_PREFIX = `${STATE_PREFIX}deletes-from-loki/`;
 const FILE_BYTES_MAX = 256 << 20;
 
 export interface RequestSources extends Pick<AppSettings, "loaded"> {
   readonly storage: Pick<AppSettings["storage"], "stores">;
 }
 
-/** Pending and processed requests; undefined where Loki left no store. `objects` is the delete request store. */
+/**
+ * Reads Loki's pending and processed delete requests from its SQLite or BoltDB file. Returns
+ * undefined if neither exists. `objects` is the delete request store.
+ */
 export async function readLokiDeleteRequests(
   { loaded: { config }, storage }: RequestSources,
   objects: ObjectStore,
@@ -60,37 +63,41 @@ export async function readLokiDeleteRequests(
   if (sqlite && config.text("compactor.delete_request_store_db_type") === "sqlite") return sqlite;
   const bolt = (await read("delete_requests", decodeLokiRequests)) ?? (await readLocal(workingDir));
   if (sqlite === undefined || bolt === undefined) return sqlite ?? bolt;
-  const known = new Set(sqlite.map(requestName));
-  return [...sqlite, ...bolt.filter((request) => !known.has(requestName(request)))];
+  const existingNames = new Set(sqlite.map(requestName));
+  return [...sqlite, ...bolt.filter((request) => !existingNames.has(requestName(request)))];
 }
 
-/** Safe to repeat: nothing is imported twice, and what was cancelled in Loki since is cancelled here too. True if anything changed. */
+/**
+ * Imports Loki's pending requests, and cancels earlier imports that Loki no longer has. This is
+ * idempotent. Returns true if anything changed.
+ */
 export async function importLokiDeletes(
   settings: AppSettings,
   objects: ObjectStore,
   requests: DeleteRequests,
   logger: Logger,
 ): Promise<boolean> {
-  const found = await readLokiDeleteRequests(settings, objects);
-  if (found === undefined) return false;
-  const byName = groupBy(found, requestName);
-  const known = new Set((await requests.list()).map(requestName));
+  const lokiRequests = await readLokiDeleteRequests(settings, objects);
+  if (lokiRequests === undefined) return false;
+  const byName = groupBy(lokiRequests, requestName);
+  const existingNames = new Set((await requests.list()).map(requestName));
   let changed = false;
   for (const [name, parts] of byName) {
     const pending = parts.filter(({ status }) => status === "received");
-    if (pending.length === 0 || known.has(name)) continue;
-    await objects.put(IMPORTED + name, new Uint8Array());
+    if (pending.length === 0 || existingNames.has(name)) continue;
+    await objects.put(IMPORTED_PREFIX + name, new Uint8Array());
     try {
       await requests.add(pending);
       changed = true;
       logger.log("info", "imported a pending delete request from Loki", { request: name });
     } catch (error) {
-      // Cancelled here, or just imported by another process.
+      // A BadRequest means that the request was cancelled in lokits, or that another process just
+      // imported it.
       if (!(error instanceof BadRequest)) throw error;
     }
   }
-  for await (const { key } of objects.list(IMPORTED)) {
-    const name = key.slice(IMPORTED.length);
+  for await (const { key } of objects.list(IMPORTED_PREFIX)) {
+    const name = key.slice(IMPORTED_PREFIX.length);
     if (byName.has(name)) continue;
     const [tenant = "", id = ""] = name.split("/");
     if (await requests.cancel(literalTenant(tenant), id)) {
@@ -126,7 +133,7 @@ async function decodeSqlite(file: Uint8Array, workingDir: string): Promise<Delet
     await writeFile(path, file);
     const database = new SqliteDeleteRequests(path, { clock: runtime.clock });
     try {
-      // A file that both programs have used has requests of both.
+      // The file may contain requests written by Loki as well as requests written by lokits.
       return [...database.foreign(), ...(await database.list())];
     } finally {
       await database.close();

@@ -1,6 +1,8 @@
 /**
- * Turns Loki's retention marker files into our marks. They name chunks that Loki has taken out of the index and
- * not yet deleted. The marks keep their time, and the sweep checks them against the index like any others.
+ * Imports Loki's retention marker files, which list chunks that Loki has removed from the index but
+ * not yet deleted. Each file is converted to lokits deletion marks with the original timestamp. The
+ * sweeper later checks these marks against the index and deletes the chunks, as it does for its own
+ * marks.
  */
 
 import { join } from "node:path";
@@ -17,7 +19,7 @@ import { Marker } from "../../../core/storage/compactor/marks.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 
-/** Named by its time in Unix nanoseconds. */
+/** A marker file's name is its creation time in Unix nanoseconds. */
 const MARKER_FILE = /(?:^|\/)(\d{19})$/;
 
 export async function importLokiMarkers(
@@ -37,8 +39,8 @@ export async function importLokiMarkers(
       if (!file) continue;
       try {
         const chunks = await decodeLokiMarkers(file);
-        for (const [store, own] of groupBy(chunks, chunkStore)) {
-          await new Marker({ ...runtime, store }).mark(own, nsToMs(BigInt(time)));
+        for (const [store, storeChunks] of groupBy(chunks, chunkStore)) {
+          await new Marker({ ...runtime, store }).mark(storeChunks, nsToMs(BigInt(time)));
         }
         await source.delete(key);
         logger.log("info", "imported retention marks from Loki", {
@@ -57,7 +59,7 @@ export async function importLokiMarkers(
 
   function chunkStore({ fromMs }: ChunkName): ObjectStore {
     const period = storage.schema && periodAt(storage.schema, fromMs);
-    const own = period && storage.stores.find(({ periods }) => periods?.has(period));
-    return (own ?? storage.stores[0]!).objects;
+    const periodStore = period && storage.stores.find(({ periods }) => periods?.has(period));
+    return (periodStore ?? storage.stores[0]!).objects;
   }
 }

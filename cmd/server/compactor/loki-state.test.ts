@@ -1,4 +1,7 @@
-/** A server takes over the pending delete requests and retention marks of Loki's compactor. */
+/**
+ * Tests that a server imports the pending delete requests and retention markers of Loki's
+ * compactor.
+ */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -13,16 +16,19 @@ import { inFolder } from "../../testing/process.ts";
 import { type AppSettings, loadSettings } from "../config.ts";
 import { openDeletes } from "./deletes.ts";
 
-const BOLT = "chunks/index/delete_requests/delete_requests.gz";
-const SQLITE = "chunks/index/delete_requests/delete_requests.sqlite.gz";
+const BOLT_KEY = "chunks/index/delete_requests/delete_requests.gz";
+const SQLITE_KEY = "chunks/index/delete_requests/delete_requests.sqlite.gz";
 const TENANT = literalTenant("t");
 
 function fixture(name: string): Promise<Uint8Array> {
   return readFile(join(import.meta.dirname, "../../../fixtures/loki-compactor", name));
 }
 
-/** Starts and stops the server's deletes; optionally cancels a request in between. */
-async function start(folder: string, { config = "", cancel = "" } = {}) {
+/**
+ * Simulates a server run by opening and closing the deletes module, optionally cancelling one
+ * request. Returns the active requests and the logged errors.
+ */
+async function runServerOnce(folder: string, { config = "", cancel = "" } = {}) {
   await writeFile(`${folder}/config.yaml`, buildFixtureConfig({ folder }, config));
   const settings = (await loadSettings([`-config.file=${folder}/config.yaml`])) as AppSettings;
   const errors: string[] = [];
@@ -39,11 +45,11 @@ async function start(folder: string, { config = "", cancel = "" } = {}) {
   return { applied, ids: applied.map(({ id }) => id), errors };
 }
 
-test("a pending request of a BoltDB store is applied from the start, and stays cancelled", async () => {
+test("a pending request in Loki's BoltDB file applies at startup, and is not imported again after it is cancelled", async () => {
   await inFolder(async (folder) => {
-    await new DiskObjectStore(folder).put(BOLT, await fixture("delete_requests.gz"));
+    await new DiskObjectStore(folder).put(BOLT_KEY, await fixture("delete_requests.gz"));
     assert.deepEqual(
-      (await start(folder)).applied.map(({ id, query, startMs, endMs, status }) => [
+      (await runServerOnce(folder)).applied.map(({ id, query, startMs, endMs, status }) => [
         id,
         query,
         startMs,
@@ -52,25 +58,25 @@ test("a pending request of a BoltDB store is applied from the start, and stays c
       ]),
       [["cbb858bf", '{app="a"} |= "secret"', 1_798_514_555_000, 1_798_514_590_000, "received"]],
     );
-    assert.deepEqual((await start(folder, { cancel: "cbb858bf" })).ids, ["cbb858bf"]);
-    assert.deepEqual(await start(folder), { applied: [], ids: [], errors: [] });
+    assert.deepEqual((await runServerOnce(folder, { cancel: "cbb858bf" })).ids, ["cbb858bf"]);
+    assert.deepEqual(await runServerOnce(folder), { applied: [], ids: [], errors: [] });
   });
 });
 
 test("the bucket's SQLite store is read, and a request that Loki no longer has is cancelled", async () => {
   await inFolder(async (folder) => {
     const disk = new DiskObjectStore(folder);
-    await disk.put(BOLT, await fixture("delete_requests.gz"));
-    await start(folder);
-    await disk.put(SQLITE, await fixture("delete_requests.sqlite.gz"));
+    await disk.put(BOLT_KEY, await fixture("delete_requests.gz"));
+    await runServerOnce(folder);
+    await disk.put(SQLITE_KEY, await fixture("delete_requests.sqlite.gz"));
     assert.deepEqual(
-      (await start(folder, { config: "delete_request_store_db_type: sqlite" })).ids,
+      (await runServerOnce(folder, { config: "delete_request_store_db_type: sqlite" })).ids,
       ["bf5d6f99"],
     );
   });
 });
 
-test("marker files become marks of the same time; damaged files are reported and stay", async () => {
+test("marker files are imported with their timestamps, and damaged files are logged and kept", async () => {
   await inFolder(async (folder) => {
     const disk = new DiskObjectStore(folder);
     const keys = (prefix: string) => Array.fromAsync(disk.list(prefix), ({ key }) => key);
@@ -78,9 +84,9 @@ test("marker files become marks of the same time; damaged files are reported and
     const file = gunzipSync(await fixture("marker-1798514650858145714.gz"));
     await disk.put(`${markers}1798514650858145714`, file);
     await disk.put(`${markers}1798514650000000000`, file.subarray(0, 100));
-    await disk.put(BOLT, file.subarray(0, 100));
+    await disk.put(BOLT_KEY, file.subarray(0, 100));
     assert.match(
-      (await start(folder)).errors.join(),
+      (await runServerOnce(folder)).errors.join(),
       /marker file is damaged.*delete_requests\.gz/,
     );
     assert.deepEqual(await keys(markers), [`${markers}1798514650000000000`]);

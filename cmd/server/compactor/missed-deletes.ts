@@ -1,4 +1,7 @@
-/** After a WAL replay, resubmits the delete requests that were processed without this ingester. */
+/**
+ * Handles delete requests that the compactor processed while this ingester was down. Matching lines
+ * in the ingester's WAL were not deleted, so the requests are submitted again after the WAL replay.
+ */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { undefinedOn } from "../../../adapters/disk/files.ts";
@@ -18,7 +21,7 @@ import type { AppSettings } from "../config.ts";
 import { openBucketRequests } from "./deletes.ts";
 
 const RETRY_MS = 10_000;
-/** The start does not wait longer than this for the store. */
+/** How long startup waits for the check. After that, the check continues in the background. */
 const START_WAIT_MS = 3000;
 
 export interface MissedDeletesOptions {
@@ -59,20 +62,20 @@ export async function startAndRepeatDeletes(options: MissedDeletesOptions): Prom
     return { tenant, labels: stream.labels, minTime, maxTime };
   });
   if (replayed.length === 0) return;
-  const repeat = async () => {
+  const resubmitWithRetry = async () => {
     while (!signal.aborted) {
       try {
-        return await repeatMissed(options, replayed);
+        return await resubmitMissedRequests(options, replayed);
       } catch (err) {
         logger.log("warn", "replayed lines are not yet checked against delete requests", { err });
         await clock.sleep(RETRY_MS, signal);
       }
     }
   };
-  await waitAtMost({ clock, ms: START_WAIT_MS, signal }, repeat());
+  await waitAtMost({ clock, ms: START_WAIT_MS, signal }, resubmitWithRetry());
 }
 
-async function repeatMissed(
+async function resubmitMissedRequests(
   { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
   replayed: readonly ReplayedRange[],
 ): Promise<void> {
@@ -80,15 +83,15 @@ async function repeatMissed(
   const dueMs = clock.nowMs() - cancelPeriodMs;
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
     if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
-    // The compactor of another process may be in the middle of it.
-    const isRemoved = limits.of(tenant).deletionMode === "filter-and-delete";
-    return isClustered && isRemoved && createdMs < dueMs;
+    // A compactor in another process may be processing this request right now.
+    const deletesPhysically = limits.of(tenant).deletionMode === "filter-and-delete";
+    return isClustered && deletesPhysically && createdMs < dueMs;
   };
   const requests = await openRequests();
   const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
   for (const request of repeatedRequests(missed, replayed, writtenMs)) {
     await requests.add([request]).catch((error) => {
-      // Added by an earlier attempt.
+      // A BadRequest means that an earlier attempt already added the request.
       if (!(error instanceof BadRequest)) throw error;
     });
     logger.log("info", "delete request repeated for lines replayed from the WAL", {
@@ -98,7 +101,7 @@ async function repeatMissed(
   }
 }
 
-/** The newest modification time of a segment with content. */
+/** Returns the latest modification time of any non-empty WAL segment. */
 async function lastWriteMs(walDir: string): Promise<number> {
   let latestMs = 0;
   for (const name of (await undefinedOn(["ENOENT"], readdir(walDir, { recursive: true }))) ?? []) {

@@ -52,21 +52,24 @@ export async function openRemoteDeletes(
   deps: { readonly logger: Logger; readonly metrics: Metrics; readonly signal: AbortSignal },
 ): Promise<Deletes> {
   const { config } = settings.loaded;
-  const none = { requests: undefined, routes: [], close: async () => {} };
-  if (!config.bool("compactor.retention_enabled")) return { ...none, through: (source) => source };
+  const base = { requests: undefined, routes: [], close: async () => {} };
+  if (!config.bool("compactor.retention_enabled")) return { ...base, through: (source) => source };
   const { logger, metrics: meter } = deps;
   const filters =
     (await openCompactorClient(config, deps)) ??
     activeDeletes(settings, await openBucketRequests(settings, logger), { logger, meter });
   return {
-    ...none,
+    ...base,
     filters,
     through: (source) => new FilteredSource(source, filters),
     generation: (tenants) => filters.generation(tenants),
   };
 }
 
-/** The part of a frontend's cache keys that changes with delete requests; undefined when retention is off. */
+/**
+ * Returns a lookup of the cache generation: the part of a frontend's cache keys that changes when
+ * delete requests change. Returns undefined if none is needed, as when retention is off.
+ */
 export async function cacheGeneration(
   settings: AppSettings,
   deps: { readonly logger: Logger; readonly meter: Meter; readonly signal: AbortSignal },
@@ -92,7 +95,7 @@ export async function cacheGeneration(
   return (tenants) =>
     active.generation(tenants).catch((err) => {
       logger.log("warn", "failed to read delete requests, bypassing the results cache", { err });
-      // No querier agrees with this generation, so nothing is ever cached under it.
+      // No querier reports this generation, so no result is ever cached under it.
       return "unknown";
     });
 }

@@ -13,10 +13,10 @@ export function wireRetentionRoutes(
   { loaded: { config }, schema, limits, http }: AppSettings,
   buckets: Buckets,
 ): Route[] {
-  const { deletes: _, ...pass } = compactorSettings(config);
+  const { deletes: _, ...compactionSettings } = compactorSettings(config);
   const forecast = createRetentionForecast({
     ...runtime,
-    ...pass,
+    ...compactionSettings,
     sites: listIndexLocations(buckets),
     schema,
     tenantLimits: limits,

@@ -94,7 +94,7 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
   };
   ring.watch(preconnect);
   preconnect();
-  const ratesMs = config.ms("distributor.rate_store.ingester_request_timeout");
+  const ratesTimeoutMs = config.ms("distributor.rate_store.ingester_request_timeout");
   const distributors = rings.ring("distributor");
   const pusher: Pusher = {
     // A monolith without peers stores one replica instead of failing the quorum.
@@ -109,7 +109,7 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
       : pusher,
     rates: () =>
       settings.limits.someShardStreams
-        ? ring.healthy("read").map(({ address }) => remoteRates(peers.at(address), ratesMs))
+        ? ring.healthy("read").map(({ address }) => remoteRates(peers.at(address), ratesTimeoutMs))
         : [],
     distributors: () => Math.max(1, distributors.healthy("reporting").length),
   };

@@ -31,21 +31,28 @@ import type { AppSettings } from "../config.ts";
 import { ActiveIndex } from "../storage/active-index.ts";
 import { isMarkerSet, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
 
-/** Bounds the wait for a flush, since clients and proxies time out. */
+/**
+ * The maximum time to wait for a requested flush. It is short because HTTP clients and proxies time
+ * out.
+ */
 const FLUSH_WAIT_MS = 10_000;
 
 /** How long start-up waits to read this ingester's recently uploaded index files. */
 const RECENT_UPLOADS_WAIT_MS = 5000;
 
-const MIN_READY = "ingester.lifecycler.min_ready_duration";
-const RING = "ingester.lifecycler.ring";
+const MIN_READY_KEY = "ingester.lifecycler.min_ready_duration";
+const RING_BLOCK = "ingester.lifecycler.ring";
 
-/** Overrides the module's state, since an admin request can stop the ingester. */
-const STATES: Readonly<Partial<Record<IngesterPhase["name"], ServiceState["state"]>>> = {
+/**
+ * The module state to report in these ingester phases. An admin request can stop the ingester
+ * without the module manager's knowledge.
+ */
+const STATE_BY_PHASE: Readonly<Partial<Record<IngesterPhase["name"], ServiceState["state"]>>> = {
   stopping: "Stopping",
   stopped: "Terminated",
 };
 
+/** The ingester that runs in this process, with the components around it. */
 export interface LocalIngester {
   readonly ingester: Ingester;
   readonly lifecycle: IngesterLifecycle;
@@ -68,7 +75,10 @@ export interface LocalIngesterDeps {
   readonly buckets: Buckets;
   /** The current number of ingesters in the ring. */
   readonly ingesters: () => number;
-  /** While there are any, distributors send them the lines. */
+  /**
+   * Whether the cluster has dedicated pattern ingesters. If so, distributors send lines to them,
+   * and this ingester skips pattern detection.
+   */
   readonly hasPatternIngesters: () => boolean;
 }
 
@@ -78,7 +88,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
   const codecs = createIngesterCodecs(runtime.codecs);
   const { logger, meter, patterns, buckets, lifecycler } = deps;
   const ingesters = cacheForOneSecond(deps.ingesters);
-  const replicationFactor = loaded.config.number(`${RING}.replication_factor`);
+  const replicationFactor = loaded.config.number(`${RING_BLOCK}.replication_factor`);
   const ingester = new Ingester({
     observe:
       patterns &&
@@ -142,19 +152,21 @@ export function createIngesterModule(
   const { config, isSet } = settings.loaded;
   // Loki delays readiness so that the ring can propagate. A standalone process waits only if
   // configured to.
-  const waits = isSet(MIN_READY) || sharesRings(config);
-  const waitMs = waits ? config.ms(MIN_READY) : 0;
+  const delaysReadiness = isSet(MIN_READY_KEY) || sharesRings(config);
+  const waitMs = delaysReadiness ? config.ms(MIN_READY_KEY) : 0;
   return {
     name: "ingester",
     needs: ["wal", "store", ...needs],
     start: async (signal) => {
-      if (sharesRings(config)) await new ActiveIndex(config, local.logger).recall(local.uploaded);
+      if (sharesRings(config))
+        await new ActiveIndex(config, local.logger).loadLocalCopies(local.uploaded);
       const uploadsLoaded = sharesRings(config) ? loadRecentUploads(settings, local) : undefined;
       await startWithMissedDeletes(settings, local, signal);
       await waitAtMost({ clock: runtime.clock, ms: RECENT_UPLOADS_WAIT_MS }, uploadsLoaded);
       const { history } = rings();
       if (history?.hadPeers === false) {
-        // Lines accepted alone have one copy, which a quorum read can miss until they are stored.
+        // Lines accepted while this ingester was alone have only one replica, which a quorum read
+        // could miss. Flush them when the first peer appears.
         history.firstPeer
           .then(() => lifecycle.flush(FLUSH_WAIT_MS))
           .catch((err) => local.logger.log("warn", "unreplicated lines were not flushed", { err }));
@@ -171,18 +183,20 @@ export function createIngesterModule(
       waitMs,
       inRing: () => checkRingReady(rings().members("ingester"), ringCheck(config, rings())),
     }),
-    state: () => STATES[lifecycle.phase.name],
+    state: () => STATE_BY_PHASE[lifecycle.phase.name],
   };
 }
 
-/** The uploader name in index files, without its timestamp. */
+/**
+ * Returns the name that identifies this instance in the names of the index files that it uploads.
+ */
 export function instanceName({ instanceId }: AppSettings): string {
   return instanceId ?? hostname();
 }
 
 /**
- * Without these chunk references, queriers with an older index listing would miss lines for some
- * minutes.
+ * Reloads the references to chunks that this ingester uploaded shortly before it restarted. Without
+ * them, queriers with a cached index listing would miss those lines for some minutes.
  */
 async function loadRecentUploads(settings: AppSettings, local: LocalIngester): Promise<void> {
   const { uploaded, buckets, logger } = local;

@@ -15,7 +15,7 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ShutdownMarker } from "../../../core/server/http/services.ts";
 
-/** Loki's name, so that a marker set by either is found by the other. */
+/** Loki uses the same file name, so each program honors the other's marker. */
 const FILE = "shutdown-requested.txt";
 
 /**
@@ -33,8 +33,8 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
   }
 
   async function write(): Promise<void> {
-    const first = await mkdir(folder, { recursive: true });
-    await syncNewFolders(folder, first);
+    const firstCreatedFolder = await mkdir(folder, { recursive: true });
+    await syncNewFolders(folder, firstCreatedFolder);
     const file = await open(path, "w");
     await file.sync().finally(() => file.close());
     await syncFolder(folder);
@@ -42,7 +42,7 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
 
   async function remove(): Promise<void> {
     await rm(path, { force: true });
-    // Without the folder there was no marker either.
+    // If the folder does not exist, there was no marker to remove.
     await undefinedOn(["ENOENT"], syncFolder(folder));
   }
 
@@ -63,9 +63,9 @@ export async function stopIngester(
   },
 ): Promise<void> {
   const { flush, marker, logger } = options;
-  const isFirst = !["stopping", "stopped"].includes(lifecycle.phase.name);
+  const initiatesStop = !["stopping", "stopped"].includes(lifecycle.phase.name);
   await lifecycle.stop({ flush });
-  if (!isFirst || !flush) return;
+  if (!initiatesStop || !flush) return;
   await marker
     ?.clear()
     .catch((error) => logger.log("error", "failed to remove the shutdown marker", { err: error }));

@@ -1,4 +1,7 @@
-/** The compactor role. It stops before the ingester, which flushes for its delete requests. */
+/**
+ * Defines the server module for the compactor role. The compactor must stop before the ingester,
+ * because it asks the ingester to flush before processing delete requests.
+ */
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { startCompactor } from "../compactor/compactor.ts";

@@ -1,4 +1,7 @@
-/** What all roles of a process share: settings, telemetry, the store, the cluster and deletes. */
+/**
+ * Builds the context that all server modules share: settings, telemetry, the store, cluster
+ * membership and delete requests.
+ */
 
 import type { Role } from "../../../core/config/targets.ts";
 import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
@@ -33,6 +36,7 @@ export interface ModuleContext {
   readonly settings: AppSettings;
   /** `settings.storage` with request metrics and the shutdown timeout. */
   readonly storage: AppSettings["storage"];
+  /** Tracks object store requests, so that shutdown can abort them. */
   readonly storeCalls: StoreCalls;
   readonly store: ServedStore;
   readonly roles: readonly Role[];
@@ -41,8 +45,9 @@ export interface ModuleContext {
   readonly queryBudget: QueryMemory;
   /** Undefined unless `pattern_ingester.enabled` is set. */
   readonly patterns: Patterns | undefined;
-  /** A module may use these two instances once it depends on "ring" or "deletes", respectively. */
+  /** A module may use `cluster.instance` only if it declares a dependency on "ring". */
   readonly cluster: InstanceModule<Cluster>;
+  /** A module may use `deletes.instance` only if it declares a dependency on "deletes". */
   readonly deletes: InstanceModule<Deletes>;
 }
 
@@ -100,6 +105,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   };
 }
 
+/** Returns the modules that do not belong to a single role. */
 export function sharedModules(context: ModuleContext): Module[] {
   const { settings, store, cluster, deletes, patterns, telemetry } = context;
   const { limits, limitsReloadMs: everyMs } = settings;

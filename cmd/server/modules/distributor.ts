@@ -1,4 +1,4 @@
-/** The distributor role, which serves the push routes of the HTTP server. */
+/** Defines the server module for the distributor role, which handles the HTTP push routes. */
 
 import type { Distributor } from "../../../core/ingest/distributor/distributor.ts";
 import type { InstanceModule, Module } from "../../../core/server/lifecycle/module.ts";
@@ -7,7 +7,7 @@ import { openDistributor } from "../ingest/distributor.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import type { ModuleContext } from "./context.ts";
 
-/** Call this once the ring is open. */
+/** Creates the distributor. The "ring" module must have started. */
 export function createDistributor(
   { settings, cluster, telemetry }: ModuleContext,
   local: LocalIngester | undefined,
@@ -30,7 +30,7 @@ export function distributorModule(
   return {
     name: "distributor",
     needs: ["server", "limits", ...(hasRole("ingester") ? ["ingester"] : [])],
-    // In-flight requests finish before the ingester stops.
+    // Drain the HTTP server here, so that in-flight pushes finish before the ingester stops.
     stop: (waitMs) => server.instance.stop(waitMs),
   };
 }

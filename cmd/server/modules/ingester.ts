@@ -1,4 +1,7 @@
-/** The ingester role: the ingester and the lock on its WAL directory. */
+/**
+ * Defines the server modules for the ingester role: the ingester itself and the lock on its WAL
+ * directory.
+ */
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { createIngesterModule, type LocalIngester, openIngester } from "../ingest/ingester.ts";

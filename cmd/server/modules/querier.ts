@@ -1,4 +1,7 @@
-/** The querier role: the query engine over its sources, and the worker for a query queue. */
+/**
+ * Defines the server modules for the querier role: the query engine, and the worker that pulls
+ * queries from a frontend or scheduler.
+ */
 
 import { Querier } from "../../../core/query/engine/querier.ts";
 import {
@@ -35,14 +38,14 @@ export function querierModule(
         ? buckets.source
         : await openIndex(settings, cluster.instance, { buckets, logger, signal });
       const withinMs = config.ms("querier.query_ingesters_within");
-      const from = createQuerySources(ingester, cluster.instance, {
+      const availableSources = createQuerySources(ingester, cluster.instance, {
         buckets,
         index,
         withinMs,
         schema: settings.schema,
       });
       return new Querier({
-        sources: querierSources(config, from).map(deletes.instance.through),
+        sources: querierSources(config, availableSources).map(deletes.instance.through),
         schema: settings.schema,
         follow: createTailSource(ingester, cluster.instance),
         limits: settings.limits,

@@ -1,4 +1,7 @@
-/** The query frontend role. */
+/**
+ * Defines the two server modules for the query frontend role: one creates the frontend, and the
+ * other drains running queries at shutdown.
+ */
 
 import type { Querier } from "../../../core/query/engine/querier.ts";
 import {
@@ -11,7 +14,10 @@ import type { Server } from "../http-server.ts";
 import { type OpenedFrontend, openFrontend } from "../query/frontend.ts";
 import type { ModuleContext } from "./context.ts";
 
-/** Opens the frontend before the servers, which send it requests. */
+/**
+ * Creates the frontend. This module starts before the HTTP and gRPC servers, which pass requests to
+ * it.
+ */
 export function frontendModule(
   context: ModuleContext,
   querier: InstanceModule<Querier>,
@@ -38,7 +44,10 @@ export function frontendModule(
   });
 }
 
-/** Starts after the servers and so stops before them. */
+/**
+ * Waits for running queries at shutdown. This module starts after the HTTP and gRPC servers, so it
+ * stops before them.
+ */
 export function frontendDrainModule(
   frontend: InstanceModule<OpenedFrontend | undefined>,
   server: InstanceModule<Server>,

@@ -1,9 +1,13 @@
-/** The query scheduler role, which only serves gRPC calls from other processes. */
+/**
+ * Defines the server modules for the query scheduler role, which queues queries between frontends
+ * and queriers over gRPC.
+ */
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { openScheduler } from "../query/query-queue.ts";
 import type { ModuleContext } from "./context.ts";
 
+/** Creates the scheduler. This module starts before the gRPC server, which needs its handlers. */
 export function schedulerModule({ settings, telemetry }: ModuleContext) {
   const { limits } = settings;
   const { config } = settings.loaded;
@@ -14,6 +18,10 @@ export function schedulerModule({ settings, telemetry }: ModuleContext) {
   });
 }
 
+/**
+ * The module that `-target=query-scheduler` selects. It only pulls in the scheduler and the gRPC
+ * server.
+ */
 export const QUERY_SCHEDULER_MODULE: Module = {
   name: "query-scheduler",
   needs: ["scheduler", "grpc"],

@@ -1,4 +1,6 @@
-/** The ruler role. */
+/**
+ * Defines the two server modules for the ruler role, which evaluates alerting and recording rules.
+ */
 
 import type { Querier } from "../../../core/query/engine/querier.ts";
 import {
@@ -9,8 +11,11 @@ import {
 import { evaluatesLocally, openRuler, type ServedRuler } from "../ruler/ruler.ts";
 import type { ModuleContext } from "./context.ts";
 
-/** Opens the ruler before the servers, which serve its API. */
-export function rulesModule(
+/**
+ * Creates the ruler without starting it. This module starts before the HTTP and gRPC servers, which
+ * serve the ruler's API.
+ */
+export function rulerApiModule(
   context: ModuleContext,
   querier: InstanceModule<Querier>,
 ): InstanceModule<ServedRuler> {
@@ -33,7 +38,7 @@ export function rulesModule(
 }
 
 /** Starts evaluating rules once the logs can be read. */
-export function rulerModule(
+export function rulerEvaluationModule(
   { settings, hasRole }: ModuleContext,
   rules: InstanceModule<ServedRuler>,
 ): Module {

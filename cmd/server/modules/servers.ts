@@ -1,4 +1,7 @@
-/** The HTTP and gRPC servers, and what each role serves on them. */
+/**
+ * Defines the modules for the HTTP server, the gRPC server and tracing, and registers the routes
+ * and handlers of each role that this process runs.
+ */
 
 import { watchBufferPool, watchGarbage, watchLimit } from "../../../adapters/runtime/bun/gc.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
@@ -31,7 +34,10 @@ import { createDistributor } from "./distributor.ts";
 /** The grace period for incoming gRPC calls at shutdown. */
 const GRPC_STOP_MS = 1000;
 
-/** A module here has an instance only if the process runs its role. */
+/**
+ * The roles that provide routes or handlers. A module's `instance` is available only if this
+ * process runs that role.
+ */
 interface ServedRoles {
   readonly ingester: LocalIngester | undefined;
   readonly querier: InstanceModule<Querier>;
@@ -81,7 +87,7 @@ export function httpModule(
       watchBufferPool(signal);
       watchLimit(signal, memoryLimit());
       const { rings, routes } = cluster.instance;
-      const served: ServerDeps = {
+      const serverDeps: ServerDeps = {
         admin: admin(),
         logger,
         metrics,
@@ -101,7 +107,7 @@ export function httpModule(
         rings: ringPages(config, rings),
         retention: hasRole("compactor") ? wireRetentionRoutes(settings, buckets) : [],
       };
-      return openServer(settings, served, signal);
+      return openServer(settings, serverDeps, signal);
     },
     close: (instance, waitMs) => instance.stop(waitMs),
   });

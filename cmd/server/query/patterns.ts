@@ -25,12 +25,12 @@ export class Patterns {
   #ring: Ring | undefined;
 
   constructor(config: Config, roles: readonly Role[], cluster: () => Cluster) {
-    const at = (key: string) => `pattern_ingester.${key}`;
+    const configKey = (key: string) => `pattern_ingester.${key}`;
     const settings = {
-      clustersMax: config.number(at("max_clusters")),
-      lineBytesMax: config.number(at("max_allowed_line_length")),
-      retainMs: config.ms(at("retain_for")),
-      bytesMax: config.bytes(at("max_memory")),
+      clustersMax: config.number(configKey("max_clusters")),
+      lineBytesMax: config.number(configKey("max_allowed_line_length")),
+      retainMs: config.ms(configKey("retain_for")),
+      bytesMax: config.bytes(configKey("max_memory")),
     };
     this.store = new PatternStore(settings, runtime.clock);
     this.#roles = roles;
@@ -43,11 +43,14 @@ export class Patterns {
     return rings.isShared && this.#ring.healthy("write").length > 0;
   }
 
-  /** Returns the source for the HTTP API. `queued` is the source of a local frontend. */
-  source(queued: PatternSource | undefined): PatternSource {
+  /**
+   * Returns the source for the patterns HTTP API. The argument is the source of this process's
+   * query frontend, if it has one.
+   */
+  source(frontendSource: PatternSource | undefined): PatternSource {
     const { rings, peers } = this.#cluster();
-    if (!this.#roles.includes("querier")) return queued ?? this.store;
-    const members = clusterPatterns({
+    if (!this.#roles.includes("querier")) return frontendSource ?? this.store;
+    const clusterSource = clusterPatterns({
       ingesters: rings.ring("ingester"),
       patternIngesters: rings.ring("pattern-ingester"),
       peers,
@@ -55,7 +58,9 @@ export class Patterns {
     });
     const isAlone = () =>
       !rings.isShared || (rings.history?.isStandalone && !this.hasPatternIngesters());
-    return { patterns: (...request) => (isAlone() ? this.store : members).patterns(...request) };
+    return {
+      patterns: (...request) => (isAlone() ? this.store : clusterSource).patterns(...request),
+    };
   }
 
   handlers(): RpcHandlers {

@@ -30,7 +30,7 @@ import type { Deletes } from "../compactor/deletes.ts";
 
 interface QueueDeps {
   readonly logger: Logger;
-  /** Ends the connections. */
+  /** Closes the connections when aborted. */
   readonly signal: AbortSignal;
 }
 
@@ -71,8 +71,8 @@ export async function openFrontendQueue(
     const queriers = new LocalQueue(
       queueLimits(config, "frontend.max_outstanding_per_tenant", limits),
     );
-    const missing = "number of queriers connected to query-frontend is 0";
-    const unready = () => (queriers.isReady ? undefined : notReady(missing));
+    const notReadyReason = "number of queriers connected to query-frontend is 0";
+    const unready = () => (queriers.isReady ? undefined : notReady(notReadyReason));
     return { queriers, handlers: queriers.handlers(), unready };
   }
   const { clock, random } = runtime;
@@ -92,8 +92,8 @@ export async function openFrontendQueue(
     schedulers: await openPeerPool(config, "frontend.grpc_client_config", signal),
   });
   void queriers.run(signal);
-  const missing = "number of schedulers this worker is connected to is 0";
-  const unready = () => (queriers.isReady ? undefined : notReady(missing));
+  const notReadyReason = "number of schedulers this worker is connected to is 0";
+  const unready = () => (queriers.isReady ? undefined : notReady(notReadyReason));
   return { queriers, handlers: queriers.handlers(), unready };
 }
 
@@ -151,7 +151,7 @@ export function createWorkerModule(
     readonly logger: Logger;
   },
 ): Module {
-  let working: Promise<void> | undefined;
+  let workerDone: Promise<void> | undefined;
   return {
     name: "querier-worker",
     needs: ["server", "querier", "grpc"],
@@ -160,9 +160,9 @@ export function createWorkerModule(
       const { generation } = deps.deletes();
       const fetch = generation === undefined ? handler : withGeneration(handler, generation);
       const workerDeps = { logger: deps.logger, signal, fetch };
-      working = (await startWorker(config, deps.cluster(), workerDeps))?.done;
+      workerDone = (await startWorker(config, deps.cluster(), workerDeps))?.done;
     },
-    stop: (waitMs) => waitAtMost({ clock: runtime.clock, ms: waitMs }, working),
+    stop: (waitMs) => waitAtMost({ clock: runtime.clock, ms: waitMs }, workerDone),
   };
 }
 

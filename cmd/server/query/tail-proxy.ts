@@ -11,10 +11,11 @@ import { openWebSocket } from "../../platform/network.ts";
 
 type LabelObject = Readonly<Record<string, string>>;
 
+/** One JSON message of Loki's tail WebSocket protocol. */
 interface Frame {
   readonly streams?: readonly {
     readonly stream: LabelObject;
-    readonly values: readonly (readonly [ns: string, line: string, own?: Categories])[];
+    readonly values: readonly (readonly [ns: string, line: string, own?: LabelCategories])[];
   }[];
   readonly dropped_entries?: readonly {
     readonly labels: LabelObject;
@@ -22,7 +23,7 @@ interface Frame {
   }[];
 }
 
-interface Categories {
+interface LabelCategories {
   readonly structuredMetadata?: LabelObject;
   readonly parsed?: LabelObject;
 }
@@ -49,9 +50,10 @@ export function createTailProxy(
     };
     socket.onmessage = ({ data }) => frames.put(decodeFrame(JSON.parse(String(data)) as Frame));
     socket.onclose = ({ code, reason }) => {
-      const why = reason === "" ? `the querier closed the connection with code ${code}` : reason;
+      const message =
+        reason === "" ? `the querier closed the connection with code ${code}` : reason;
       const Failure = wasOpen && code === ABNORMAL_CLOSURE ? TailInterrupted : Unavailable;
-      if (!signal.aborted) failure = new Failure(`tail: ${why}`);
+      if (!signal.aborted) failure = new Failure(`tail: ${message}`);
       frames.end();
     };
     const stop = () => socket.close();
@@ -73,8 +75,8 @@ function decodeFrame({ streams = [], dropped_entries: dropped = [] }: Frame): Ta
       const { structuredMetadata = {}, parsed = {} } = categories;
       const labels = readLabels({ ...stream, ...structuredMetadata, ...parsed });
       const metadata = readLabels(structuredMetadata);
-      const found = readLabels(parsed);
-      return { time: BigInt(ns), line, labels, metadata, parsed: found };
+      const parsedLabels = readLabels(parsed);
+      return { time: BigInt(ns), line, labels, metadata, parsed: parsedLabels };
     }),
   );
   if (dropped.length === 0) return { entries };

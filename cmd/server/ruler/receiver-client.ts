@@ -1,4 +1,8 @@
-/** The HTTP client of a receiver, with what remote write adds to `http_config`: `sigv4`, `azuread` and `http_headers`. */
+/**
+ * The HTTP client with which the ruler calls a receiver (an Alertmanager, webhook or remote write
+ * endpoint). On top of Prometheus's `http_config`, it supports AWS request signing (`sigv4`), Azure
+ * AD tokens (`azuread`) and custom headers (`http_headers`).
+ */
 import { readFileSync } from "node:fs";
 import { Signer } from "../../../adapters/objstore/s3/sign.ts";
 import type { TokenSource } from "../../../adapters/objstore/token.ts";
@@ -22,29 +26,29 @@ interface AwsSigning {
 }
 
 export class ReceiverClient {
-  readonly #http: Item;
+  readonly #httpConfig: Item;
   readonly #client: HttpClient;
-  readonly #azure: TokenSource | undefined;
-  #aws: AwsSigning | undefined;
+  readonly #azureTokens: TokenSource | undefined;
+  #awsSigning: AwsSigning | undefined;
 
   constructor(http: Item) {
-    this.#http = http;
+    this.#httpConfig = http;
     this.#client = new HttpClient(http);
-    this.#azure = hasBlock(http, "azuread") ? azureAdTokens(http) : undefined;
+    this.#azureTokens = hasBlock(http, "azuread") ? azureAdTokens(http) : undefined;
   }
 
-  /** Follows no redirect. */
+  /** Sends an authenticated request. Redirects are not followed. */
   async send(
     method: "GET" | "POST",
     url: string,
-    { headers: given, body, signal }: PostRequest,
+    { headers: requestHeaders, body, signal }: PostRequest,
   ): Promise<Response> {
-    let headers = { ...extraHeaders(this.#http), ...given };
-    const token = await this.#azure?.token(signal);
+    let headers = { ...extraHeaders(this.#httpConfig), ...requestHeaders };
+    const token = await this.#azureTokens?.token(signal);
     if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
-    if (hasBlock(this.#http, "sigv4")) {
-      this.#aws ??= await awsSigning(this.#http);
-      const { region, credentials, signer } = this.#aws;
+    if (hasBlock(this.#httpConfig, "sigv4")) {
+      this.#awsSigning ??= await awsSigning(this.#httpConfig);
+      const { region, credentials, signer } = this.#awsSigning;
       const request = {
         method,
         url: new URL(url),
@@ -57,14 +61,17 @@ export class ReceiverClient {
         timeMs: runtime.clock.nowMs(),
       });
     }
-    const sent = method === "GET" ? null : (body as Uint8Array<ArrayBuffer>);
-    const response = await this.#client.fetch(url, { method, headers, body: sent, signal });
-    if (response.status === 401 && token !== undefined) this.#azure?.expired(token);
+    const requestBody = method === "GET" ? null : (body as Uint8Array<ArrayBuffer>);
+    const response = await this.#client.fetch(url, { method, headers, body: requestBody, signal });
+    if (response.status === 401 && token !== undefined) this.#azureTokens?.expired(token);
     return response;
   }
 }
 
-/** Files are read for each request, so that a rotated secret counts. */
+/**
+ * Builds the headers configured in `http_headers`. Files are read on every request, so that a
+ * rotated secret takes effect.
+ */
 function extraHeaders(http: Item): Record<string, string> {
   const headers = new Headers();
   for (const [key, values] of Object.entries(http)) {

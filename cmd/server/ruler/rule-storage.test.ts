@@ -1,3 +1,4 @@
+/** Tests how the ruler's rule storage is configured, and what happens if there is none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
@@ -17,7 +18,7 @@ test("without rule storage other roles start without the ruler, and the ruler al
   assert.throws(() => dropRulerWithoutStorage(["ruler"], config), /needs rule storage/);
 });
 
-test("Loki 3's ruler_storage names a bucket and a prefix", async () => {
+test("Loki 3's ruler_storage block selects the bucket and the key prefix", async () => {
   const service = await startS3rver();
   try {
     await service.makeBucket("newer");

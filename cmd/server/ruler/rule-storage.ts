@@ -18,23 +18,25 @@ export type RuleStorage =
 
 type Opener = (telemetry: StoreTelemetry) => Promise<RuleStorage>;
 
-const BUCKETS = ["s3", "gcs", "azure"];
+const BUCKET_TYPES = ["s3", "gcs", "azure"];
 
 /** Returns undefined if no supported storage is configured. */
 export function ruleStorageOpener(config: Config): Opener | undefined {
-  const newer = config.bool("storage_config.use_thanos_objstore")
+  const thanosStorage = config.bool("storage_config.use_thanos_objstore")
     ? thanosOpener(config)
     : undefined;
   const type = config.text("ruler.storage.type");
   return (
-    newer ??
+    thanosStorage ??
     (type === "local"
       ? folderOpener(config, config.text("ruler.storage.local.directory"))
       : bucketOpener(config, type))
   );
 }
 
-/** Only lists the storage; it reads no rule. */
+/**
+ * Whether the storage contains any rules. This only lists the storage and does not read the rules.
+ */
 export async function hasRules(storage: RuleStorage, signal: AbortSignal): Promise<boolean> {
   if ("files" in storage) return (await storage.files.tenants()).length > 0;
   // Lists objects rather than prefixes: some S3-compatible stores omit a prefix that has only
@@ -43,7 +45,10 @@ export async function hasRules(storage: RuleStorage, signal: AbortSignal): Promi
   return false;
 }
 
-/** Loki 3.x's block, whose keys are those of `storage_config.object_store`. */
+/**
+ * Returns the opener for Loki 3.x's `ruler_storage` block, which has the same keys as
+ * `storage_config.object_store`.
+ */
 function thanosOpener(config: Config): Opener | undefined {
   const read = (path: string) => {
     const configured = path
@@ -83,12 +88,12 @@ function bucketOpener(
   type: string,
   { prefix = "", keys = {} as Item } = {},
 ): Opener | undefined {
-  if (!BUCKETS.includes(type)) return undefined;
+  if (!BUCKET_TYPES.includes(type)) return undefined;
   return async (telemetry) => {
     const opener = await REMOTE_TYPES.find(({ names }) => names.includes(type))!.load();
     const read = (key: string) => {
-      const own = `ruler.storage.${type}.${key}`;
-      return keys[key] ?? (KEYS.has(own) ? config.value(own) : undefined);
+      const configKey = `ruler.storage.${type}.${key}`;
+      return keys[key] ?? (KEYS.has(configKey) ? config.value(configKey) : undefined);
     };
     const { objects } = await opener.bySettings(read, telemetry);
     return { objects: prefix === "" ? objects : prefixedStore(objects, `${prefix}/`) };

@@ -9,8 +9,8 @@ import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
 
 const LIST_TIMEOUT_MS = 5000;
-const RECEIVERS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];
-const OTHERS = [
+const RECEIVER_KEYS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];
+const OTHER_VALIDATED_KEYS = [
   "external_labels",
   "alert_relabel_configs",
   "evaluation_interval",
@@ -19,20 +19,21 @@ const OTHERS = [
 ];
 
 /**
- * Gives warnings, throws ConfigError. Nothing is loaded for a configuration that says nothing of these.
- * `-verify-config` is stricter than a start: it also fails where the server would run without evaluating rules.
+ * Returns warnings about the ruler's configuration, or throws ConfigError. The ruler's code is
+ * imported only if one of the keys above is set. With `isVerifying` (`-verify-config`), it also
+ * throws in cases where the server would start but evaluate no rules.
  */
 export async function checkRuler(config: Config, { isVerifying = false } = {}): Promise<string[]> {
   const setsAny = (keys: readonly string[]) =>
     keys.some((key) => !config.isDefault(`ruler.${key}`));
   if (ruleStorageOpener(config) === undefined) {
-    if (!setsAny(RECEIVERS)) return [];
+    if (!setsAny(RECEIVER_KEYS)) return [];
     const text =
       "the ruler is not started: ruler.storage has neither a local directory nor an s3, gcs or azure bucket";
     if (isVerifying && includesRuler(config)) throw new ConfigError("values", text, [{ text }]);
     return [text];
   }
-  if (!setsAny([...RECEIVERS, ...OTHERS])) return [];
+  if (!setsAny([...RECEIVER_KEYS, ...OTHER_VALIDATED_KEYS])) return [];
   const { rulerSettings, readTenantSettings } = await import("../../../core/ruler/settings.ts");
   try {
     rulerSettings(config);
@@ -75,7 +76,8 @@ async function canServeWithoutRuler(config: Config): Promise<boolean> {
     const storage = await ruleStorageOpener(config)!({ logger: NOOP_LOGGER, meter: NOOP_METER });
     return !(await hasRules(storage, AbortSignal.timeout(LIST_TIMEOUT_MS)));
   } catch {
-    // There may be rules, and their alerts would reach nobody.
+    // The storage cannot be listed, so assume that it has rules. Starting would silently drop their
+    // alerts.
     return false;
   }
 }

@@ -36,7 +36,7 @@ export interface RulerWiringDeps {
   readonly rings: Rings;
   readonly logger: Logger;
   readonly meter: Meter;
-  /** Ends queries and connections. */
+  /** Cancels queries and closes connections when aborted. */
   readonly signal: AbortSignal;
 }
 
@@ -64,10 +64,10 @@ export async function makeRuler(
     overridesOf: (tenant) => limits.overrides.limits.get(tenant),
     logger,
   });
-  const member = rings.lifecyclers().get("ruler");
-  const sharding = member && {
+  const lifecycler = rings.lifecyclers().get("ruler");
+  const sharding = lifecycler && {
     ring: rings.ring("ruler"),
-    self: member.id,
+    self: lifecycler.id,
     isByRule: config.text("ruler.sharding_algo") === "by-rule",
     sizeOf: (tenant: Tenant) => getTenantSettings(tenant).shardSize,
     peers: await openPeerPool(config, "ruler.ruler_client", deps.signal, POOL_CHECKS.checkMs),
@@ -112,7 +112,7 @@ async function createQueryRunner(
   const { querier, logger, signal } = deps;
   const execute: ReturnType<typeof createRemoteQuerier> =
     querier !== undefined
-      ? // A signal of its own makes each evaluation a separate job for the scheduler.
+      ? // The scheduler treats each signal as one job, so give every evaluation its own.
         (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
       : createRemoteQuerier({
           getTenantSettings,
@@ -148,10 +148,10 @@ async function createQueryRunner(
 
 /** Loki 2.9 dashboards expect the `cortex_` prefix on all metrics except those of remote write. */
 function withCortexPrefix(meter: Meter): Meter {
-  const older = (name: string) => name.replace(/^loki_(?!ruler_wal)/, "cortex_");
+  const toCortexName = (name: string) => name.replace(/^loki_(?!ruler_wal)/, "cortex_");
   return {
-    count: (name, ...rest) => meter.count(older(name), ...rest),
-    gauge: (name, ...rest) => meter.gauge(older(name), ...rest),
-    observe: (name, ...rest) => meter.observe(older(name), ...rest),
+    count: (name, ...rest) => meter.count(toCortexName(name), ...rest),
+    gauge: (name, ...rest) => meter.gauge(toCortexName(name), ...rest),
+    observe: (name, ...rest) => meter.observe(toCortexName(name), ...rest),
   };
 }

@@ -21,7 +21,10 @@ import { inFolder } from "../../testing/process.ts";
 import { checkRuler } from "./ruler-check.ts";
 import { rulerNetwork } from "./ruler-network.ts";
 
-/** Posts to the only target of the `ruler` block. */
+/**
+ * Loads the given `ruler` block, which must configure one receiver, and posts to that receiver.
+ * Returns the failure, or undefined on success.
+ */
 async function post(ruler: object) {
   const { alertTargets, writeTargets } = readTenantSettings(
     (
@@ -33,8 +36,8 @@ async function post(ruler: object) {
       })
     ).config,
   );
-  const posted = { headers: {}, body: Uint8Array.of(1), signal: new AbortController().signal };
-  return await deliver([...alertTargets, ...writeTargets][0]!.endpoint, posted, rulerNetwork());
+  const request = { headers: {}, body: Uint8Array.of(1), signal: new AbortController().signal };
+  return await deliver([...alertTargets, ...writeTargets][0]!.endpoint, request, rulerNetwork());
 }
 
 test("each authentication method sets its Authorization header", () =>
@@ -128,7 +131,7 @@ test(
     }),
 );
 
-const write = (client: object) => post({ remote_write: { enabled: true, client } });
+const postRemoteWrite = (client: object) => post({ remote_write: { enabled: true, client } });
 
 test("sigv4 signs with the keys of the default chain or of a role, in the region of the environment", async () => {
   await using server = await startTokenServer(({ fields }) =>
@@ -154,7 +157,7 @@ test("sigv4 signs with the keys of the default chain or of a role, in the region
       [{ access_key: "KEY", secret_key: "s" }, /=KEY.\d+.eu-west-3.aps/],
       [{ region: "us-west-2", role_arn: "arn:aws:iam::1:role/r" }, /=ROLE.\d+.us-west-2.aps/],
     ] as const) {
-      assert.equal(await write({ url, sigv4 }), undefined);
+      assert.equal(await postRemoteWrite({ url, sigv4 }), undefined);
       assert.match(String(requests.at(-1)!.headers["authorization"]), credential);
     }
   } finally {
@@ -181,7 +184,7 @@ test("azuread gets an Azure Monitor token with each credential type", async () =
         /^.t.oauth2.*client_assertion=/,
       ],
     ] as const) {
-      assert.equal(await write({ url, azuread }), undefined);
+      assert.equal(await postRemoteWrite({ url, azuread }), undefined);
       // The default credentials first probe the metadata service.
       if ("sdk" in azuread) assert.equal(requests.shift()!.headers["metadata"], undefined);
       const [token, written] = requests.splice(0);
@@ -197,14 +200,14 @@ test("http_headers are sent", () =>
   inFolder(async (folder) => {
     await using server = await startTokenServer(() => ({}));
     writeFileSync(join(folder, "key"), "c\n");
-    await write({
+    await postRemoteWrite({
       url: server.url,
       http_headers: { "X-Key": { values: ["a"], secrets: ["b"], files: [join(folder, "key")] } },
     });
     assert.equal(server.requests[0]!.headers["x-key"], "a, b, c");
   }));
 
-test("oauth2 falls back to the secret in the form, remembers that, and replaces a refused token", async () => {
+test("oauth2 falls back to sending the client secret in the form body, keeps doing so, and replaces a rejected token", async () => {
   let issued = 0;
   await using server = await startTokenServer(({ fields, headers }) => {
     if (fields["client_secret"] === "s") return { access_token: `t${++issued}` };
@@ -220,7 +223,7 @@ test("oauth2 falls back to the secret in the form, remembers that, and replaces 
   assert.equal(server.requests.map(({ path }) => path).join(" "), "/token /token / /token / /");
 });
 
-test("a setting of a client that would not be honoured is reported at start", () =>
+test("unsupported or ineffective remote write client settings are reported at startup", () =>
   inFolder(async (directory) => {
     mkdirSync(join(directory, "fake"));
     writeFileSync(join(directory, "fake/rules.yaml"), "groups: []");

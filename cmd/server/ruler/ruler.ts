@@ -20,18 +20,21 @@ import type { RulerWiringDeps, RunningRuler } from "./ruler-factory.ts";
 export interface ServedRuler {
   readonly routes: readonly Route[];
   readonly handlers: RpcHandlers;
-  /** Does not wait for the store of rules. */
+  /** Starts the ruler. Rules are loaded in the background. */
   start(): Promise<void>;
   stop(waitMs: number): Promise<void>;
 }
 
-/** The ingester of the same process stops after the ruler, and has lines to store. */
-const STOP_MS = 5000;
+/**
+ * The maximum time that the ruler may take to stop. An ingester in the same process stops
+ * afterwards and needs the remaining time to flush.
+ */
+const STOP_TIMEOUT_MS = 5000;
 /**
  * An empty folder is checked more often than `poll_interval`: it is cheap, and the first rule
  * starts sooner.
  */
-const EMPTY_FOLDER_MS = 5000;
+const EMPTY_FOLDER_POLL_MS = 5000;
 
 /** As in Loki, a target with several roles omits the ruler if there is no rule storage. */
 export function dropRulerWithoutStorage(roles: readonly Role[], config: Config): readonly Role[] {
@@ -42,7 +45,7 @@ export function dropRulerWithoutStorage(roles: readonly Role[], config: Config):
   );
 }
 
-/** Whether the ruler reads lines itself. */
+/** Whether rule queries run in this process instead of on a query frontend. */
 export function evaluatesLocally(config: Config): boolean {
   return config.text("ruler.evaluation.mode") === "local";
 }
@@ -54,7 +57,7 @@ export function openRuler(
   const { config } = settings.loaded;
   const { clock } = runtime;
   const { logger, rings } = deps;
-  const member = config.bool("ruler.enable_sharding") ? rings.lifecycler("ruler") : undefined;
+  const lifecycler = config.bool("ruler.enable_sharding") ? rings.lifecycler("ruler") : undefined;
   const shutdown = new AbortController();
   const { signal } = shutdown;
   let isStarted = false;
@@ -62,7 +65,7 @@ export function openRuler(
   let instance: RunningRuler | undefined;
 
   const openStorage = once(() => ruleStorageOpener(config)!(deps));
-  const running = once(async () => {
+  const ensureRunning = once(async () => {
     if (!isStarted) throw new Unavailable("the ruler is not running");
     const { makeRuler } = await import("./ruler-factory.ts");
     const created = await makeRuler(settings, await openStorage(), { ...deps, signal });
@@ -72,14 +75,14 @@ export function openRuler(
     return created;
   });
 
-  async function awaitRules(): Promise<void> {
+  async function pollUntilRulesExist(): Promise<void> {
     while (instance === undefined && !signal.aborted) {
       let delayMs = config.ms("ruler.poll_interval");
       try {
-        const found = await openStorage();
-        if (await hasRules(found, signal)) await running();
+        const storage = await openStorage();
+        if (await hasRules(storage, signal)) await ensureRunning();
         wasEmpty = true;
-        if ("files" in found) delayMs = Math.min(delayMs, EMPTY_FOLDER_MS);
+        if ("files" in storage) delayMs = Math.min(delayMs, EMPTY_FOLDER_POLL_MS);
       } catch (err) {
         if (isStarted) logger.log("error", "unable to list rules", { err });
       }
@@ -89,23 +92,23 @@ export function openRuler(
 
   return {
     routes: config.bool("ruler.enable_api")
-      ? ruleRoutes(async () => (await running()).api, { settings: settings.http, clock })
+      ? ruleRoutes(async () => (await ensureRunning()).api, { settings: settings.http, clock })
       : [],
     handlers: handleUnary(
       RULER.rules,
       async (request, call) => instance?.listRules(getCallTenant(call), request) ?? {},
     ),
     start: async () => {
-      await member?.join();
+      await lifecycler?.join();
       isStarted = true;
-      void awaitRules();
+      void pollUntilRulesExist();
     },
     stop: async (waitMs) => {
       isStarted = false;
-      await instance?.ruler.stop(Math.min(waitMs, STOP_MS));
+      await instance?.ruler.stop(Math.min(waitMs, STOP_TIMEOUT_MS));
       shutdown.abort();
-      // The alerts are saved before another ruler takes over.
-      await member?.leave();
+      // Leave the ring last, so that the alert state is saved before another ruler takes over.
+      await lifecycler?.leave();
     },
   };
 }

@@ -1,3 +1,7 @@
+/**
+ * Tests that a restarted ingester restores its list of recently uploaded chunks from the local
+ * copies of its index files.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -18,7 +22,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { ActiveIndex } from "./active-index.ts";
 
 for (const store of ["tsdb", "boltdb-shipper"] as const) {
-  test(`a restarted ingester names its ${store} uploads without the bucket, and each once`, async (t) => {
+  test(`a restarted ingester restores its ${store} uploads from local copies, and reading the bucket adds no duplicates`, async (t) => {
     const folder = await mkdtemp(join(tmpdir(), "lokits-active-"));
     t.after(() => rm(folder, { recursive: true }));
     const args = [
@@ -28,36 +32,36 @@ for (const store of ["tsdb", "boltdb-shipper"] as const) {
       ),
     ];
     const { config } = await loadConfig({ args, env: {}, readFile: async () => "{}" });
-    const active = new ActiveIndex(config, NOOP_LOGGER);
-    const parts = { ...runtime, schema: [{ ...SIM_SCHEMA[0]!, store }] };
+    const activeIndex = new ActiveIndex(config, NOOP_LOGGER);
+    const deps = { ...runtime, schema: [{ ...SIM_SCHEMA[0]!, store }] };
     const bucket = new Bucket({
-      ...parts,
+      ...deps,
       objects: new MemoryObjectStore(),
       limits: { of: () => DEFAULT_LIMITS },
       logger: NOOP_LOGGER,
       form: "plain",
       indexPrefix: "index/",
       uploader: "ingester-1",
-      keeping: { onUpload: active.keep.bind(active) },
+      keeping: { onUpload: activeIndex.saveLocalCopy.bind(activeIndex) },
     });
     const labels = createLabels({ app: "a" });
     const fromMs = runtime.clock.nowMs();
     const ref = { fromMs, throughMs: fromMs, checksum: 7, kb: 1, entries: 1 };
-    const before = new UploadedChunks(bucket, parts);
-    await before.put({
+    const beforeRestart = new UploadedChunks(bucket, deps);
+    await beforeRestart.put({
       tenant,
       labels,
       fingerprint: fingerprint(labels),
       ref,
       object: new Uint8Array(1),
     });
-    await before.uploadIndex();
+    await beforeRestart.uploadIndex();
 
     const select = { tenant, matchers: [], from: 0n, through: 2n ** 62n };
-    const after = new UploadedChunks(bucket, parts);
-    await active.recall(after);
-    assert.deepEqual(after.names(select), before.names(select));
-    await after.recall(new Buckets([bucket]), "ingester");
-    assert.equal(after.names(select).length, 1);
+    const afterRestart = new UploadedChunks(bucket, deps);
+    await activeIndex.loadLocalCopies(afterRestart);
+    assert.deepEqual(afterRestart.names(select), beforeRestart.names(select));
+    await afterRestart.recall(new Buckets([bucket]), "ingester");
+    assert.equal(afterRestart.names(select).length, 1);
   });
 }

@@ -1,6 +1,8 @@
 /**
- * Manages both shippers' `active_index_directory`: uploads files that Loki left, and keeps local
- * copies for Loki.
+ * Manages the `active_index_directory` of the TSDB and BoltDB shippers. At startup, index files
+ * that a Loki ingester left there are uploaded. Temporary copies of our own uploads are kept there
+ * in Loki's layout, so that a restarted ingester, lokits or Loki, knows the recently flushed
+ * chunks.
  */
 import { resolve } from "node:path";
 import { promisify } from "node:util";
@@ -41,8 +43,11 @@ export class ActiveIndex {
     this.#logger = logger;
   }
 
-  /** Files that cannot be uploaded now are retried at the next start. */
-  async takeLeftovers(buckets: Buckets): Promise<void> {
+  /**
+   * Uploads the index files that Loki left behind. Files that cannot be uploaded now are retried at
+   * the next start.
+   */
+  async uploadLeftovers(buckets: Buckets): Promise<void> {
     const logger = this.#logger;
     try {
       if (this.#tsdb) await takeOverTsdbIndex({ folder: this.#tsdb, buckets, logger });
@@ -54,8 +59,8 @@ export class ActiveIndex {
     }
   }
 
-  /** Writes an uploaded file where Loki's ingester would have it. */
-  async keep(table: string, name: string, gzipped: Uint8Array): Promise<void> {
+  /** Saves a local copy of an uploaded index file, at the path that a Loki ingester would use. */
+  async saveLocalCopy(table: string, name: string, gzipped: Uint8Array): Promise<void> {
     const file = parseFileName(name);
     const isTsdb = name.endsWith(".tsdb");
     const folder = isTsdb ? this.#tsdb : this.#bolt;
@@ -70,7 +75,8 @@ export class ActiveIndex {
     }
   }
 
-  async recall(uploaded: UploadedChunks): Promise<void> {
+  /** Adds the chunks listed in the local copies to `uploaded`. */
+  async loadLocalCopies(uploaded: UploadedChunks): Promise<void> {
     try {
       if (this.#tsdb) await recallCopies(this.#tsdb, uploaded, runtime.codecs);
       if (this.#bolt) await recallCopies(this.#bolt, uploaded, runtime.codecs);
@@ -79,7 +85,8 @@ export class ActiveIndex {
     }
   }
 
-  async expireUntil(signal: AbortSignal): Promise<void> {
+  /** Periodically deletes expired local copies until the signal aborts. */
+  async runExpiryLoop(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
         if (this.#tsdb) await expireCopies(this.#tsdb, runtime.clock);

@@ -1,3 +1,4 @@
+/** Tests the cache configuration against a real memcached server with mutual TLS. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -18,7 +19,7 @@ const BLOCK = "chunk_store_config.chunk_cache_config";
 const skip =
   WITHOUT_OPENSSL || (spawnSync("memcached", ["-V"]).status !== 0 && "memcached is not installed");
 
-test("a memcached that requires TLS and a client certificate is used", { skip }, () =>
+test("the cache connects to a memcached that requires TLS and a client certificate", { skip }, () =>
   inFolder(async (folder) => {
     const certificates = new TestCertificates(folder);
     certificates.authority("ca");

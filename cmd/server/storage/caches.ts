@@ -20,12 +20,12 @@ export const MEMCACHED_PORT = 11211;
 /** The send buffer limit per server. */
 const WAITING_BYTES_MAX = 32 << 20;
 /** memcached interprets a larger expiration as a Unix timestamp. */
-const EXPIRATION_MAX = 30 * 86_400;
+const EXPIRATION_SECONDS_MAX = 30 * 86_400;
 /** The retry interval after a failed server lookup. */
 const LOOKUP_RETRY_MS = 5000;
 
 const DEFAULT_BUDGET_MAX = 512 << 20;
-const REGION_SIZES = [
+const CACHE_SIZE_KEYS = [
   "chunk_cache_bytes",
   "index_segment_cache_bytes",
   "tsdb_shipper.open_files_bytes",
@@ -40,7 +40,7 @@ const RESULTS_CACHES = [
 
 const memoryCaches = new WeakMap<Config, MemoryCache>();
 
-/** The one in-process cache of the server that has this configuration. */
+/** Returns the server's in-process cache. There is one instance per configuration. */
 export function memoryCache(config: Config): MemoryCache {
   let cache = memoryCaches.get(config);
   if (cache === undefined) {
@@ -50,10 +50,13 @@ export function memoryCache(config: Config): MemoryCache {
   return cache;
 }
 
-/** A region size that is set explicitly is granted in full. */
+/**
+ * Returns the default size of the in-process cache: a quarter of the memory limit, at most 512 MiB,
+ * plus every individual cache size that is configured explicitly.
+ */
 function defaultBudget(config: Config): number {
   let bytes = Math.min(DEFAULT_BUDGET_MAX, Math.floor(memoryLimit() / 4));
-  for (const name of REGION_SIZES) {
+  for (const name of CACHE_SIZE_KEYS) {
     const key = `storage_config.${name}`;
     if (!config.isDefault(key)) bytes += config.bytes(key);
   }
@@ -80,18 +83,23 @@ export function withMemcached(
   storage: ConfiguredStore,
   deps: CacheDeps & { readonly compacts: boolean },
 ): ConfiguredStore {
-  const shared = (block: string) =>
+  const openIfMemcached = (block: string) =>
     serverNames(config, block) === "" ? undefined : openCache(config, block, deps);
-  const chunks = shared("chunk_store_config.chunk_cache_config");
-  const written = shared("chunk_store_config.write_dedupe_cache_config");
-  // A compactor has to see which files are gone.
-  const index = deps.compacts ? undefined : shared("storage_config.index_queries_cache_config");
+  const chunks = openIfMemcached("chunk_store_config.chunk_cache_config");
+  const written = openIfMemcached("chunk_store_config.write_dedupe_cache_config");
+  // A compactor does not cache index files, because it must notice when they are deleted.
+  const index = deps.compacts
+    ? undefined
+    : openIfMemcached("storage_config.index_queries_cache_config");
   if (!chunks && !written && !index) return storage;
   const caches = { chunks, written, index, meter: deps.meter };
   return wrapStores(storage, { through: (objects) => cachedObjects(objects, caches) });
 }
 
-/** `block` is such as `query_range.results_cache.cache`, and is its name in metrics. */
+/**
+ * Opens the cache configured at the path `block`, such as `query_range.results_cache.cache`. The
+ * path is also the cache's name in metrics.
+ */
 export function openCache(config: Config, block: string, deps: CacheDeps): Cache {
   const cache = createCache(config, block, deps);
   const count = (metric: string, keys: number) => deps.meter.count(metric, keys, { name: block });
@@ -142,7 +150,7 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
   const cache = new MemcachedCache({
     servers: () => servers,
     tls,
-    expirationSeconds: Math.min(EXPIRATION_MAX, Math.ceil(expirationMs / 1000)),
+    expirationSeconds: Math.min(EXPIRATION_SECONDS_MAX, Math.ceil(expirationMs / 1000)),
     timeoutMs: ms("timeout"),
     itemBytesMax: number("max_item_size"),
     batchKeys: Math.max(1, config.number(`${block}.memcached.batch_size`)),

@@ -8,7 +8,10 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 
-/** Throws, naming the key, when the schema has such chunks and their folder cannot be made or written to. */
+/**
+ * Does nothing unless a schema period uses the filesystem store. Throws an error that names the
+ * setting if the folder cannot be created or written to.
+ */
 export async function makeChunkFolder(config: Config, schema: Schema): Promise<void> {
   if (schema.every(({ objectStore }) => objectStore !== "filesystem")) return;
   const folder = config.text("storage_config.filesystem.directory");

@@ -1,4 +1,7 @@
-/** The buckets of a server, with the cache of their index files and the metrics of their requests. */
+/**
+ * Sets up a server's access to its buckets, with chunk and index caches and request metrics, and
+ * runs the background sync of cached index files.
+ */
 
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
@@ -32,6 +35,7 @@ export interface ServedStoreDeps {
   readonly limits: TenantLimits;
   readonly logger: Logger;
   readonly meter: Meter;
+  /** The name that identifies this process in the names of uploaded index files. */
   readonly uploader: string;
   readonly roles: readonly Role[];
 }
@@ -39,41 +43,44 @@ export interface ServedStoreDeps {
 /** Roles that use the shared memcached caches. */
 const CACHING_ROLES: readonly string[] = ["ingester", "querier", "index-gateway", "ruler"];
 
-/** How long a stop waits for index segments. The compactor builds the rest later. */
+/**
+ * How long shutdown waits for pending index segments to be written. The compactor builds any
+ * missing ones later.
+ */
 const SEGMENT_DRAIN_MS = 5000;
 
 export class ServedStore {
   readonly buckets: Buckets;
   readonly #syncs: readonly IndexSync[];
   readonly #deps: ServedStoreDeps;
-  readonly #active: ActiveIndex;
-  readonly #ready: ReadyDays;
+  readonly #activeIndex: ActiveIndex;
+  readonly #queryReadyDays: ReadyDays;
   readonly #shutdown = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(deps: ServedStoreDeps) {
     const { config, storage, limits, logger, meter, uploader } = deps;
     this.#deps = deps;
-    this.#active = new ActiveIndex(config, logger);
+    this.#activeIndex = new ActiveIndex(config, logger);
     const keepsCopies = deps.roles.includes("ingester") && sharesRings(config);
-    const shipper = (store: PeriodStore) => {
+    const shipperBlock = (store: PeriodStore) => {
       const periods = [...(store.periods ?? [])];
       const isBoltOnly = periods.length > 0 && periods.every(isBolt);
       return `storage_config.${isBoltOnly ? "boltdb_shipper" : "tsdb_shipper"}`;
     };
-    const newest = shipper(storage.stores.at(-1)!);
-    const resyncMs = config.ms(`${newest}.resync_interval`);
-    const days = config.number(`${newest}.query_ready_num_days`);
-    this.#ready = {
+    const newestShipperBlock = shipperBlock(storage.stores.at(-1)!);
+    const resyncMs = config.ms(`${newestShipperBlock}.resync_interval`);
+    const days = config.number(`${newestShipperBlock}.query_ready_num_days`);
+    this.#queryReadyDays = {
       of: (tenant) => Math.max(days, limits.of(tenant as Tenant).queryReadyIndexDays),
       most: () => Math.max(days, limits.queryReadyIndexDaysMax),
     };
-    const keepings = storage.stores.map((store): IndexCacheSettings => {
-      const location = config.text(`${shipper(store)}.cache_location`);
+    const indexCacheSettings = storage.stores.map((store): IndexCacheSettings => {
+      const location = config.text(`${shipperBlock(store)}.cache_location`);
       const folder = cacheFolder(location, store, storage);
-      const ttlMs = config.ms(`${shipper(store)}.cache_ttl`);
+      const ttlMs = config.ms(`${shipperBlock(store)}.cache_ttl`);
       return {
-        ...(keepsCopies && { onUpload: this.#active.keep.bind(this.#active) }),
+        ...(keepsCopies && { onUpload: this.#activeIndex.saveLocalCopy.bind(this.#activeIndex) }),
         listingMs: Math.min(LISTING_MS, resyncMs),
         readersBytes:
           config.bytes("storage_config.tsdb_shipper.open_files_bytes") / storage.stores.length,
@@ -95,27 +102,27 @@ export class ServedStore {
       logger,
       meter,
       uploader,
-      keepings,
+      keepings: indexCacheSettings,
       segments: serverSegments(config, storage.stores.length),
       memory: memoryCache(config),
       cacheBytes: chunkCacheBytes(config, storage) / storage.stores.length,
       impatient: true,
     });
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
-      const { cache } = keepings[index]!;
+      const { cache } = indexCacheSettings[index]!;
       if (cache === undefined) return [];
       const deps = { files, cache, clock: runtime.clock, logger, meter };
-      return [new IndexSync({ ...deps, resyncMs, ready: this.#ready })];
+      return [new IndexSync({ ...deps, resyncMs, ready: this.#queryReadyDays })];
     });
   }
 
   /** Waits for the query-ready index tables, then keeps syncing in the background. */
   async start(): Promise<void> {
-    await this.#active.takeLeftovers(this.buckets);
-    if (this.#ready.most() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
+    await this.#activeIndex.uploadLeftovers(this.buckets);
+    if (this.#queryReadyDays.most() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
     const { signal } = this.#shutdown;
     const loops = this.#syncs.map((sync) => sync.run(signal));
-    if (this.#deps.roles.includes("ingester")) loops.push(this.#active.expireUntil(signal));
+    if (this.#deps.roles.includes("ingester")) loops.push(this.#activeIndex.runExpiryLoop(signal));
     this.#running = Promise.all(loops);
   }
 
@@ -149,13 +156,17 @@ function cacheFolder(
   if (location === "" || isLocal) return undefined;
   const folder = new DiskObjectStore(resolve(location));
   if (stores.length === 1) return folder;
-  // Two stores may have tables of one name; Loki tells their folders apart in the same way.
+  // Two stores may have tables with the same name, so each store gets its own subfolder, named as
+  // in Loki.
   const [first] = [...(store.periods ?? [])];
   const day = new Date(first?.fromMs ?? 0).toISOString().slice(0, 10);
   return prefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
 }
 
-/** The default shrinks in a small process, and on a local disk, where the page cache has the chunks. */
+/**
+ * Returns the chunk cache size. The default is reduced if memory is scarce, or if chunks are on
+ * local disk, where the OS page cache already holds them.
+ */
 function chunkCacheBytes(config: Config, { stores }: ConfiguredStore): number {
   const key = "storage_config.chunk_cache_bytes";
   const bytes = config.bytes(key);

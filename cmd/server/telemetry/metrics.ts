@@ -1,4 +1,7 @@
-/** Metrics of the process as a whole: build, memory, ring, ingester. */
+/**
+ * Creates the server's metrics registry, and reports build, process, ring and local push metrics
+ * under Loki's names.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { arch, hostname, platform } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
@@ -62,14 +65,14 @@ export function registerServerGauges(
   metrics.onPrint((meter) => {
     if (local !== undefined) {
       gaugeMemory(meter, local.ingester.instances());
-      if (!isShared) gaugeMembers(meter, local.lifecycle);
+      if (!isShared) reportStandaloneRing(meter, local.lifecycle);
     }
     meter.gauge("loki_tcp_connections", connections(), { protocol: "http" });
   });
 }
 
 /** Reports a standalone ingester as the ring's only member, with a current heartbeat. */
-function gaugeMembers(meter: Meter, { phase }: IngesterLifecycle): void {
+function reportStandaloneRing(meter: Meter, { phase }: IngesterLifecycle): void {
   const now = runtime.clock.nowMs() / 1000;
   for (const state of ["PENDING", "JOINING", "ACTIVE", "LEAVING", "Unhealthy"]) {
     const labels = { name: "ingester", state };
@@ -80,7 +83,7 @@ function gaugeMembers(meter: Meter, { phase }: IngesterLifecycle): void {
 }
 
 /** Dashboards expect Loki's gRPC push method, so local pushes are reported under it. */
-const PUSH = "/logproto.Pusher/Push";
+const PUSH_METHOD = "/logproto.Pusher/Push";
 
 /** Counts pushes to the local ingester that bypass the ring. `RingPusher` counts its own. */
 export function countedPusher(pusher: Pusher, meter: Meter): Pusher {
@@ -126,12 +129,12 @@ export function timedPusher(pusher: Pusher, meter: Meter): Pusher {
 /** Records both the client-side and the server-side duration. */
 function observePush(meter: Meter, { status, seconds }: { status: number; seconds: number }): void {
   meter.observe("loki_ingester_client_request_duration_seconds", seconds, {
-    operation: PUSH,
+    operation: PUSH_METHOD,
     status_code: `${Math.floor(status / 100)}xx`,
   });
   meter.observe("loki_request_duration_seconds", seconds, {
     method: "gRPC",
-    route: PUSH,
+    route: PUSH_METHOD,
     status_code: status === 200 ? "success" : String(status),
     ws: "false",
   });
@@ -150,11 +153,11 @@ export function gaugeProcess(meter: Meter): void {
   meter.gauge("process_start_time_seconds", STARTED_SECONDS);
   meter.gauge("go_memstats_heap_inuse_bytes", heapUsed);
   meter.gauge("go_memstats_heap_sys_bytes", heapTotal);
-  gaugeLinux(meter);
+  reportLinuxMetrics(meter);
 }
 
 /** Reports the metrics that need Linux's /proc. */
-function gaugeLinux(meter: Meter): void {
+function reportLinuxMetrics(meter: Meter): void {
   if (platform() !== "linux") return;
   try {
     const status = readFileSync("/proc/self/status", "utf8");

@@ -1,4 +1,7 @@
-/** `-target=overrides-exporter`: numeric limits as metrics. Durations are in nanoseconds, switches 0 or 1. */
+/**
+ * Implements `-target=overrides-exporter`, which exposes the default limits and per-tenant
+ * overrides as metrics. Durations are reported in nanoseconds, and booleans as 0 or 1.
+ */
 import { keysBelow } from "../../../core/config/keys.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import type { CheckedSettings } from "../config.ts";

@@ -1,4 +1,7 @@
-/** The OpenTelemetry tracer, when traces are collected: a URL in the configuration or in OpenTelemetry's own variables. */
+/**
+ * Creates the OpenTelemetry tracer. Its endpoint comes from `tracing.otlp_endpoint` or from the
+ * standard OTEL_* environment variables.
+ */
 
 import type { OtelTracer } from "../../../adapters/tracing/tracer.ts";
 import type { Config } from "../../../core/config/config.ts";

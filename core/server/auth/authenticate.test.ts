@@ -13,20 +13,20 @@ import { createGrants } from "./grants.ts";
 import { PasswordVerifier } from "./passwords.ts";
 
 const GRANTS = createGrants({ read: ["a"], write: ["a"], admin: [] });
-const NAMES = { name: "sub", tenants: "realm.tenants", read: "r", write: "", admin: "adm" };
-const NONE = { read: [], write: [], admin: [] };
+const CLAIM_NAMES = { name: "sub", tenants: "realm.tenants", read: "r", write: "", admin: "adm" };
+const NO_GRANTS = { read: [], write: [], admin: [] };
 
 const basic = (user: string, password: string) => `Basic ${toBase64(utf8(`${user}:${password}`))}`;
 
 function jwt(verify: (token: string) => TokenVerification, read: string[] = []) {
   const verifier = { verify: async (token: string) => verify(token) };
-  return { jwt: { names: NAMES, base: { ...NONE, read }, verifier } };
+  return { jwt: { names: CLAIM_NAMES, base: { ...NO_GRANTS, read }, verifier } };
 }
 
 async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
   const clock = new SimClock();
-  const lines: string[] = [];
-  const checked: string[] = [];
+  const logLines: string[] = [];
+  const hashedPasswords: string[] = [];
   const authenticator = new Authenticator(
     {
       realm: "lokits",
@@ -39,12 +39,12 @@ async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
     {
       clock,
       logger: {
-        log: (level, message, fields) => lines.push(JSON.stringify([level, message, fields])),
+        log: (level, message, fields) => logLines.push(JSON.stringify([level, message, fields])),
       },
       meter: NOOP_METER,
       passwords: {
         verify: async (password, hash) => {
-          checked.push(password);
+          hashedPasswords.push(password);
           return hash === `hash of ${password}`;
         },
       },
@@ -60,7 +60,7 @@ async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
       ? `${verdict.credential.kind} ${verdict.credential.name}`
       : verdict.kind;
   };
-  return { authenticator, authenticate, clock, lines, checked };
+  return { authenticator, authenticate, clock, lines: logLines, checked: hashedPasswords };
 }
 
 test("a valid password or stored token is accepted, and everything else is rejected", async () => {
@@ -95,22 +95,22 @@ test("a password may contain colons and non-ASCII characters", async () => {
 });
 
 test("a verified password is cached for a while, and a wrong one never is", async () => {
-  const { authenticate, clock, checked } = await setup();
+  const { authenticate, clock, checked: hashedPasswords } = await setup();
   await authenticate(basic("anna", "open sesame"));
   await authenticate(basic("anna", "open sesame"));
-  assert.equal(checked.length, 1);
+  assert.equal(hashedPasswords.length, 1);
   await authenticate(basic("anna", "wrong"));
   await authenticate(basic("anna", "wrong"));
-  assert.equal(checked.length, 3);
+  assert.equal(hashedPasswords.length, 3);
   await clock.advance(5 * 60_000);
   await authenticate(basic("anna", "open sesame"));
-  assert.equal(checked.length, 4);
+  assert.equal(hashedPasswords.length, 4);
 });
 
-test("an unknown user costs a hash as a known one does", async () => {
-  const { authenticate, checked } = await setup();
+test("a password hash is computed even for an unknown user", async () => {
+  const { authenticate, checked: hashedPasswords } = await setup();
   await authenticate(basic("nobody", "x"));
-  assert.deepEqual(checked, ["x"]);
+  assert.deepEqual(hashedPasswords, ["x"]);
 });
 
 test("unknown names are spread over the users' hashes, stably per name", async () => {
@@ -133,13 +133,13 @@ test("unknown names are spread over the users' hashes, stably per name", async (
 });
 
 test("repeated failures throttle an address, but cached passwords and tokens still work", async () => {
-  const { authenticate, clock, checked } = await setup();
+  const { authenticate, clock, checked: hashedPasswords } = await setup();
   await authenticate(basic("anna", "open sesame"));
   for (let failure = 0; failure < 3; failure++)
     assert.equal(await authenticate(basic("anna", "no")), "unknown");
-  const before = checked.length;
+  const before = hashedPasswords.length;
   assert.equal(await authenticate(basic("anna", "no")), "throttled");
-  assert.equal(checked.length, before);
+  assert.equal(hashedPasswords.length, before);
   assert.equal(await authenticate("Bearer nonsense"), "throttled");
   assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
   assert.equal(await authenticate(`Bearer ${"t".repeat(40)}`), "token agent");
@@ -149,20 +149,20 @@ test("repeated failures throttle an address, but cached passwords and tokens sti
 });
 
 test("failures are logged without the credentials", async () => {
-  const { authenticate, lines } = await setup();
+  const { authenticate, lines: logLines } = await setup();
   await authenticate(basic("anna", "hunter2"));
   await authenticate(basic("hunter3", "x"), { peer: "8.8.8.8" });
   await authenticate("Bearer hunter4hunter4", { peer: "7.7.7.7" });
   await authenticate("Basic hunter5", { peer: "6.6.6.6" });
-  assert.equal(lines.length, 4);
-  assert.match(lines[0]!, /"peer":"9.9.9.9".*"user":"anna".*wrong password/);
-  assert.doesNotMatch(lines.join(), /hunter/);
+  assert.equal(logLines.length, 4);
+  assert.match(logLines[0]!, /"peer":"9.9.9.9".*"user":"anna".*wrong password/);
+  assert.doesNotMatch(logLines.join(), /hunter/);
 });
 
 test("a flood of failures logs two lines per window", async () => {
-  const { authenticate, lines } = await setup();
-  for (let time = 0; time < 50; time++) await authenticate("Bearer nonsense");
-  assert.equal(lines.length, 2);
+  const { authenticate, lines: logLines } = await setup();
+  for (let attempt = 0; attempt < 50; attempt++) await authenticate("Bearer nonsense");
+  assert.equal(logLines.length, 2);
 });
 
 test("claims of a verified token become grants", async () => {
@@ -182,7 +182,7 @@ test("claims of a verified token become grants", async () => {
   });
 });
 
-test("claims of another shape grant nothing", async () => {
+test("claims with unexpected types grant nothing", async () => {
   for (const claims of [{}, { realm: 5 }, { realm: { tenants: [1, null, ""] } }, { r: { a: 1 } }]) {
     const { authenticator } = await setup(jwt(() => ({ ok: true, claims })));
     const verdict = await authenticator.authenticate("Bearer a.b.c", "9.9.9.9");
@@ -193,13 +193,13 @@ test("claims of another shape grant nothing", async () => {
 });
 
 test("unavailable JWT keys are a server error, not a failed login", async () => {
-  const { authenticate, lines } = await setup(
+  const { authenticate, lines: logLines } = await setup(
     jwt(() => {
       throw new Unavailable("no keys");
     }),
   );
   await assert.rejects(authenticate("Bearer a.b.c"), Unavailable);
-  assert.equal(lines.length, 0);
+  assert.equal(logLines.length, 0);
 });
 
 test("the challenge lists the configured schemes", async () => {
@@ -271,18 +271,23 @@ test("a certificate matches by common name, alternative name or digest, and the 
 });
 
 test("an unlisted certificate is logged once a minute with its digest, and does not throttle its address", async () => {
-  const { authenticate, authenticator, lines, clock } = await setup({
+  const {
+    authenticate,
+    authenticator,
+    lines: logLines,
+    clock,
+  } = await setup({
     certificates: [certificateEntry("one", "common_name", "a")],
   });
   const certificate = createCertificate({ commonNames: ["mallory"] });
-  for (let time = 0; time < 9; time++)
+  for (let attempt = 0; attempt < 9; attempt++)
     assert.equal(await authenticate(null, { certificate }), "stranger");
-  assert.equal(lines.length, 1);
-  assert.match(lines[0]!, /"common_name":"mallory","sha256":"(ab){32}".*auth\.certificates/);
+  assert.equal(logLines.length, 1);
+  assert.match(logLines[0]!, /"common_name":"mallory","sha256":"(ab){32}".*auth\.certificates/);
   assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
   await clock.advance(60_000);
   const verdict = await authenticator.authenticate(null, "9.9.9.9", certificate);
-  assert.equal(lines.length, 2);
+  assert.equal(logLines.length, 2);
   assert.deepEqual(verdict, {
     kind: "stranger",
     why: "the client certificate of this connection is none of those that auth.certificates lists",
@@ -290,7 +295,7 @@ test("an unlisted certificate is logged once a minute with its digest, and does 
 });
 
 test("replace() applies only the new credentials and keeps the failure counts", async () => {
-  const { authenticate, authenticator, checked } = await setup();
+  const { authenticate, authenticator, checked: hashedPasswords } = await setup();
   const settings = { realm: "lokits", tokens: [], certificates: [] };
   const throttle = { failuresMax: 3, windowMs: 60_000 };
   assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
@@ -300,9 +305,9 @@ test("replace() applies only the new credentials and keeps the failure counts", 
   assert.equal(await authenticate(basic("anna", "open sesame")), "unknown");
   assert.equal(await authenticate(basic("anna", "new")), "user anna");
   assert.equal(await authenticate(`Bearer ${"t".repeat(40)}`), "unknown");
-  const before = checked.length;
+  const before = hashedPasswords.length;
   assert.equal(await authenticate(basic("anna", "open sesame")), "throttled");
-  assert.equal(checked.length, before);
+  assert.equal(hashedPasswords.length, before);
 });
 
 test("createGrants() makes a sole tenant the default", () => {

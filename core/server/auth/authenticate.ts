@@ -50,6 +50,7 @@ export interface Credential {
   readonly grants: Grants;
 }
 
+/** The outcome of authentication. Only the kind "known" means success. */
 export type AuthResult =
   | { readonly kind: "known"; readonly credential: Credential }
   /** The credentials are missing or invalid. `challenge` is the `WWW-Authenticate` value. */
@@ -75,8 +76,8 @@ export class Authenticator {
     this.#deps = deps;
     this.#passwords = createPasswordVerifier(settings, deps);
     this.#throttle = new Throttle(settings.throttle, deps.clock);
-    const once = { failuresMax: 1, windowMs: CERTIFICATE_LOG_INTERVAL_MS };
-    this.#certificateLogThrottle = new Throttle(once, deps.clock);
+    const oncePerInterval = { failuresMax: 1, windowMs: CERTIFICATE_LOG_INTERVAL_MS };
+    this.#certificateLogThrottle = new Throttle(oncePerInterval, deps.clock);
   }
 
   /** Applies new settings. Failure counts are kept, and the password cache is cleared. */
@@ -121,8 +122,8 @@ export class Authenticator {
         "has expired since this connection was made",
       );
     }
-    const known = findCertificate(this.#settings.certificates, certificate);
-    const grants = known?.grants ?? this.#settings.certificate;
+    const listed = findCertificate(this.#settings.certificates, certificate);
+    const grants = listed?.grants ?? this.#settings.certificate;
     if (grants === undefined) {
       return this.#rejectCertificate(
         certificate,
@@ -132,7 +133,7 @@ export class Authenticator {
     }
     return {
       kind: "known",
-      credential: { kind: "certificate", name: known?.name ?? "", grants },
+      credential: { kind: "certificate", name: listed?.name ?? "", grants },
     };
   }
 
@@ -163,8 +164,8 @@ export class Authenticator {
     const { user: name, password } = presented;
     // Check the cache before the throttle, so that valid clients behind a throttled address keep
     // working.
-    const known = await this.#passwords.verifyCached(name, password);
-    if (known !== undefined) return acceptUser(known);
+    const cachedUser = await this.#passwords.verifyCached(name, password);
+    if (cachedUser !== undefined) return acceptUser(cachedUser);
     const waitMs = this.#throttle.waitMs(peer);
     if (waitMs > 0) return { kind: "throttled", waitMs };
     const user = await this.#passwords.verify(name, password);

@@ -9,9 +9,11 @@ import {
 } from "../../ports/authentication.ts";
 import type { Grants } from "./grants.ts";
 
+/** An entry of `auth.certificates`. */
 export interface KnownCertificate {
   /** The name used in logs. */
   readonly name: string;
+  /** The certificate field that must equal `value`. */
   readonly by: CertificateField;
   readonly value: string;
   readonly grants: Grants;
@@ -21,10 +23,10 @@ export type CertificateField = (typeof CERTIFICATE_FIELDS)[number];
 
 /** Returns the first entry that matches the certificate. */
 export function findCertificate(
-  known: readonly KnownCertificate[],
+  entries: readonly KnownCertificate[],
   certificate: ClientCertificate,
 ): KnownCertificate | undefined {
-  return known.find(({ by, value }) => MATCHERS[by](value, certificate));
+  return entries.find(({ by, value }) => MATCHERS[by](value, certificate));
 }
 
 const MATCHERS: Readonly<

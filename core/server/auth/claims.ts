@@ -2,8 +2,8 @@
 import { createGrants, type Grants } from "./grants.ts";
 
 /**
- * Claim names, with dots for nested claims and "" for none. Tenants are an array, or a string
- * separated by spaces or commas.
+ * The names of the JWT claims to read. A dot selects a nested claim, and "" disables the lookup. A
+ * claim that lists tenants may be an array, or a string separated by spaces or commas.
  */
 export interface ClaimNames {
   readonly name: string;
@@ -22,10 +22,10 @@ export type BaseGrants = Omit<Grants, "defaultTenant"> & {
 type Claims = Readonly<Record<string, unknown>>;
 
 export function grantsFromClaims(claims: Claims, names: ClaimNames, base: BaseGrants): Grants {
-  const both = toStringList(getClaim(claims, names.tenants));
+  const readWriteTenants = toStringList(getClaim(claims, names.tenants));
   return createGrants({
-    read: [...base.read, ...both, ...toStringList(getClaim(claims, names.read))],
-    write: [...base.write, ...both, ...toStringList(getClaim(claims, names.write))],
+    read: [...base.read, ...readWriteTenants, ...toStringList(getClaim(claims, names.read))],
+    write: [...base.write, ...readWriteTenants, ...toStringList(getClaim(claims, names.write))],
     admin: [...base.admin, ...toStringList(getClaim(claims, names.admin))],
     defaultTenant: base.defaultTenant,
   });

@@ -6,7 +6,7 @@
  */
 export type Access = "read" | "write" | "admin";
 
-/** Tenant ids, or `*` for every tenant. */
+/** For each kind of access, the permitted tenant IDs. `*` permits every tenant. */
 export interface Grants extends Readonly<Record<Access, readonly string[]>> {
   /** The tenant of requests that name none. If undefined, such requests have no tenant. */
   readonly defaultTenant: string | undefined;

@@ -14,7 +14,7 @@ import type { Grants } from "./grants.ts";
 
 export interface User {
   readonly name: string;
-  /** bcrypt or argon2. */
+  /** A bcrypt or argon2 hash. */
   readonly passwordHash: string;
   readonly grants: Grants;
 }
@@ -36,7 +36,7 @@ export class PasswordVerifier {
   readonly #clock: Clock;
   /** A per-process salt, so that a digest in memory is useless elsewhere. */
   readonly #salt: string;
-  readonly #confirmedUntilMs = new Map<string, number>();
+  readonly #cacheExpiryMs = new Map<string, number>();
   readonly #hashSlots = new Semaphore(CONCURRENT_HASHES_MAX);
 
   constructor(
@@ -57,7 +57,7 @@ export class PasswordVerifier {
   async verifyCached(name: string, password: string): Promise<User | undefined> {
     const user = this.#users.get(name);
     const key = await this.#cacheKey(name, password);
-    const untilMs = this.#confirmedUntilMs.get(key);
+    const untilMs = this.#cacheExpiryMs.get(key);
     return untilMs !== undefined && this.#clock.ticksMs() < untilMs ? user : undefined;
   }
 
@@ -85,17 +85,20 @@ export class PasswordVerifier {
     return users[(first * 256 + second) % users.length];
   }
 
-  /** The name's length keeps `a` with `b:c` apart from `a:b` with `c`. */
+  /**
+   * The key includes the name's length, so that user `a` with password `b:c` differs from user
+   * `a:b` with password `c`.
+   */
   async #cacheKey(name: string, password: string): Promise<string> {
     return toHex(await sha256(`${this.#salt}:${name.length}:${name}:${password}`));
   }
 
   #addToCache(key: string): void {
-    const [oldest] = this.#confirmedUntilMs.keys();
-    if (this.#confirmedUntilMs.size >= CACHE_SIZE_MAX && oldest !== undefined) {
-      this.#confirmedUntilMs.delete(oldest);
+    const [oldest] = this.#cacheExpiryMs.keys();
+    if (this.#cacheExpiryMs.size >= CACHE_SIZE_MAX && oldest !== undefined) {
+      this.#cacheExpiryMs.delete(oldest);
     }
-    this.#confirmedUntilMs.delete(key);
-    this.#confirmedUntilMs.set(key, this.#clock.ticksMs() + CACHE_TTL_MS);
+    this.#cacheExpiryMs.delete(key);
+    this.#cacheExpiryMs.set(key, this.#clock.ticksMs() + CACHE_TTL_MS);
   }
 }

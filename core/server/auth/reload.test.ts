@@ -17,7 +17,7 @@ async function setup() {
   const gauges = new Map<string, number>();
   let used = "";
   let loads = 0;
-  const group = new FileReloader(
+  const reloader = new FileReloader(
     "tls",
     async (read) => {
       loads++;
@@ -44,18 +44,18 @@ async function setup() {
       },
     },
   );
-  await group.open();
+  await reloader.open();
   return {
     files,
     lines,
     gauges,
     clock,
-    group,
+    group: reloader,
     used: () => used,
     loads: () => loads,
     poll: async () => {
       await clock.advance(PERIOD_MS);
-      await group.poll();
+      await reloader.poll();
     },
   };
 }
@@ -131,9 +131,9 @@ test("reverting a bad change reports success again", async () => {
 });
 
 test("reloadEvery() polls once per period until aborted, and never with a period of 0", async () => {
-  const { clock, group, used, files } = await setup();
+  const { clock, group: reloader, used, files } = await setup();
   const end = new AbortController();
-  const polling = reloadEvery([group], { periodMs: PERIOD_MS, clock, signal: end.signal });
+  const polling = reloadEvery([reloader], { periodMs: PERIOD_MS, clock, signal: end.signal });
   files.set("cert", "2").set("key", "2");
   await clock.advance(PERIOD_MS - 1);
   assert.equal(used(), "1");

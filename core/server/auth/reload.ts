@@ -23,7 +23,7 @@ export interface ReloadDeps {
   readonly read: ReadText;
 }
 
-/** Keyed by path; undefined for an unreadable file. */
+/** File contents by path. The value is undefined for an unreadable file. */
 type FileContents = Map<string, string | undefined>;
 type Digests = Map<string, string | undefined>;
 
@@ -35,7 +35,7 @@ async function hashContents(texts: FileContents): Promise<Digests> {
   return digests;
 }
 
-/** Files that only make sense together, such as a certificate and its key. */
+/** Reloads a group of files that must be applied together, such as a certificate and its key. */
 export class FileReloader {
   readonly #name: string;
   readonly #load: Load;
@@ -44,7 +44,7 @@ export class FileReloader {
    * The digest of every requested file at the last attempt, or undefined if it was unreadable. The
    * contents are secrets and are not retained.
    */
-  #seen: Digests = new Map();
+  #lastDigests: Digests = new Map();
 
   /** `name` appears in logs and metrics. */
   constructor(name: string, load: Load, deps: ReloadDeps) {
@@ -55,19 +55,19 @@ export class FileReloader {
 
   /** Does the initial load, and throws if it fails. */
   async open(): Promise<void> {
-    await this.#attempt(new Map());
-    if (this.#seen.size > 0) this.#recordResult(true);
+    await this.#loadAndRecordDigests(new Map());
+    if (this.#lastDigests.size > 0) this.#recordResult(true);
   }
 
   /** Reloads if any file has changed since the last attempt. Never throws. */
   async poll(): Promise<void> {
     const contents = await this.#readAll();
     const digests = await hashContents(contents);
-    if ([...digests].every(([path, digest]) => this.#seen.get(path) === digest)) return;
+    if ([...digests].every(([path, digest]) => this.#lastDigests.get(path) === digest)) return;
     const { logger } = this.#deps;
     const fields = { files: this.#name };
     try {
-      await this.#attempt(contents);
+      await this.#loadAndRecordDigests(contents);
       this.#recordResult(true);
       logger.log("info", "files reloaded", fields);
     } catch (error) {
@@ -82,7 +82,7 @@ export class FileReloader {
   /** Reads every file that has been requested so far. */
   async #readAll(): Promise<FileContents> {
     const { read } = this.#deps;
-    const paths = [...this.#seen.keys()];
+    const paths = [...this.#lastDigests.keys()];
     const texts = await Promise.all(paths.map((path) => read(path).catch(() => undefined)));
     return new Map(paths.map((path, index) => [path, texts[index]]));
   }
@@ -91,18 +91,18 @@ export class FileReloader {
    * Records the digests of all known files even on failure, so that an early error is not retried
    * at every poll.
    */
-  async #attempt(contents: FileContents): Promise<void> {
+  async #loadAndRecordDigests(contents: FileContents): Promise<void> {
     try {
       await this.#load(async (path) => {
-        const before = contents.get(path);
-        if (before !== undefined) return before;
+        const alreadyRead = contents.get(path);
+        if (alreadyRead !== undefined) return alreadyRead;
         contents.set(path, undefined);
         const text = await this.#deps.read(path);
         contents.set(path, text);
         return text;
       });
     } finally {
-      this.#seen = await hashContents(contents);
+      this.#lastDigests = await hashContents(contents);
     }
   }
 
@@ -118,13 +118,13 @@ export class FileReloader {
 
 /** Polls until the signal aborts. A period of 0 disables polling. */
 export async function reloadEvery(
-  groups: readonly FileReloader[],
+  reloaders: readonly FileReloader[],
   { periodMs, clock, signal }: { periodMs: number; clock: Clock; signal: AbortSignal },
 ): Promise<void> {
   if (periodMs <= 0) return;
   for (;;) {
     await clock.sleep(periodMs, signal);
     if (signal.aborted) return;
-    for (const group of groups) await group.poll();
+    for (const reloader of reloaders) await reloader.poll();
   }
 }

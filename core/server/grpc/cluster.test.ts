@@ -23,7 +23,7 @@ test("the same seed gives the same run", async () => {
 });
 
 test("the simulation detects injected bugs", async () => {
-  const found = [
+  const cases = [
     ["one query response is enough", 1, /lines missing/],
     ["each replica gets different timestamps", 1, /lines twice/],
     [
@@ -32,6 +32,6 @@ test("the simulation detects injected bugs", async () => {
       /sees the ring as|fails after all faults have ended|lines missing/,
     ],
   ] as const;
-  for (const [bug, seed, problem] of found)
-    await assert.rejects(runCluster(seed, { bug }), problem, bug);
+  for (const [bug, seed, expectedError] of cases)
+    await assert.rejects(runCluster(seed, { bug }), expectedError, bug);
 });

@@ -1,4 +1,8 @@
-/** Fetches pending deletes from a compactor, ours or Loki's, over gRPC or HTTP, and caches them briefly. */
+/**
+ * Fetches pending delete requests from a lokits or Loki compactor, over gRPC or HTTP, and caches
+ * them briefly per tenant. It also fetches the tenant's cache generation, a value that changes
+ * whenever the delete requests do.
+ */
 
 import { callUnary } from "../../../cluster/rpc/call.ts";
 import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -14,7 +18,7 @@ import type { Logger } from "../../../ports/logger.ts";
 import type { RpcPeer } from "../../../ports/rpc.ts";
 import type { Fetch } from "../../../query/frontend/http-messages.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
-import { pendingDelete } from "./compactor-service.ts";
+import { fromDeleteMessage } from "./compactor-service.ts";
 
 export interface CompactorTransport {
   deletes(tenant: Tenant): Promise<readonly DeleteRequest[]>;
@@ -28,20 +32,22 @@ export interface CompactorClientOptions {
   readonly logger: Logger;
 }
 
-interface State {
+interface TenantState {
   readonly generation: string;
   readonly filter?: DeleteFilter | undefined;
   readonly problems: readonly string[];
-  /** The last call failed. */
+  /** True if the last call to the compactor failed. */
   readonly isStale?: boolean;
 }
 
-const UNKNOWN: State = {
+const UNREACHABLE_STATE: TenantState = {
   generation: "",
   problems: ["the compactor is unreachable: queries may return lines that are pending deletion"],
 };
 
-/** A delete request hides its lines after this time at the latest. */
+/**
+ * How long a response is cached, and thus how long a new delete request can take to affect queries.
+ */
 const TTL_MS = 15_000;
 const TIMEOUT_MS = 5000;
 /** How long a query waits for a compactor whose last call failed. */
@@ -50,69 +56,78 @@ const TENANTS_MAX = 10_000;
 
 export function compactorClient(options: CompactorClientOptions) {
   const { transport, clock, search, logger } = options;
-  const cache = new Memo<{ state?: Promise<State>; untilMs: number }>(TENANTS_MAX);
+  const cache = new Memo<{ state?: Promise<TenantState>; untilMs: number }>(TENANTS_MAX);
   return {
-    of: async (tenant: Tenant) => (await current(tenant)).filter,
-    problemsOf: async (tenant: Tenant) => (await current(tenant)).problems,
-    /** Generations are timestamps, so the latest stands for several tenants. */
+    of: async (tenant: Tenant) => (await getState(tenant)).filter,
+    problemsOf: async (tenant: Tenant) => (await getState(tenant)).problems,
+    /**
+     * Returns the latest generation among the tenants. Generations are timestamps, so it changes
+     * whenever any tenant's does.
+     */
     async generation(tenants: readonly Tenant[]): Promise<string> {
-      const all = await Promise.all(tenants.map(current));
+      const all = await Promise.all(tenants.map(getState));
       return all.reduce((max, { generation }) => (generation > max ? generation : max), "");
     },
   };
 
-  function current(tenant: Tenant): Promise<State> {
+  function getState(tenant: Tenant): Promise<TenantState> {
     const entry = cache.get(tenant, () => ({ untilMs: 0 }));
     if (entry.state !== undefined && entry.untilMs > clock.ticksMs()) return entry.state;
     const fresh = refresh(tenant, entry.state);
-    const orStale = (old: State) =>
+    const awaitFreshOrReuse = (old: TenantState) =>
       old.isStale
         ? waitAtMost({ clock, ms: STALE_WAIT_MS }, fresh).then((result) => result ?? old)
         : fresh;
-    entry.state = entry.state?.then(orStale) ?? fresh;
+    entry.state = entry.state?.then(awaitFreshOrReuse) ?? fresh;
     entry.untilMs = clock.ticksMs() + TTL_MS;
-    // Calls time out before the entry expires, so this replaces no newer state.
+    // Calls time out before the cache entry expires, so this cannot overwrite a newer state.
     void fresh.then(() => (entry.state = fresh));
     return entry.state;
   }
 
-  /** An unavailable compactor fails no query: its last response stays in force. */
-  async function refresh(tenant: Tenant, last: Promise<State> | undefined): Promise<State> {
+  /**
+   * Fetches the tenant's state. If the compactor is unavailable, the previous state is reused so
+   * that queries keep working.
+   */
+  async function refresh(
+    tenant: Tenant,
+    last: Promise<TenantState> | undefined,
+  ): Promise<TenantState> {
     try {
-      // The generation first, so that the requests are no older than it says.
+      // Fetch the generation first, so that the requests are at least as new as the generation.
       const generation = await transport.generation(tenant);
       const requests = await transport.deletes(tenant);
       const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
       return { generation, filter, problems: filter?.problems ?? [] };
     } catch (err) {
       logger.log("warn", "compactor request failed", { tenant, err });
-      return { ...((await last) ?? UNKNOWN), isStale: true };
+      return { ...((await last) ?? UNREACHABLE_STATE), isStale: true };
     }
   }
 }
 
 export function compactorByRpc(peer: RpcPeer): CompactorTransport {
-  const as = (tenant: Tenant) => asTenant(tenant, { timeoutMs: TIMEOUT_MS });
+  const callOptions = (tenant: Tenant) => asTenant(tenant, { timeoutMs: TIMEOUT_MS });
   return {
     deletes: async (tenant) => {
       const found = await callUnary(
         peer,
         COMPACTOR.deletes,
         { forQuerytimeFiltering: true },
-        as(tenant),
+        callOptions(tenant),
       );
-      return found.deleteRequests.map((message, part) => pendingDelete(message, part, tenant));
+      return found.deleteRequests.map((message, part) => fromDeleteMessage(message, part, tenant));
     },
     generation: async (tenant) =>
-      (await callUnary(peer, COMPACTOR.cacheGenerations, {}, as(tenant))).resultsCacheGen,
+      (await callUnary(peer, COMPACTOR.cacheGenerations, {}, callOptions(tenant))).resultsCacheGen,
   };
 }
 
-/** Times are Unix seconds. */
+/** A delete request as the HTTP API returns it. Times are Unix seconds. */
 type JsonDelete = Record<"request_id" | "query", string> &
   Record<"start_time" | "end_time" | "created_at", number>;
 
-/** `address` is such as `http://compactor:3100`. */
+/** Returns the HTTP transport for an address such as `http://compactor:3100`. */
 export function compactorByHttp(address: string, fetch: Fetch): CompactorTransport {
   const base = (address.includes("://") ? address : `http://${address}`).replace(/\/$/, "");
   const get = async (path: string, tenant: Tenant) => {

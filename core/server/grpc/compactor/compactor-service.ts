@@ -18,7 +18,7 @@ export function serveCompactor(
   return {
     ...handleUnary(COMPACTOR.deletes, async (_, call) => {
       const found = (await requests?.list(getCallTenant(call))) ?? [];
-      return { deleteRequests: found.filter(isActive).map(deleteMessage) };
+      return { deleteRequests: found.filter(isActive).map(toDeleteMessage) };
     }),
     ...handleUnary(COMPACTOR.cacheGenerations, async (_, call) => ({
       resultsCacheGen: (await requests?.generation(getCallTenant(call))) ?? "",
@@ -26,15 +26,19 @@ export function serveCompactor(
   };
 }
 
-export function deleteMessage(request: DeleteRequest) {
+export function toDeleteMessage(request: DeleteRequest) {
   const { id: requestID, tenant: userID, query, status } = request;
   const { startMs: startTime, endMs: endTime, createdMs: createdAt } = request;
   return { requestID, userID, query, status, startTime, endTime, createdAt };
 }
 
-type DeleteMessage = Omit<ReturnType<typeof deleteMessage>, "userID" | "status">;
+type DeleteMessage = Omit<ReturnType<typeof toDeleteMessage>, "userID" | "status">;
 
-export function pendingDelete(message: DeleteMessage, part: number, tenant: Tenant): DeleteRequest {
+export function fromDeleteMessage(
+  message: DeleteMessage,
+  part: number,
+  tenant: Tenant,
+): DeleteRequest {
   const { requestID: id, query, startTime: startMs, endTime: endMs, createdAt } = message;
   return { tenant, id, part, query, startMs, endMs, createdMs: createdAt, status: "received" };
 }

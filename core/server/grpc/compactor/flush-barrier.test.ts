@@ -1,3 +1,7 @@
+/**
+ * Tests when the flush barrier releases a delete request. The ingester "flushes" confirms the
+ * flush, "fails" reports a failure, and "loki" does not implement the call.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
@@ -7,13 +11,13 @@ import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
 import { flushBarrier, remoteFlush, serveFlush } from "./flush-barrier.ts";
 
-for (const [names, atOnce, afterDelay] of [
+for (const [names, releasedImmediately, releasedAfterDelay] of [
   [["flushes"], 1, 1],
   [["flushes", "fails"], 0, 0],
   [["flushes", "loki"], 0, 1],
   [[], 0, 1],
 ] as const) {
-  test(`requests that pass the barrier with the ingesters [${names}]`, async () => {
+  test(`with ingesters [${names}], a delete request is released only when it is safe`, async () => {
     const clock = new SimClock();
     const request: DeleteRequest = {
       tenant: SINGLE_TENANT,
@@ -38,8 +42,8 @@ for (const [names, atOnce, afterDelay] of [
     const ingesters = () =>
       new Map(names.map((name) => [name, remoteFlush(net.dialer("compactor").connect(name))]));
     const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, logger: NOOP_LOGGER });
-    assert.equal((await barrier([request])).length, atOnce);
+    assert.equal((await barrier([request])).length, releasedImmediately);
     await clock.advance(1000);
-    assert.equal((await barrier([request])).length, afterDelay);
+    assert.equal((await barrier([request])).length, releasedAfterDelay);
   });
 }

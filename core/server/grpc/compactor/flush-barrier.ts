@@ -1,4 +1,8 @@
-/** Before the compactor processes delete requests, every ingester flushes the chunks that they select. */
+/**
+ * The flush barrier holds back delete requests until every ingester has flushed the matching lines,
+ * because the compactor can delete only from stored chunks. This file has the barrier and its gRPC
+ * client and handler.
+ */
 
 import { callUnary, handleUnary } from "../../../cluster/rpc/call.ts";
 import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -9,7 +13,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { RpcHandlers, RpcPeer } from "../../../ports/rpc.ts";
 import type { FlushBarrier } from "../../../storage/compactor/delete-run.ts";
-import { deleteMessage, pendingDelete } from "./compactor-service.ts";
+import { fromDeleteMessage, toDeleteMessage } from "./compactor-service.ts";
 
 /** Returns false if the flush failed, and rejects if the ingester cannot be called. */
 export type FlushForDeletes = (
@@ -18,7 +22,10 @@ export type FlushForDeletes = (
 ) => Promise<boolean>;
 
 export interface FlushBarrierOptions {
-  /** By name; empty where they are not known. */
+  /**
+   * Returns each ingester's flush function, keyed by ingester name. The map is empty if the
+   * ingesters are unknown.
+   */
   readonly ingesters: () => ReadonlyMap<string, FlushForDeletes>;
   /** The time within which an unreachable ingester flushes and indexes a line on its own. */
   readonly flushDelayMs: number;
@@ -28,6 +35,11 @@ export interface FlushBarrierOptions {
 
 const CALL_TIMEOUT_MS = 120_000;
 
+/**
+ * Creates a barrier, which returns the requests that are safe to process: all of them if every
+ * ingester confirms the flush, none if a flush fails, and otherwise those older than
+ * `flushDelayMs`.
+ */
 export function flushBarrier({
   ingesters,
   flushDelayMs,
@@ -68,7 +80,7 @@ export function flushBarrier({
 export function remoteFlush(peer: RpcPeer): FlushForDeletes {
   return async (requests, signal) => {
     const options = asTenant(requests[0]!.tenant, { timeoutMs: CALL_TIMEOUT_MS, signal });
-    const deleteRequests = requests.map(deleteMessage);
+    const deleteRequests = requests.map(toDeleteMessage);
     return (await callUnary(peer, FLUSH_FOR_DELETES, { deleteRequests }, options)).flushed;
   };
 }
@@ -76,7 +88,7 @@ export function remoteFlush(peer: RpcPeer): FlushForDeletes {
 export function serveFlush(flush: FlushForDeletes): RpcHandlers {
   return handleUnary(FLUSH_FOR_DELETES, async ({ deleteRequests }) => {
     const requests = deleteRequests.map((message, i) =>
-      pendingDelete(message, i, literalTenant(message.userID)),
+      fromDeleteMessage(message, i, literalTenant(message.userID)),
     );
     return { flushed: await flush(requests) };
   });

@@ -22,7 +22,7 @@ import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
 
 /** The matcher by which queriers select a shard. */
-const SHARD = "__cortex_shard__";
+const SHARD_LABEL = "__cortex_shard__";
 const ALL_TIME = { from: 0, through: Number.MAX_SAFE_INTEGER };
 
 export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
@@ -32,8 +32,12 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
   ) =>
     handleUnary(method, (request, call) => {
       const select = parseIndexRequest(request, call);
-      const shards = select.matchers.filter(({ name }) => name === SHARD).map(({ value }) => value);
-      const matchers = select.matchers.filter(({ name }) => name !== SHARD && name !== METRIC_NAME);
+      const shards = select.matchers
+        .filter(({ name }) => name === SHARD_LABEL)
+        .map(({ value }) => value);
+      const matchers = select.matchers.filter(
+        ({ name }) => name !== SHARD_LABEL && name !== METRIC_NAME,
+      );
       const source = inShards(index, resolveShards(shards, schema, select.from));
       return respond(source, { ...select, matchers }, request);
     });
@@ -41,7 +45,10 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
     ...handle(INDEX_GATEWAY.chunkRefs, async (source, select, request) => {
       if (request.byStream?.totals) {
         const volumes = await streamSizes(source, select, request);
-        const streams = volumes.map((it) => ({ ...it, labels: printLabels(it.stream.labels) }));
+        const streams = volumes.map((volume) => ({
+          ...volume,
+          labels: printLabels(volume.stream.labels),
+        }));
         return { volumes: { streams } };
       }
       const series = await listStoredChunks(source, select);
@@ -75,7 +82,8 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
     ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
       const [matchers = []] = collectSelectors(parseQuery(request.query));
       const select = { ...parseIndexRequest({ ...request, matchers: "" }, call), matchers };
-      // Chunks count whole, because they are fetched whole.
+      // Count each chunk's full size even if it only partly overlaps the range, because chunks are
+      // fetched whole.
       const volumes = await streamSizes(index, select, ALL_TIME);
       yield { shards: boundedShards(volumes, request.targetBytesPerShard), statistics: {} };
     }),
@@ -89,7 +97,10 @@ async function listStoredChunks(source: LogSource, select: Select): Promise<Inde
   }));
 }
 
-/** As in Loki, the part of each chunk that is in range counts in whole KiB. */
+/**
+ * Estimates each stream's size in the time range. As in Loki, each chunk is prorated by its overlap
+ * with the range and rounded down to whole KiB.
+ */
 async function streamSizes(source: LogSource, select: Select, { from, through }: typeof ALL_TIME) {
   const series = await listStoredChunks(source, { ...select, uploadedOnly: true });
   return series.map(({ stream, chunks }) => {
@@ -103,14 +114,15 @@ async function streamSizes(source: LogSource, select: Select, { from, through }:
   });
 }
 
-/** Inclusive fingerprint ranges of about the target size, which together cover all fingerprints. */
+/** Splits the whole fingerprint space into inclusive ranges that each hold about `targetBytes`. */
 function boundedShards(volumes: StreamVolume[], targetBytes: number) {
   const shards = [{ min: 0n, bytes: 0, volumes: [] as StreamVolume[] }];
   for (const volume of volumes.sort((a, b) =>
     Number(a.stream.fingerprint - b.stream.fingerprint),
   )) {
     let shard = shards.at(-1)!;
-    // A stream joins the shard unless that takes its size further from the target.
+    // Start a new shard if adding this stream would move the current shard's size further from the
+    // target.
     const excess = shard.bytes - targetBytes;
     if (shard.volumes.length > 0 && Math.abs(excess + volume.bytes) > Math.abs(excess))
       shards.push((shard = { min: volume.stream.fingerprint, bytes: 0, volumes: [] }));

@@ -65,13 +65,14 @@ function buildIndex(calls: Calls): LogSource {
       if (span!.maxTime < from || span!.minTime >= through) return false;
       return matchesAll(matchers.map(compileMatcher), stream.labels);
     });
-  const texts = (select: Select, of: (labels: Labels) => string[]) =>
-    mergeSortedStrings(matching(select).map(({ stream }) => of(stream.labels)));
+  const collectStrings = (select: Select, extract: (labels: Labels) => string[]) =>
+    mergeSortedStrings(matching(select).map(({ stream }) => extract(stream.labels)));
   return {
     streams: async (select) => matching(select),
     series: async (select) => matching(select).map(({ stream }) => stream),
-    labelNames: async (select) => texts(select, (labels) => labels.map(([name]) => name)),
-    labelValues: async (select, name) => texts(select, (labels) => [labelValue(labels, name)]),
+    labelNames: async (select) => collectStrings(select, (labels) => labels.map(([name]) => name)),
+    labelValues: async (select, name) =>
+      collectStrings(select, (labels) => [labelValue(labels, name)]),
     volume: async () => [],
   };
 }
@@ -87,16 +88,16 @@ function normalize(path: string, bytes: Uint8Array): unknown {
   if (path === series.path) {
     return series.answer
       .decode(bytes)
-      .series.map((each) => JSON.stringify(each!.labels))
+      .series.map((entry) => JSON.stringify(entry!.labels))
       .sort();
   }
   if (path === shards.path) return shards.answer.decode(bytes).shards;
-  const kind = Object.values(INDEX_GATEWAY).find((method) => method.path === path)!;
+  const rpcMethod = Object.values(INDEX_GATEWAY).find((method) => method.path === path)!;
   // This label belongs to a stream outside the corpus.
   if (path === labelNames.path) {
     return labelNames.answer.decode(bytes).values.filter((name) => name !== "__stream_shard__");
   }
-  return kind.answer.decode(bytes);
+  return rpcMethod.answer.decode(bytes);
 }
 
 for (const version of RECORDED) {
@@ -115,12 +116,12 @@ for (const version of RECORDED) {
         Calls[0]["messages"][0],
       ];
       const options = { metadata: { "x-scope-orgid": metadata["x-scope-orgid"]! } };
-      const once = (async function* () {
+      const requestStream = (async function* () {
         yield request;
       })();
       const ours =
         path === shards.path
-          ? (await Array.fromAsync(peer.stream(path, once, options)))[0]!
+          ? (await Array.fromAsync(peer.stream(path, requestStream, options)))[0]!
           : await peer.unary(path, request, options);
       assert.deepEqual(normalize(path, ours), normalize(path, response), `${n} ${path} ${step}`);
       callCounts.set(path, (callCounts.get(path) ?? 0) + 1);

@@ -1,4 +1,7 @@
-/** `Query`, `QuerySample` and `Tail` in the form that Loki's queriers expect of an ingester. */
+/**
+ * Implements the ingester's `Query`, `QuerySample` and `Tail` gRPC methods, with the message
+ * formats and batching that Loki's queriers expect.
+ */
 
 import { getCallTenant, isOurQuerier } from "../../../cluster/rpc/call-metadata.ts";
 import {
@@ -32,6 +35,7 @@ import { type IngesterQueryDeps, requestScope } from "./scope.ts";
 const BATCH_ENTRIES = 128;
 const BATCH_SAMPLES = 512;
 
+/** Handles `Query`: streams the matching log lines in batches. */
 export async function* serveLines(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServerCallContext,
@@ -57,12 +61,13 @@ export async function* serveLines(
   if (count < limit) yield flush();
 }
 
+/** Handles `QuerySample`: streams the samples of a metric query in batches. */
 export async function* serveSamples(
   request: MessageOf<typeof SAMPLE_QUERY_REQUEST>,
   call: ServerCallContext,
   deps: IngesterQueryDeps,
 ) {
-  const aggregation = rangeAggregation(parseQuery(request.selector));
+  const aggregation = extractRangeAggregation(parseQuery(request.selector));
   const { start: from = 0n, end: through = 0n } = request;
   const { context, batchStats } = startQuery(request, call, deps);
   // All ingesters of a cluster must hash alike, or queriers count each line twice.
@@ -71,10 +76,10 @@ export async function* serveSamples(
   const batch: (Labelled & { timestamp: bigint; value: number; hash: bigint })[] = [];
   const flush = () => ({
     stats: batchStats(0),
-    series: byStream(batch.splice(0)).map((it) => ({
-      ...it,
-      streamHash: it.hash,
-      samples: it.rows,
+    series: groupByStream(batch.splice(0)).map((group) => ({
+      ...group,
+      streamHash: group.hash,
+      samples: group.rows,
     })),
   });
   for await (const sample of orderedSamples(aggregation, { from, through }, context)) {
@@ -86,7 +91,10 @@ export async function* serveSamples(
   yield flush();
 }
 
-/** One message per stream and push. The querier reads the past separately. */
+/**
+ * Handles `Tail`: sends one message per stream for each new push. The querier fetches earlier lines
+ * separately.
+ */
 export async function* serveTail(
   query: string,
   call: ServerCallContext,
@@ -147,8 +155,11 @@ function startQuery(request: ScopedRequest, call: ServerCallContext, deps: Inges
 
 type Labelled = Pick<OrderedLine, "stream" | "labels">;
 
-/** Queriers deduplicate by the stream's hash, and stages may give two streams the same labels. */
-function byStream<T extends Labelled>(all: readonly T[]) {
+/**
+ * Groups rows by both source stream and result labels. Pipeline stages can give two streams the
+ * same labels, but queriers deduplicate by the source stream's hash.
+ */
+function groupByStream<T extends Labelled>(all: readonly T[]) {
   const groups = groupBy(all, ({ stream, labels }) => `${stream.fingerprint} ${labels.key}`);
   return Array.from(groups.values(), (rows) => {
     return { labels: rows[0]!.labels.key, hash: rows[0]!.stream.fingerprint, rows };
@@ -158,13 +169,17 @@ function byStream<T extends Labelled>(all: readonly T[]) {
 function toStreams(lines: readonly OrderedLine[]) {
   const entry = ({ time, line, labels: { metadata, parsed } }: OrderedLine) =>
     entryMessage({ time, line, metadata, parsed });
-  return byStream(lines).map((group) => ({ ...group, entries: group.rows.map(entry) }));
+  return groupByStream(lines).map((group) => ({ ...group, entries: group.rows.map(entry) }));
 }
 
-/** With the grouping of an enclosing sum pushed down, where that changes nothing. */
-function rangeAggregation(expr: Expr): RangeAggregation {
+/**
+ * Returns the range aggregation inside `expr`. The grouping of an enclosing sum is pushed down into
+ * it if that does not change the result.
+ */
+function extractRangeAggregation(expr: Expr): RangeAggregation {
   if (expr.kind === "range") return expr;
-  if (expr.kind === "vector-aggregation") return pushGrouping(expr) ?? rangeAggregation(expr.inner);
+  if (expr.kind === "vector-aggregation")
+    return pushGrouping(expr) ?? extractRangeAggregation(expr.inner);
   throw new BadRequest("only a range aggregation, or an aggregation of one, has samples");
 }
 

@@ -24,7 +24,8 @@ export function serveIngesterMetadata(
   ingester: Ingester,
   { source, store, schema, uploaded }: IngesterQueryDeps,
 ): RpcHandlers {
-  // Loki's queriers see a new index file minutes later, and expect its content from the ingester until then.
+  // Loki's queriers notice a new index file only minutes after its upload. Until then, they expect
+  // the ingester to report the uploaded chunks.
   const withUploaded = (select: Select) =>
     sumVolumes([exactVolume(ingester, select), uploaded?.volumes(select) ?? []]);
   return {

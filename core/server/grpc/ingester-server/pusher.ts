@@ -1,4 +1,4 @@
-/** The gRPC handler for `Pusher/Push`. */
+/** The gRPC handler for `Pusher/Push`, through which distributors send log lines to an ingester. */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { PUSHER } from "../../../cluster/rpc/methods.ts";
@@ -10,16 +10,19 @@ import type { RpcHandlers } from "../../../ports/rpc.ts";
 
 const EMPTY_RESPONSE = new Uint8Array(0);
 
-/** Rows are views of the message, which avoids an intermediate copy. */
+/**
+ * Returns the push handler. The decoded rows point into the request's bytes, which avoids copying
+ * the lines.
+ */
 export function servePusher(pusher: Pusher, path = PUSHER.push.path): RpcHandlers {
-  const labels = new LabelCache();
+  const labelCache = new LabelCache();
   return {
     [path]: {
       unary: async (bytes, call) => {
         try {
           const streams = decodeProto(bytes).map(({ labelText, rows }) => {
-            const set = labels.get(labelText);
-            return { labels: set.labels, labelText: set.text, rows };
+            const labelSet = labelCache.get(labelText);
+            return { labels: labelSet.labels, labelText: labelSet.text, rows };
           });
           await pusher.push(getCallTenant(call), streams);
           return EMPTY_RESPONSE;
