@@ -7,13 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-// A zip that comes through a pipe has its directory at the end: fflate reads members as they come, and has no dependencies.
+// A zip file's directory is at its end, which is too late when reading from a pipe. fflate extracts
+// members as they arrive, and has no dependencies.
 import { Unzip, UnzipInflate } from "fflate";
-// Long names, pax headers and sparse files of all tars there are.
+// A library parses tar because of its many extensions, such as long names and pax headers.
 import tar from "tar-stream";
 
 export interface Member {
-  /** As the archive has it: `var/log/app.log`. */
+  /** The path inside the archive, such as `var/log/app.log`. */
   readonly name: string;
   /** The path of the extracted file. */
   readonly path: string;
@@ -21,7 +22,10 @@ export interface Member {
   readonly modifiedMs: number;
 }
 
-/** Folders, links and empty files are no logs. */
+/**
+ * Extracts the files of an archive. Directories are skipped, as are links and empty files in a tar
+ * archive.
+ */
 export async function extractArchive(source: Readable, kind: "tar" | "zip"): Promise<Member[]> {
   return kind === "tar" ? await extractTar(source) : await extractZip(source);
 }

@@ -11,12 +11,16 @@ export function fileStream(path: string, offset = 0): ByteStream {
   return descriptorStream(openSync(path, "r"), { offset, isOwn: true });
 }
 
+/**
+ * Like `fileStream`, for an open file descriptor. With `isOwn`, closing the stream also closes the
+ * descriptor.
+ */
 export function descriptorStream(
   file: number,
   { offset = 0, isOwn = false }: { offset?: number; isOwn?: boolean } = {},
 ): ByteStream {
   const { size } = fstatSync(file);
-  // Files of /proc have no size, and an end all the same.
+  // Files in /proc report a size of 0 despite having content, so such files are read until EOF.
   const end = size === 0 ? Number.POSITIVE_INFINITY : size;
   let at = offset;
   let isOpen = true;

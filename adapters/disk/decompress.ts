@@ -1,4 +1,4 @@
-/** Decompresses text as it is read. */
+/** Streaming decompression of gzip, zstd, bzip2 and xz log files. */
 
 import { spawn } from "node:child_process";
 import { PassThrough, type Readable } from "node:stream";
@@ -7,26 +7,26 @@ import type { ContainerFormat } from "./detect-format.ts";
 
 const PIECE_BYTES = 1 << 18;
 
-/** Archives are handled by archive.ts. */
+/** Returns a stream of the decompressed bytes. For zip and tar, see archive.ts. */
 export function decompressStream(
   source: Readable,
   format: Exclude<ContainerFormat, "zip" | "tar">,
 ): Readable {
   switch (format) {
     case "gzip":
-      return piped(source, zlib.createGunzip({ chunkSize: PIECE_BYTES }));
+      return pipeThrough(source, zlib.createGunzip({ chunkSize: PIECE_BYTES }));
     case "zstd":
-      // Node before 22.15.
+      // Node has no built-in zstd before version 22.15.
       if (typeof zlib.createZstdDecompress !== "function")
         return decompressWithTool(source, format);
-      return piped(source, zlib.createZstdDecompress({ chunkSize: PIECE_BYTES }));
+      return pipeThrough(source, zlib.createZstdDecompress({ chunkSize: PIECE_BYTES }));
     case "bzip2":
     case "xz":
       return decompressWithTool(source, format);
   }
 }
 
-function piped(source: Readable, target: NodeJS.ReadWriteStream & Readable): Readable {
+function pipeThrough(source: Readable, target: NodeJS.ReadWriteStream & Readable): Readable {
   source.on("error", (error) => target.destroy(error));
   target.on("close", () => source.destroy());
   return source.pipe(target as unknown as PassThrough);
@@ -43,7 +43,8 @@ function decompressWithTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Re
   child.stderr.on("data", (piece: Buffer) => {
     stderr = (stderr + piece.toString()).slice(0, 1000);
   });
-  // A tool that has seen enough closes its end.
+  // The tool may close its stdin early. Write errors are ignored, because the exit code reports any
+  // failure.
   child.stdin.on("error", () => {});
   source.on("error", (error) => output.destroy(error));
   source.pipe(child.stdin);

@@ -5,30 +5,30 @@
 import { tryStat } from "./file-identity.ts";
 
 export class DirectoryWatcher {
-  #changed = new Map<string, number>();
+  #mtimeByFolder = new Map<string, number>();
 
   /** Replaces the set of watched directories. */
   watch(folders: Iterable<string>): void {
-    this.#changed = new Map([...folders].map((folder) => [folder, changedMs(folder)]));
+    this.#mtimeByFolder = new Map([...folders].map((folder) => [folder, readMtimeMs(folder)]));
   }
 
   get count(): number {
-    return this.#changed.size;
+    return this.#mtimeByFolder.size;
   }
 
-  /** True once for each change. */
+  /** Returns true if any watched directory has changed since the previous poll. */
   poll(): boolean {
     let hasChanged = false;
-    for (const [folder, before] of this.#changed) {
-      const now = changedMs(folder);
+    for (const [folder, before] of this.#mtimeByFolder) {
+      const now = readMtimeMs(folder);
       if (now === before) continue;
-      this.#changed.set(folder, now);
+      this.#mtimeByFolder.set(folder, now);
       hasChanged = true;
     }
     return hasChanged;
   }
 }
 
-function changedMs(folder: string): number {
+function readMtimeMs(folder: string): number {
   return tryStat(folder)?.mtimeMs ?? 0;
 }

@@ -25,14 +25,14 @@ import type { WalFile } from "../../core/ports/wal-disk.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { Random } from "../../core/sim/random.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
-import { DiskLogDisk } from "./log-disk.ts";
+import { LocalWalDisk } from "./log-disk.ts";
 import { DiskObjectStore } from "./object-store.ts";
 
 const SIZE = 2 << 20;
 const START = 1_700_000_000_000_000_000n;
 const random = new Random(11);
 
-/** Where two MiB are mounted; or why that is not allowed here. */
+/** The mount point of a 2 MiB tmpfs, or the reason why mounting failed. */
 const mounted = mount();
 const options = mounted.root === undefined ? { skip: mounted.reason } : {};
 
@@ -49,12 +49,12 @@ function mount(): { root?: string; reason: string } {
 
 after(() => {
   if (mounted.root === undefined) return;
-  // Logs of processes that "crashed" are still open.
+  // Unmount lazily, because WAL files may still be open after a simulated crash.
   execFileSync("umount", ["-l", mounted.root]);
   rmSync(mounted.root, { recursive: true });
 });
 
-/** An empty folder on the small disk, and what fills the rest of it. */
+/** An empty data directory on the tmpfs, plus a ballast file that uses up free space on demand. */
 class SmallDisk {
   readonly folder: string;
   readonly #ballast: string;
@@ -67,7 +67,7 @@ class SmallDisk {
     mkdirSync(this.folder);
   }
 
-  get left(): number {
+  get freeBytes(): number {
     const { bavail, bsize } = statfsSync(this.folder);
     return Number(bavail) * Number(bsize);
   }
@@ -75,7 +75,7 @@ class SmallDisk {
   /** Fills the disk until `left` bytes remain. */
   fill(left = 0): void {
     rmSync(this.#ballast, { force: true });
-    writeFileSync(this.#ballast, new Uint8Array(this.left - left));
+    writeFileSync(this.#ballast, new Uint8Array(this.freeBytes - left));
   }
 
   free(): void {
@@ -111,7 +111,7 @@ test(
       assert.deepEqual(await store.get("chunks/a"), old);
       assert.equal(await store.get("chunks/b"), undefined);
       assert.deepEqual(disk.files(), ["a"]);
-      assert.equal(disk.left, left - (left % 4096));
+      assert.equal(disk.freeBytes, left - (left % 4096));
     }
     disk.free();
     assert.equal(await store.put("chunks/b", random.bytes(200_000)), true);
@@ -153,9 +153,9 @@ const limits = {
 };
 
 /** An ingester with its WAL and its bucket on the small disk. */
-class Process {
+class IngesterProcess {
   readonly ingester: Ingester;
-  readonly life: IngesterLifecycle;
+  readonly lifecycle: IngesterLifecycle;
   readonly acknowledged: string[];
   readonly #clock = new SimClock(START);
   readonly #open: WalFile[] = [];
@@ -175,20 +175,20 @@ class Process {
     this.acknowledged = acknowledged;
     const settings = { ...DEFAULT_INGESTER, chunkTargetSize: 1 << 30 };
     this.ingester = new Ingester({ ...deps, settings, schema: SCHEMA, meter: NOOP_METER });
-    const wal = new DiskLogDisk(join(disk.folder, "wal"));
+    const wal = new LocalWalDisk(join(disk.folder, "wal"));
     const { append } = wal;
     wal.append = async (path) => {
       const file = await append.call(wal, path);
       this.#open.push(file);
-      // What was on its way when the process died is closed as well.
+      // Also close a file that was still being opened at the time of the crash.
       if (this.#isDead) await file.close();
       return file;
     };
-    this.life = new IngesterLifecycle(this.ingester, bucket, wal);
+    this.lifecycle = new IngesterLifecycle(this.ingester, bucket, wal);
   }
 
   /** Simulates a crash by only closing the open files. */
-  async die(): Promise<void> {
+  async crash(): Promise<void> {
     this.#isDead = true;
     for (const file of this.#open) await file.close().catch(() => {});
   }
@@ -207,8 +207,8 @@ class Process {
     this.acknowledged.push(line);
   }
 
-  /** Pushes until the disk refuses; gives the next number. */
-  async pushAll(from: number): Promise<number> {
+  /** Pushes numbered lines until the disk is full, and returns the next unused number. */
+  async pushUntilFull(from: number): Promise<number> {
     for (let number = from; ; number++) {
       try {
         await this.push(number);
@@ -220,7 +220,7 @@ class Process {
     }
   }
 
-  /** Every line in memory. */
+  /** Returns all lines that the ingester holds in memory. */
   async lines(): Promise<Set<string>> {
     const found = new Set<string>();
     const source = new IngesterSource(this.ingester);
@@ -247,18 +247,18 @@ class Process {
 
 test("a full WAL disk rejects pushes and loses no acknowledged line", options, async () => {
   const disk = new SmallDisk();
-  const first = new Process(disk);
-  await first.life.start();
+  const first = new IngesterProcess(disk);
+  await first.lifecycle.start();
   disk.fill(500_000);
-  let next = await first.pushAll(0);
+  let next = await first.pushUntilFull(0);
   assert.ok(next > 10);
   await assert.rejects(first.push(next++), isFull);
   // After a crash, the next process starts on the full disk and serves reads.
-  await first.die();
+  await first.crash();
   disk.fill();
-  const second = new Process(disk, first.acknowledged);
-  await second.life.start();
-  assert.equal(second.life.phase.name, "running");
+  const second = new IngesterProcess(disk, first.acknowledged);
+  await second.lifecycle.start();
+  assert.equal(second.lifecycle.phase.name, "running");
   await second.assertNoLoss();
   await assert.rejects(second.push(next++), isFull);
   await second.assertNoLoss();
@@ -266,11 +266,11 @@ test("a full WAL disk rejects pushes and loses no acknowledged line", options, a
   disk.free();
   await second.push(next++);
   await second.push(next++);
-  await second.die();
-  const third = new Process(disk, second.acknowledged);
-  await third.life.start();
+  await second.crash();
+  const third = new IngesterProcess(disk, second.acknowledged);
+  await third.lifecycle.start();
   await third.assertNoLoss();
-  await third.life.stop({ flush: false });
+  await third.lifecycle.stop({ flush: false });
 });
 
 test(
@@ -278,19 +278,19 @@ test(
   options,
   async () => {
     const disk = new SmallDisk();
-    const process = new Process(disk);
-    await process.life.start();
+    const process = new IngesterProcess(disk);
+    await process.lifecycle.start();
     for (let number = 0; number < 20; number++) await process.push(number);
     disk.fill();
-    await assert.rejects(process.life.flusher.sweep({ force: true }), isFull);
+    await assert.rejects(process.lifecycle.flusher.sweep({ force: true }), isFull);
     await process.assertNoLoss();
     assert.deepEqual(
       disk.files().filter((name) => name.endsWith(".partial")),
       [],
     );
     disk.free();
-    await process.life.flusher.sweep({ force: true });
+    await process.lifecycle.flusher.sweep({ force: true });
     assert.ok(disk.files().some((name) => name.endsWith(".tsdb.gz")));
-    await process.life.stop({ flush: true });
+    await process.lifecycle.stop({ flush: true });
   },
 );

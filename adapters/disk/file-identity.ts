@@ -1,19 +1,25 @@
 /**
- * Identifies a file across renames and copies: `device:inode:trail:birth:head:copied[:finished]`.
+ * File fingerprints, which let the agent recognise a log file after it was renamed or copied. A
+ * fingerprint is saved with the read offset, in the format
+ * `device:inode:trail:birth:head:copied[:finished]`.
  */
 import { type Stats, statSync } from "node:fs";
 
 export interface FileFingerprint {
-  /** `device:inode` */
+  /** The file's device and inode numbers, formatted as `device:inode`. */
   readonly identity: string;
-  /** CRC-32C of the last bytes before the offset, and of the first. */
+  /** The CRC-32C of the bytes just before the read offset. */
   readonly trail: number;
+  /** The CRC-32C of the first bytes of the file. */
   readonly head: number;
-  /** Unix milliseconds with a fraction; 0 where the file system does not keep them. */
+  /**
+   * The file's creation time in fractional Unix milliseconds, or 0 if the file system does not
+   * record it.
+   */
   readonly bornMs: number;
   /** Creation time of the last copy made before truncation; 0 if unknown. */
   readonly copiedMs: number;
-  /** The file has lost its name, and this position need not be searched for. */
+  /** True if the file is no longer at its path and the agent need not look for it elsewhere. */
   readonly isFinished?: boolean;
 }
 
@@ -46,7 +52,10 @@ export function formatFileId({ dev, ino }: Pick<Stats, "dev" | "ino">): string {
   return `${dev}:${ino}`;
 }
 
-/** Inodes are used again, and devices may have other numbers after a boot. */
+/**
+ * Whether `stat` describes the fingerprinted file. Creation times are compared where available,
+ * because inodes are reused and device numbers can change after a reboot.
+ */
 export function matchesFileId(
   { identity, bornMs }: Pick<FileFingerprint, "identity" | "bornMs">,
   stat: Stats,

@@ -43,7 +43,10 @@ export async function syncNewFolders(folder: string, first: string | undefined):
   }
 }
 
-/** The bytes of a range of a file, or what there is of it; by default the whole file. */
+/**
+ * Reads a byte range of a file, by default the whole file. The result is shorter if the file ends
+ * early. With `shared`, the result is backed by a SharedArrayBuffer.
+ */
 export async function readRange(
   path: string,
   offset = 0,
@@ -51,12 +54,14 @@ export async function readRange(
   shared = false,
 ): Promise<Uint8Array> {
   if (offset === 0 && size === Number.POSITIVE_INFINITY && !shared) {
-    // One round trip to the I/O threads instead of four.
+    // readFile needs one round trip to the I/O threads, whereas open, stat, read and close need
+    // four.
     const { buffer, byteOffset, length } = await readFile(path);
     return new Uint8Array(buffer, byteOffset, length);
   }
   if ("Bun" in globalThis && !shared && size > 0 && size <= SMALL_RANGE_BYTES) {
-    // One round trip as well: a query reads dozens of small ranges of index segments.
+    // Bun.file also needs only one round trip. This matters because a query reads dozens of small
+    // ranges of index segments.
     const range = Bun.file(path).slice(offset, offset + size);
     return await range.bytes();
   }

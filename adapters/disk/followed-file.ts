@@ -17,7 +17,10 @@ export interface FollowedFile {
   readonly coming: LogFile;
 }
 
-/** Throws when there is no such file. */
+/**
+ * Opens a file for following, split into its existing and future lines. Throws if the file does not
+ * exist.
+ */
 export function followedFile(path: string, signal: AbortSignal): FollowedFile {
   const { mtimeMs: modifiedMs } = statSync(path);
   const file = openSync(path, "r");
@@ -26,9 +29,9 @@ export function followedFile(path: string, signal: AbortSignal): FollowedFile {
     let at = 0;
     const read = (into: Uint8Array) => {
       const size = Math.min(into.length, end - at);
-      const got = size <= 0 ? 0 : readSync(file, into, 0, size, at);
-      at += got;
-      return got;
+      const bytesRead = size <= 0 ? 0 : readSync(file, into, 0, size, at);
+      at += bytesRead;
+      return bytesRead;
     };
     return { read, close: () => {} };
   };
@@ -55,7 +58,7 @@ class FollowStream implements ByteStream {
   readonly #path: string;
   readonly #signal: AbortSignal;
   #file: number;
-  #at: number;
+  #offset: number;
 
   constructor(
     path: string,
@@ -64,13 +67,13 @@ class FollowStream implements ByteStream {
     this.#path = path;
     this.#signal = signal;
     this.#file = file;
-    this.#at = at;
+    this.#offset = at;
   }
 
   async read(into: Uint8Array): Promise<number> {
     while (!this.#signal.aborted) {
-      const size = readSync(this.#file, into, 0, into.length, this.#at);
-      this.#at += size;
+      const size = readSync(this.#file, into, 0, into.length, this.#offset);
+      this.#offset += size;
       if (size > 0) return size;
       if (!this.#handleRotation()) await this.#wait();
     }
@@ -84,16 +87,16 @@ class FollowStream implements ByteStream {
   /** Returns true if the file was replaced or truncated. */
   #handleRotation(): boolean {
     const opened = fstatSync(this.#file);
-    if (opened.size < this.#at) {
-      this.#at = 0;
+    if (opened.size < this.#offset) {
+      this.#offset = 0;
       return true;
     }
     const atPath = statSync(this.#path, { throwIfNoEntry: false });
-    if (atPath === undefined || isSame(atPath, opened)) return false;
+    if (atPath === undefined || isSameFile(atPath, opened)) return false;
     const next = openSync(this.#path, "r");
     closeSync(this.#file);
     this.#file = next;
-    this.#at = 0;
+    this.#offset = 0;
     return true;
   }
 
@@ -110,6 +113,6 @@ class FollowStream implements ByteStream {
   }
 }
 
-function isSame(a: Stats, b: Stats): boolean {
+function isSameFile(a: Stats, b: Stats): boolean {
   return a.ino === b.ino && a.dev === b.dev;
 }

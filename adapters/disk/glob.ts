@@ -5,33 +5,34 @@
 import { type Dirent, readdirSync } from "node:fs";
 import { tryStat } from "./file-identity.ts";
 
-const MAGIC = /[*?[{]/;
+const GLOB_CHARS = /[*?[{]/;
 /** The maximum depth of `**`. */
 const DEPTH_MAX = 64;
 
+/** One scan of the file system. Listings are cached, so a new scan is needed to see changes. */
 export class GlobScan {
-  readonly #listed = new Map<string, readonly Dirent[]>();
+  readonly #listingCache = new Map<string, readonly Dirent[]>();
   readonly #includesPipes: boolean;
 
   constructor({ includesPipes = false } = {}) {
     this.#includesPipes = includesPipes;
   }
 
-  /** Folders that were looked into. */
+  /** The directories that this scan has listed. */
   get folders(): Iterable<string> {
-    return this.#listed.keys();
+    return this.#listingCache.keys();
   }
 
   /** Returns distinct file paths. A pattern that names an existing file is taken literally. */
   matching(pattern: string): string[] {
     if (pattern === "") return [];
-    if (!MAGIC.test(pattern) || this.#isFile(pattern)) {
+    if (!GLOB_CHARS.test(pattern) || this.#isFile(pattern)) {
       this.#list(pattern.slice(0, pattern.lastIndexOf("/") + 1) || ".");
       return this.#isFile(pattern) ? [pattern] : [];
     }
     const found = new Set<string>();
-    for (const plain of expandBraces(pattern)) {
-      const parts = plain.split("/");
+    for (const expanded of expandBraces(pattern)) {
+      const parts = expanded.split("/");
       this.#walk(parts[0] === "" ? "/" : ".", parts[0] === "" ? parts.slice(1) : parts, found, 0);
     }
     return [...found];
@@ -45,12 +46,12 @@ export class GlobScan {
       this.#walk(folder, isLast ? ["*"] : rest, found, depth);
       if (depth >= DEPTH_MAX) return;
       for (const item of this.#list(folder)) {
-        // Links may lead in circles.
+        // Symbolic links are not followed, because they may form cycles.
         if (item.isDirectory()) this.#walk(joinPath(folder, item.name), parts, found, depth + 1);
       }
       return;
     }
-    if (!MAGIC.test(part)) {
+    if (!GLOB_CHARS.test(part)) {
       const path = joinPath(folder, part);
       if (!isLast) this.#walk(path, rest, found, depth);
       else if (this.#isFile(path)) found.add(path);
@@ -72,7 +73,7 @@ export class GlobScan {
   }
 
   #list(folder: string): readonly Dirent[] {
-    let items = this.#listed.get(folder);
+    let items = this.#listingCache.get(folder);
     if (items === undefined) {
       try {
         items = readdirSync(folder, { withFileTypes: true });
@@ -80,7 +81,7 @@ export class GlobScan {
         // The directory may be inaccessible or not exist yet.
         items = [];
       }
-      this.#listed.set(folder, items);
+      this.#listingCache.set(folder, items);
     }
     return items;
   }
@@ -101,27 +102,27 @@ export function matchesPattern(pattern: string, path: string): boolean {
   };
   return (
     pattern === path ||
-    expandBraces(pattern).some((plain) => matches(plain.split("/"), path.split("/")))
+    expandBraces(pattern).some((expanded) => matches(expanded.split("/"), path.split("/")))
   );
 }
 
-/** `a{b,c}d` → `abd`, `acd`. */
+/** Expands brace alternatives: `a{b,c}d` becomes `abd` and `acd`. */
 function expandBraces(pattern: string): string[] {
   const open = pattern.indexOf("{");
   if (open < 0) return [pattern];
   let depth = 0;
-  const cuts = [open];
+  const separators = [open];
   for (let at = open; at < pattern.length; at++) {
     if (pattern[at] === "{") depth++;
-    else if (pattern[at] === "," && depth === 1) cuts.push(at);
+    else if (pattern[at] === "," && depth === 1) separators.push(at);
     else if (pattern[at] === "}" && --depth === 0) {
-      cuts.push(at);
+      separators.push(at);
       const before = pattern.slice(0, open);
       const after = pattern.slice(at + 1);
-      return cuts
+      return separators
         .slice(1)
         .flatMap((cut, index) =>
-          expandBraces(before + pattern.slice(cuts[index]! + 1, cut) + after),
+          expandBraces(before + pattern.slice(separators[index]! + 1, cut) + after),
         );
     }
   }
@@ -134,7 +135,7 @@ const REGEX_CACHE_MAX = 10_000;
 function compileSegment(part: string): RegExp {
   let test = REGEX_CACHE.get(part);
   if (test === undefined) {
-    // Stars side by side mean one, and would make the search slow.
+    // Collapse consecutive stars. They match the same names as one star, but cause backtracking.
     const source = part.replace(/\*+/g, "*").replace(/\\?[\s\S]/g, translateChar);
     const classes = source.replace(/\\\[(!|\\\^)?((?:[^\\\]]|\\[^\]])+)\\\]/g, formatCharClass);
     test = new RegExp(`^${classes}$`, "su");

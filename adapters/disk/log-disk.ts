@@ -1,6 +1,6 @@
 /**
- * The disk under a WAL: files in a local folder. A file or a name that was synced survives a loss of
- * power; the folder is synced whenever a name in it is made or changed.
+ * Stores the files of the write-ahead log (WAL) in a local directory. The directory is synced
+ * whenever a file is created or renamed, so that the change survives a power loss.
  */
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -8,7 +8,7 @@ import { assert } from "../../core/model/errors.ts";
 import type { WalDisk, WalFile } from "../../core/ports/wal-disk.ts";
 import { readRange, syncFolder, syncNewFolders, undefinedOn, wrapDiskErrors } from "./files.ts";
 
-export class DiskLogDisk implements WalDisk {
+export class LocalWalDisk implements WalDisk {
   readonly #root: string;
 
   constructor(root: string) {
@@ -21,13 +21,13 @@ export class DiskLogDisk implements WalDisk {
   }
 
   async size(path: string): Promise<number> {
-    const full = this.#path(path);
-    return (await wrapDiskErrors(full, undefinedOn(["ENOENT"], stat(full))))?.size ?? 0;
+    const fullPath = this.#path(path);
+    return (await wrapDiskErrors(fullPath, undefinedOn(["ENOENT"], stat(fullPath))))?.size ?? 0;
   }
 
   async read(path: string, offset: number, size: number): Promise<Uint8Array> {
-    const full = this.#path(path);
-    return wrapDiskErrors(full, readRange(full, offset, size));
+    const fullPath = this.#path(path);
+    return wrapDiskErrors(fullPath, readRange(fullPath, offset, size));
   }
 
   async space(): Promise<{ total: number; free: number }> {
@@ -36,8 +36,8 @@ export class DiskLogDisk implements WalDisk {
   }
 
   async append(path: string): Promise<WalFile> {
-    const full = this.#path(path);
-    return wrapDiskErrors(full, openToAppend(full));
+    const fullPath = this.#path(path);
+    return wrapDiskErrors(fullPath, openToAppend(fullPath));
   }
 
   async rename(source: string, target: string): Promise<void> {
@@ -49,8 +49,8 @@ export class DiskLogDisk implements WalDisk {
   }
 
   async remove(path: string): Promise<void> {
-    const full = this.#path(path);
-    await wrapDiskErrors(full, rm(full, { recursive: true, force: true }));
+    const fullPath = this.#path(path);
+    await wrapDiskErrors(fullPath, rm(fullPath, { recursive: true, force: true }));
   }
 
   #path(path: string): string {
@@ -64,19 +64,19 @@ export class DiskLogDisk implements WalDisk {
 
 async function openToAppend(path: string): Promise<WalFile> {
   const folder = dirname(path);
-  const made = await mkdir(folder, { recursive: true });
+  const firstCreatedDir = await mkdir(folder, { recursive: true });
   const file = await open(path, "a");
   try {
     await syncFolder(folder);
-    await syncNewFolders(folder, made);
+    await syncNewFolders(folder, firstCreatedDir);
   } catch (error) {
     await file.close();
     throw error;
   }
-  return logFile(path, file);
+  return toWalFile(path, file);
 }
 
-function logFile(path: string, file: FileHandle): WalFile {
+function toWalFile(path: string, file: FileHandle): WalFile {
   return {
     write: (bytes) => wrapDiskErrors(path, writeAll(file, bytes)),
     // datasync persists the file size, and skips only the timestamps.
@@ -85,7 +85,7 @@ function logFile(path: string, file: FileHandle): WalFile {
   };
 }
 
-/** A write may take fewer bytes than it was given. */
+/** Writes all bytes, continuing after partial writes. */
 async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   let at = 0;
   while (at < bytes.length) {

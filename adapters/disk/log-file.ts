@@ -15,10 +15,13 @@ import type { LogFile } from "../../core/ports/log-file.ts";
 import { descriptorStream, fileStream, NodeByteStream } from "./byte-streams.ts";
 import { detectContainerFormat, HEAD_BYTES } from "./detect-format.ts";
 
-/** The logs at a path: one, or those of an archive. Throws when it cannot be read. */
+/**
+ * Returns the log file at a path or, for an archive, every file in it. Throws if the path cannot be
+ * read.
+ */
 export async function logFilesAt(path: string, name = path): Promise<LogFile[]> {
   const stat = statSync(path);
-  // Such as `<(kubectl logs web-1)`.
+  // The path may be a pipe, for example from the shell's `<(kubectl logs web-1)`.
   if (stat.isFIFO() || stat.isCharacterDevice())
     return await openStream(createReadStream(path), name);
   const { size, mtimeMs: modifiedMs } = stat;
@@ -26,27 +29,30 @@ export async function logFilesAt(path: string, name = path): Promise<LogFile[]> 
   if (format === undefined) {
     const openAt = async (offset: number) => fileStream(path, offset);
     const open = () => openAt(0);
-    // Files of /proc have no size.
+    // Files in /proc report a size of 0, so random access is not offered for that size.
     return [{ name, modifiedMs, size, open, openAt: size === 0 ? undefined : openAt }];
   }
   const source = () => createReadStream(path, { highWaterMark: PIECE_BYTES });
   if (format === "zip" || format === "tar") return await openArchive(name, source(), format);
   const { decompressStream } = await import("./decompress.ts");
-  const begin = await peek(decompressStream(source(), format));
-  if (detectContainerFormat(begin.head) === "tar")
-    return await openArchive(name, begin.rest(), "tar");
-  begin.rest().destroy();
+  const peeked = await peek(decompressStream(source(), format));
+  if (detectContainerFormat(peeked.head) === "tar")
+    return await openArchive(name, peeked.rest(), "tar");
+  peeked.rest().destroy();
   const open = async () => new NodeByteStream(decompressStream(source(), format));
   return [{ name, modifiedMs, size, open }];
 }
 
-/** What is piped in. Only a file that the shell has opened can be read twice. */
+/**
+ * Opens standard input. It can be read more than once only if it is redirected from an uncompressed
+ * file or holds an archive.
+ */
 export async function standardInput(): Promise<LogFile[]> {
   const name = "standard input";
   const stat = fstatSync(0);
   if (stat.isFile()) {
     const { size, mtimeMs: modifiedMs } = stat;
-    const start = offsetOfInput();
+    const start = readStdinOffset();
     const head = new Uint8Array(HEAD_BYTES);
     readSync(0, head, 0, HEAD_BYTES, start);
     const openAt = async (offset: number) => descriptorStream(0, { offset });
@@ -83,7 +89,7 @@ export async function spoolToTempFile(
   return { name, modifiedMs, size: statSync(path).size, open: () => openAt(0), openAt };
 }
 
-/** A log in memory. */
+/** Returns a log file with the same name and modification time whose content is `bytes`. */
 export function createMemoryFile({ name, modifiedMs }: LogFile, bytes: Uint8Array): LogFile {
   const open = async () => new NodeByteStream(Readable.from([bytes]));
   return { name, modifiedMs, size: bytes.length, open };
@@ -115,8 +121,11 @@ function readHead(path: string): Uint8Array {
   }
 }
 
-/** Where a shell that has read the first lines left the file: `{ read header; lokits …; } < file`. */
-function offsetOfInput(): number {
+/**
+ * Returns the current file offset of stdin. It is not 0 if the shell has already consumed lines, as
+ * in `{ read header; lokits …; } < file`.
+ */
+function readStdinOffset(): number {
   try {
     return Number(/^pos:\s*(\d+)/m.exec(readFileSync("/proc/self/fdinfo/0", "utf8"))?.[1] ?? 0);
   } catch {
@@ -125,7 +134,10 @@ function offsetOfInput(): number {
   }
 }
 
-/** The first bytes of a stream, and the stream from its start. */
+/**
+ * Reads the first bytes of a stream into `head`. `rest()` returns the whole stream, including those
+ * bytes.
+ */
 async function peek(source: Readable): Promise<{ head: Uint8Array; rest: () => Readable }> {
   const pieces: Uint8Array[] = [];
   const iterator = source[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;

@@ -1,3 +1,4 @@
+/** Tests the object store that is backed by a local directory. */
 import assert from "node:assert/strict";
 import { renameSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, utimes, writeFile } from "node:fs/promises";
@@ -8,21 +9,21 @@ import { Bug, Unavailable } from "../../core/model/errors.ts";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import { DiskObjectStore } from "./object-store.ts";
 
-const folder = () => mkdtemp(join(tmpdir(), "lokits-store-"));
+const createTempDir = () => mkdtemp(join(tmpdir(), "lokits-store-"));
 
-objectStoreContract("disk", async () => new DiskObjectStore(await folder()));
+objectStoreContract("disk", async () => new DiskObjectStore(await createTempDir()));
 
 const BYTES = new Uint8Array([1, 2, 3]);
 
-test("a store in a folder that is not there is empty, and made by the first put", async () => {
-  const store = new DiskObjectStore(join(await folder(), "not", "yet"));
+test("a missing root directory lists as empty and is created by the first put", async () => {
+  const store = new DiskObjectStore(join(await createTempDir(), "not", "yet"));
   assert.deepEqual(await store.folders(""), { folders: [], objects: [] });
   await store.put("a", BYTES);
   assert.deepEqual(await store.get("a"), BYTES);
 });
 
-test("keys that lead out of the store are refused by every method", async () => {
-  const store = new DiskObjectStore(await folder());
+test("every method rejects keys outside the root directory", async () => {
+  const store = new DiskObjectStore(await createTempDir());
   for (const key of ["../a", "a/../../b", "/etc/passwd", "a//b", "a/", "", ".", "a/./b", "a\0b"]) {
     await assert.rejects(store.get(key), Bug, `get ${key}`);
     await assert.rejects(store.put(key, BYTES), Bug, `put ${key}`);
@@ -33,7 +34,7 @@ test("keys that lead out of the store are refused by every method", async () => 
 });
 
 test("put() leaves no other file behind, whether it wrote or not", async () => {
-  const root = await folder();
+  const root = await createTempDir();
   const store = new DiskObjectStore(root);
   await store.put("a/key", BYTES);
   await store.put("a/key", BYTES);
@@ -45,7 +46,7 @@ test("put() leaves no other file behind, whether it wrote or not", async () => {
 });
 
 test("put() below an object is Unavailable and names the path", async () => {
-  const root = await folder();
+  const root = await createTempDir();
   const store = new DiskObjectStore(root);
   await store.put("a", BYTES);
   await assert.rejects(store.put("a/b", BYTES), (error: unknown) => {
@@ -55,8 +56,8 @@ test("put() below an object is Unavailable and names the path", async () => {
   });
 });
 
-test("listings leave partial writes out, and remove those of a crash long ago", async () => {
-  const root = await folder();
+test("listings skip temporary files and delete stale ones", async () => {
+  const root = await createTempDir();
   const store = new DiskObjectStore(root);
   await mkdir(join(root, "a"));
   await writeFile(join(root, "a", ".new.partial"), "x");
@@ -69,7 +70,7 @@ test("listings leave partial writes out, and remove those of a crash long ago", 
 });
 
 test("delete() removes folders that it leaves empty, never the root", async () => {
-  const root = await folder();
+  const root = await createTempDir();
   const store = new DiskObjectStore(root);
   await store.put("a/b/c/d", BYTES);
   await store.put("a/e", BYTES);
@@ -80,7 +81,7 @@ test("delete() removes folders that it leaves empty, never the root", async () =
 });
 
 test("folders() lists a file or its replacement when it is replaced during the listing", async () => {
-  const root = await folder();
+  const root = await createTempDir();
   const store = new DiskObjectStore(root);
   await store.put("0", BYTES);
   for (let round = 0; round < 200; round++) {

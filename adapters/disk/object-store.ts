@@ -1,6 +1,7 @@
 /**
- * An object store in a local folder. A key is a path below the root. A write goes to a partial
- * name, is synced, and takes its real name in one step: a crash leaves the old object or the new.
+ * An object store in a local directory, where each key is a path below the root. Objects are
+ * written to a temporary file, synced and then moved into place atomically, so a crash leaves
+ * either the old or the new object.
  */
 import { link, mkdir, open, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -22,12 +23,12 @@ import { readRange, syncFolder, syncNewFolders, undefinedOn, wrapDiskErrors } fr
  * The suffix of temporary files. Keys may not end in it, though directories may, and listings skip
  * such files.
  */
-const PARTIAL = ".partial";
+const TEMP_SUFFIX = ".partial";
 
-/** A partial file this old belongs to no write any more: its writer crashed. */
-const PARTIAL_AGE_MS = 3_600_000;
+/** A temporary file older than this is assumed to be left over from a crash, and is deleted. */
+const TEMP_AGE_MAX_MS = 3_600_000;
 
-/** How many files of a folder are asked for their size at once. */
+/** The maximum number of concurrent stat calls in a listing. */
 const STATS_AT_ONCE = 64;
 
 /** Error codes that mean the object does not exist. */
@@ -69,9 +70,9 @@ export class DiskObjectStore implements ObjectStore {
       const keys = names.filter((name) => !isFolder(name)).map((name) => prefix + name);
       const objects = await this.#statObjects(keys);
       if (objects.length === keys.length) return { folders, objects };
-      // A file that was removed meanwhile may have a replacement that is newer than `names`.
+      // A file vanished during the listing. List again, because a new file may have replaced it.
       const current = await this.#listNames(prefix);
-      // A dangling symbolic link is listed every time.
+      // Stop if nothing changed. Otherwise a dangling symbolic link would cause an endless loop.
       if (current.join() === names.join()) return { folders, objects };
       names = current;
     }
@@ -97,7 +98,7 @@ export class DiskObjectStore implements ObjectStore {
     let files: string[] = [];
     for (const name of await this.#listNames(folder)) {
       const key = folder + name;
-      // A folder also holds what is after `startAfter` when `startAfter` is within it.
+      // Skip keys up to `startAfter`, but still descend into the directory that contains it.
       if (compareText(key, after) <= 0 && !(name.endsWith("/") && after.startsWith(key))) continue;
       if (!(key.startsWith(prefix) || (name.endsWith("/") && prefix.startsWith(key)))) continue;
       if (!name.endsWith("/")) {
@@ -112,7 +113,7 @@ export class DiskObjectStore implements ObjectStore {
     yield* await this.#statObjects(files);
   }
 
-  /** Names in a folder in the order of the keys that they lead to: those of folders end in "/". */
+  /** Lists a directory's entries in key order. Names of subdirectories end in "/". */
   async #listNames(folder: string): Promise<string[]> {
     const path = folder === "" ? this.#root : this.#resolve(folder.slice(0, -1));
     const items = await wrapDiskErrors(
@@ -122,7 +123,7 @@ export class DiskObjectStore implements ObjectStore {
     const names: string[] = [];
     for (const item of items ?? []) {
       if (item.isDirectory()) names.push(`${item.name}/`);
-      else if (item.name.endsWith(PARTIAL)) await removeIfOld(join(path, item.name));
+      else if (item.name.endsWith(TEMP_SUFFIX)) await removeIfOld(join(path, item.name));
       else names.push(item.name);
     }
     return names.sort(compareText);
@@ -139,44 +140,45 @@ export class DiskObjectStore implements ObjectStore {
   }
 
   #path(key: string): string {
-    assert(!key.endsWith(PARTIAL), `key ${key} has the suffix of temporary files`);
+    assert(!key.endsWith(TEMP_SUFFIX), `key ${key} has the suffix of temporary files`);
     return this.#resolve(key);
   }
 
   /** Guards against path traversal, although core already validates tenants. */
   #resolve(key: string): string {
     const parts = key.split("/");
-    const leaves = parts.some((part) => part === "" || part === "." || part === "..");
-    assert(!leaves && !key.includes("\0"), `key ${key} is outside the store`);
+    const escapesRoot = parts.some((part) => part === "" || part === "." || part === "..");
+    assert(!escapesRoot && !key.includes("\0"), `key ${key} is outside the store`);
     return join(this.#root, key);
   }
 }
 
 async function writeObject(target: string, bytes: Uint8Array, ifAbsent: boolean): Promise<boolean> {
   const folder = dirname(target);
-  const source = join(folder, `.${crypto.randomUUID()}${PARTIAL}`);
+  const source = join(folder, `.${crypto.randomUUID()}${TEMP_SUFFIX}`);
   try {
     await writeSynced(source, bytes);
-    // link() refuses a name that is taken, rename() replaces it: the two halves of the contract.
+    // link() fails if the target exists, which implements `ifAbsent`. rename() overwrites the
+    // target.
     if (ifAbsent) {
       const linked = await undefinedOn(
         ["EEXIST"],
         link(source, target).then(() => true),
       );
-      await removePartial(source);
+      await removeTempFile(source);
       if (linked === undefined) return false;
     } else {
       await rename(source, target);
     }
   } catch (error) {
-    await removePartial(source);
+    await removeTempFile(source);
     throw error;
   }
   await syncFolder(folder);
   return true;
 }
 
-async function removePartial(path: string): Promise<void> {
+async function removeTempFile(path: string): Promise<void> {
   await rm(path, { force: true }).catch(() => {});
 }
 
@@ -190,19 +192,21 @@ async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** Opens a new file, making its folder. A delete may prune the folder in between: then once more. */
+/**
+ * Creates a file and its directory. Retries if a concurrent delete prunes the directory in between.
+ */
 async function openInFolder(path: string): Promise<Awaited<ReturnType<typeof open>>> {
   const folder = dirname(path);
   for (let tries = 1; ; tries++) {
     const file = await undefinedOn(tries < 10 ? ["ENOENT"] : [], open(path, "wx"));
     if (file !== undefined) return file;
-    const made = await mkdir(folder, { recursive: true });
-    await undefinedOn(["ENOENT"], syncNewFolders(folder, made));
+    const firstCreatedDir = await mkdir(folder, { recursive: true });
+    await undefinedOn(["ENOENT"], syncNewFolders(folder, firstCreatedDir));
   }
 }
 
 async function removeIfOld(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined || Date.now() - found.mtimeMs < PARTIAL_AGE_MS) return;
+  if (found === undefined || Date.now() - found.mtimeMs < TEMP_AGE_MAX_MS) return;
   await rm(path, { force: true }).catch(() => {});
 }

@@ -7,19 +7,26 @@ import { crc32c } from "../../core/lib/bytes/crc32c.ts";
 import { type FileFingerprint, formatFileId, tryStat } from "./file-identity.ts";
 
 /**
- * Checksummed bytes: those before the offset are verified on each read, and those at the start
- * identify a copy.
+ * The number of bytes before the offset whose checksum is verified on each read, to detect
+ * truncation.
  */
 export const TRAIL_BYTES = 64;
+/** The number of bytes at the start of a file whose checksum is used to recognise a copy. */
 export const HEAD_BYTES = 256;
 /** Longer lines are split. */
 const LINE_BYTES_MAX = 4 << 20;
-/** The size of each part, which fits servers' line limit. */
+/**
+ * The size of the parts into which an overlong line is split. It is below the server's default line
+ * limit.
+ */
 const CUT_BYTES = 250_000;
-/** The end of the data is looked for behind at most this many zeros. */
+/**
+ * The maximum number of trailing zeros to scan when looking for the end of the data in a
+ * preallocated file.
+ */
 const PADDING_BYTES_MAX = 1 << 30;
 
-/** Shared by all files. */
+/** The read buffer, which all tailed files share. */
 const BUFFER = new Uint8Array(1 << 18);
 
 export interface Piece {
@@ -31,10 +38,10 @@ export interface Piece {
   readonly isMore: boolean;
 }
 
-/** Gives the size of the whole lines at the front of a text, 0 when there is none. */
+/** Returns the byte length of the complete lines at the start of `text`, or 0 if there are none. */
 export type LineEnd = (text: Uint8Array) => number;
 
-/** The path leads to another file than the one that was found there. */
+/** Thrown when the path no longer refers to the file that is being tailed. */
 export class FileMoved extends Error {}
 
 export class TailedFile implements FileFingerprint {
@@ -52,15 +59,15 @@ export class TailedFile implements FileFingerprint {
   change: "same" | "emptied" | "replaced" | "gone" = "same";
   /** Where lines end, for encodings in which a newline is not one byte. */
   lineEnd: LineEnd | undefined;
-  /** Undefined while the file is closed. */
+  /** The file descriptor, or undefined while the file is closed. */
   #file: number | undefined;
-  #changedMs = 0;
-  #isRead = false;
+  #mtimeMs = 0;
+  #isCaughtUp = false;
   #isInLongLine = false;
   /** The last result of `dataEnd`, and the size of the file then. */
   #scanned = { size: -1, dataEnd: 0 };
 
-  /** It is opened when it is first read. */
+  /** Does not open the file. That happens on the first read. */
   constructor(path: string, stat: Stats) {
     this.path = path;
     this.identity = formatFileId(stat);
@@ -74,16 +81,16 @@ export class TailedFile implements FileFingerprint {
     return size === 0 ? bytes : bytes.subarray(0, readSync(this.open(), bytes, 0, size, offset));
   }
 
-  /** The checksums that a reader has at an offset. */
+  /** Computes the fingerprint checksums for a reader positioned at `offset`. */
   checksumsAt(offset: number): Pick<FileFingerprint, "head" | "trail"> {
     const size = Math.min(TRAIL_BYTES, offset);
     const head = crc32c(this.bytesAt(0, Math.min(HEAD_BYTES, offset)));
     return { head, trail: crc32c(this.bytesAt(offset - size, size)) };
   }
 
-  /** Goes on from an offset. */
+  /** Moves the read position to `offset`. */
   rewind(offset: number, { head, trail } = this.checksumsAt(offset)): void {
-    [this.offset, this.head, this.trail, this.#isRead] = [offset, head, trail, false];
+    [this.offset, this.head, this.trail, this.#isCaughtUp] = [offset, head, trail, false];
   }
 
   /**
@@ -97,11 +104,11 @@ export class TailedFile implements FileFingerprint {
       stat === undefined ? "gone" : formatFileId(stat) === this.identity ? "same" : "replaced";
     if (this.change !== "same") stat = this.#file === undefined ? undefined : fstatSync(this.#file);
     if (stat === undefined) return false;
-    if (stat.size !== this.size || stat.mtimeMs !== this.#changedMs) this.#isRead = false;
+    if (stat.size !== this.size || stat.mtimeMs !== this.#mtimeMs) this.#isCaughtUp = false;
     this.size = stat.size;
-    this.#changedMs = stat.mtimeMs;
-    const hasChanged = !this.#isRead;
-    this.#isRead ||= this.size === 0 && this.offset === 0;
+    this.#mtimeMs = stat.mtimeMs;
+    const hasChanged = !this.#isCaughtUp;
+    this.#isCaughtUp ||= this.size === 0 && this.offset === 0;
     return hasChanged;
   }
 
@@ -110,41 +117,47 @@ export class TailedFile implements FileFingerprint {
    */
   read(isLast = false): Piece | undefined {
     const start = this.offset;
-    const before = start < HEAD_BYTES ? start : TRAIL_BYTES;
+    const overlapBytes = start < HEAD_BYTES ? start : TRAIL_BYTES;
     for (let buffer = BUFFER; ; buffer = new Uint8Array(4 * buffer.length)) {
-      const bytesRead = readSync(this.open(), buffer, 0, buffer.length, start - before);
-      if (bytesRead < before || checksumTrail(buffer, before) !== this.trail) {
+      const bytesRead = readSync(this.open(), buffer, 0, buffer.length, start - overlapBytes);
+      if (bytesRead < overlapBytes || checksumTrail(buffer, overlapBytes) !== this.trail) {
         this.change = "emptied";
         return undefined;
       }
-      let text = buffer.subarray(before, bytesRead);
-      let used = lengthWithoutZeros(text);
-      if (this.lineEnd !== undefined) used += used & 1;
-      if (used < text.length && this.#scanned.size !== this.size) {
-        // Scan first and read afterwards: zeros before the end of the data are then a hole that stays.
+      let text = buffer.subarray(overlapBytes, bytesRead);
+      let dataLength = lengthWithoutZeros(text);
+      if (this.lineEnd !== undefined) dataLength += dataLength & 1;
+      if (dataLength < text.length && this.#scanned.size !== this.size) {
+        // The text ends in zeros, which may be preallocated space. Find the end of the data and
+        // then read again. In that order, any zeros before the end are a permanent hole, not space
+        // that is about to be written.
         this.dataEnd();
         return this.read(isLast);
       }
-      const isPadded = used < text.length && this.#scanned.dataEnd <= start + used;
-      if (isPadded) text = text.subarray(0, used);
+      const isPadded = dataLength < text.length && this.#scanned.dataEnd <= start + dataLength;
+      if (isPadded) text = text.subarray(0, dataLength);
       const isMore = bytesRead === buffer.length && !isPadded;
       let end =
         isLast && !isMore ? text.length : (this.lineEnd?.(text) ?? text.lastIndexOf(10) + 1);
       const isCut = end === 0 && isMore;
       if (isCut && !this.#isInLongLine && buffer.length < LINE_BYTES_MAX) continue;
       if (isCut) end = this.lineEnd === undefined ? runeStart(text, CUT_BYTES) : CUT_BYTES;
-      // A write through a memory map need change neither size nor time.
-      this.#isRead = !isMore && !isPadded;
+      // Keep reading a preallocated file on every poll, because writes through mmap may change
+      // neither its size nor its mtime.
+      this.#isCaughtUp = !isMore && !isPadded;
       if (end === 0) return undefined;
       this.#isInLongLine = isCut;
       this.offset += end;
-      this.trail = checksumTrail(buffer, before + end);
+      this.trail = checksumTrail(buffer, overlapBytes + end);
       if (start < HEAD_BYTES) this.head = crc32c(buffer, 0, Math.min(HEAD_BYTES, this.offset));
       return { text: text.subarray(0, end), start, isMore };
     }
   }
 
-  /** Where the trailing zeros of a preallocated file began when it first had its present size; 0 if it is all zeros. */
+  /**
+   * Returns the offset at which the trailing zeros of a preallocated file begin, or 0 if no data is
+   * found. The result is cached until the file's size changes.
+   */
   dataEnd(): number {
     const { size } = this;
     if (this.#scanned.size === size) return this.#scanned.dataEnd;
@@ -164,7 +177,7 @@ export class TailedFile implements FileFingerprint {
     return dataEnd;
   }
 
-  /** Whether no name leads to it any more: its bytes are freed when it is closed. */
+  /** Whether the open file has been deleted, in which case closing it discards its content. */
   get isUnlinked(): boolean {
     return this.#file !== undefined && fstatSync(this.#file).nlink === 0;
   }
@@ -186,7 +199,7 @@ export class TailedFile implements FileFingerprint {
     throw new FileMoved(`${this.path} was moved`);
   }
 
-  /** Gives its descriptor back until there is more to read. */
+  /** Releases the file descriptor. The next read reopens the file. */
   close(): void {
     if (this.#file !== undefined) closeSync(this.#file);
     this.#file = undefined;
@@ -203,7 +216,7 @@ function checksumTrail(bytes: Uint8Array, end: number): number {
   return crc32c(bytes, Math.max(0, end - TRAIL_BYTES), end);
 }
 
-/** Where the character of UTF-8 begins that lies at an offset. */
+/** Returns the start of the UTF-8 character that contains the byte at `offset`. */
 function runeStart(text: Uint8Array, offset: number): number {
   let at = offset;
   while (at > offset - 3 && (text[at]! & 0xc0) === 0x80) at--;

@@ -1,4 +1,7 @@
-/** The log on a real file system: written, checkpointed, read again, and torn by hand. */
+/**
+ * Tests the write-ahead log on a real file system, including checkpoints and recovery from a
+ * partial write.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,16 +13,16 @@ import { writeCheckpoint } from "../../core/storage/wal/checkpoint.ts";
 import { encodeSeries } from "../../core/storage/wal/record.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
 import { WalWriter } from "../../core/storage/wal/writer.ts";
-import { DiskLogDisk } from "./log-disk.ts";
+import { LocalWalDisk } from "./log-disk.ts";
 
-function record(tenant: string): Uint8Array {
+function encodeRecord(tenant: string): Uint8Array {
   const out = new ByteWriter();
   const labels = [["pad", "x".repeat(50_000)]] as const;
   encodeSeries(out, { tenant, series: [{ ref: 1n, labels }] });
   return out.take();
 }
 
-async function read(disk: DiskLogDisk) {
+async function replayTenants(disk: LocalWalDisk) {
   const tenants: string[] = [];
   const { torn, corrupt } = await replay(disk, ({ tenant }) => void tenants.push(tenant));
   return { tenants, torn, corrupt };
@@ -27,24 +30,24 @@ async function read(disk: DiskLogDisk) {
 
 test("a log is written, rolled, checkpointed, truncated and read again", async () => {
   const root = await mkdtemp(join(tmpdir(), "lokits-wal-"));
-  const disk = new DiskLogDisk(root);
+  const disk = new LocalWalDisk(root);
   const options = { sync: "commit", clock: new SimClock() } as const;
   const wal = await WalWriter.open(disk, options);
-  await Promise.all(["a", "b", "c"].map((tenant) => wal.log(record(tenant))));
+  await Promise.all(["a", "b", "c"].map((tenant) => wal.log(encodeRecord(tenant))));
   const through = await wal.roll();
   const zeros = { fingerprint: 0n, to: 0n, entryCt: 3n, highestTs: 0n };
   const lists = { labels: [], chunks: [], lastLine: new Uint8Array() };
   await writeCheckpoint(disk, through, [{ kind: "checkpoint", tenant: "abc", ...zeros, ...lists }]);
   await wal.truncate(through);
-  await wal.log([record("d"), record("e")]);
+  await wal.log([encodeRecord("d"), encodeRecord("e")]);
   assert.deepEqual((await disk.list("")).sort(), ["00000001", "checkpoint.000000"]);
-  assert.deepEqual(await read(disk), { tenants: ["abc", "d", "e"], torn: 0, corrupt: 0 });
+  assert.deepEqual(await replayTenants(disk), { tenants: ["abc", "d", "e"], torn: 0, corrupt: 0 });
 
-  // The process is gone in the middle of a write.
+  // Simulate a crash in the middle of a write by cutting off the end of the segment.
   await truncate(join(root, "00000001"), (await disk.size("00000001")) - 1000);
-  const again = await WalWriter.open(disk, options);
-  await again.log(record("f"));
-  await again.close();
-  assert.deepEqual(await read(disk), { tenants: ["abc", "d", "f"], torn: 1, corrupt: 0 });
+  const reopened = await WalWriter.open(disk, options);
+  await reopened.log(encodeRecord("f"));
+  await reopened.close();
+  assert.deepEqual(await replayTenants(disk), { tenants: ["abc", "d", "f"], torn: 1, corrupt: 0 });
   await wal.close();
 });

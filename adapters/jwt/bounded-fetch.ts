@@ -3,7 +3,7 @@
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 
-/** A key takes half a kilobyte. */
+/** The response size limit. It is generous, since a signing key takes about 500 bytes. */
 const BYTES_MAX = 1 << 20;
 
 /**

@@ -11,7 +11,7 @@ const NOW = 1_700_000_000;
 const ISSUER = "https://issuer.example";
 
 const pair = await generateKeyPair("ES256", { extractable: true });
-const other = await generateKeyPair("ES256", { extractable: true });
+const otherPair = await generateKeyPair("ES256", { extractable: true });
 const jwks = JSON.stringify({
   keys: [{ ...(await exportJWK(pair.publicKey)), kid: "k1", alg: "ES256", use: "sig" }],
 });
@@ -68,7 +68,7 @@ test("a valid token is accepted, and an invalid one is rejected with the reason"
     [await signToken({ issuer: "https://evil.example" }), "the token's claim iss is invalid"],
     [await signToken({ audience: "grafana" }), "the token's claim aud is invalid"],
     [await signToken({ claims: { nbf: NOW + 40 } }), "the token's claim nbf is invalid"],
-    [await signToken({ key: other.privateKey }), "the token's signature is wrong"],
+    [await signToken({ key: otherPair.privateKey }), "the token's signature is wrong"],
     [await signToken({ kid: "k2" }), "the token is not signed by a known key"],
     [unsigned({ alg: "none" }, claims), "the token's algorithm is not allowed"],
     [unsigned({ alg: "HS256", kid: "k1" }, claims), "the token's algorithm is not allowed"],
@@ -135,11 +135,11 @@ test("OpenID discovery finds the keys only if the issuer matches", async () => {
     issuer: server.url,
     nowMs: () => nowMs,
   });
-  const made = await signToken({ issuer: server.url });
-  await assert.rejects(tokenVerifier.verify(made), Unavailable);
+  const token = await signToken({ issuer: server.url });
+  await assert.rejects(tokenVerifier.verify(token), Unavailable);
   advertisedIssuer = server.url;
   nowMs += 1000;
-  assert.equal((await tokenVerifier.verify(made)).ok, true);
+  assert.equal((await tokenVerifier.verify(token)).ok, true);
   server.close();
 });
 
@@ -210,8 +210,8 @@ async function startRotationTest() {
     requests: server.requests,
     close: server.close,
     stale: () => stale,
-    verdict: async (made: TokenOptions = {}) => {
-      const verdict = await tokenVerifier.verify(await signToken(made)).catch((error) => {
+    verdict: async (tokenOptions: TokenOptions = {}) => {
+      const verdict = await tokenVerifier.verify(await signToken(tokenOptions)).catch((error) => {
         assert.ok(error instanceof Unavailable, String(error));
         return { ok: false, why: "unavailable" } as const;
       });
@@ -220,8 +220,8 @@ async function startRotationTest() {
     publish: (text: string) => {
       body = text;
     },
-    setUp: (is: boolean) => {
-      isUp = is;
+    setUp: (value: boolean) => {
+      isUp = value;
     },
     advance: (minutes: number) => {
       elapsedMs += minutes * 60_000;
@@ -241,9 +241,9 @@ const UNKNOWN = "the token is not signed by a known key";
 
 test("an unknown key ID triggers a refresh, at most twice a minute", async () => {
   const { verdict, publish, advance, requests, close } = await startRotationTest();
-  const renewed = { key: other.privateKey, kid: "k2" };
+  const renewed = { key: otherPair.privateKey, kid: "k2" };
   assert.equal(await verdict(), "ok");
-  publish(await formatJwks({ k1: pair.publicKey, k2: other.publicKey }));
+  publish(await formatJwks({ k1: pair.publicKey, k2: otherPair.publicKey }));
   for (let time = 0; time < 5; time++) assert.equal(await verdict(renewed), UNKNOWN);
   assert.equal(requests(), 1);
   advance(MINUTE);
@@ -256,7 +256,7 @@ test("an unknown key ID triggers a refresh, at most twice a minute", async () =>
 test("a revoked key is rejected after the next periodic refresh", async () => {
   const { verdict, publish, advance, close } = await startRotationTest();
   assert.equal(await verdict(), "ok");
-  publish(await formatJwks({ k2: other.publicKey }));
+  publish(await formatJwks({ k2: otherPair.publicKey }));
   assert.equal(await verdict(), "ok");
   advance(11 * MINUTE);
   assert.equal(await verdict(), UNKNOWN);

@@ -34,6 +34,10 @@ export interface VerifyOptions {
 
 const FETCH_TIMEOUT_MS = 5_000;
 
+/**
+ * Creates a verifier that checks a token's signature, issuer, audience and expiry. Verification
+ * throws Unavailable if the signing keys cannot be fetched.
+ */
 export function joseVerifier(options: VerifyOptions): TokenVerifier {
   const { issuer, audience, algorithms, clockSkewMs, nowMs } = options;
   const getKeys = createKeyGetter(options);

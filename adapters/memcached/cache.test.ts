@@ -1,4 +1,7 @@
-/** The client against a real memcached, and against servers that are gone or do not answer. */
+/**
+ * Tests the memcached client against a real server, and against unreachable or unresponsive
+ * servers.
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -62,7 +65,7 @@ cacheContract("memcached", async () => createCache([await startServer(), await s
   skip,
 });
 
-test("large values come back whole, and those that are too large are not sent", {
+test("large values round-trip, and values over the size limit are not stored", {
   skip,
 }, async () => {
   const cache = createCache([await startServer()], { itemBytesMax: 3 << 20 });
@@ -84,7 +87,8 @@ test("an unreachable or silent server gives misses and trips the circuit breaker
     const started = performance.now();
     for (let times = 0; times < 100; times++) assert.deepEqual(await cache.get(["a"]), [undefined]);
     await cache.put("a", Uint8Array.of(1));
-    // Two time-outs, not a hundred.
+    // The circuit breaker opens after two failures, so the remaining requests do not wait for a
+    // timeout.
     assert.ok(performance.now() - started < 2500, address);
     cache.close();
   }

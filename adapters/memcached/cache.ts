@@ -13,7 +13,7 @@ export interface MemcachedOptions extends Omit<ServerOptions, "host" | "port"> {
   readonly expirationSeconds: number;
   /** Larger values are not sent; 0 for no limit. */
   readonly itemBytesMax: number;
-  /** Keys in one request. */
+  /** The maximum number of keys in one `get` request. */
   readonly batchKeys: number;
 }
 
@@ -58,7 +58,7 @@ export class MemcachedCache implements Cache {
     for (const server of this.#servers.values()) server.close();
   }
 
-  /** Each key has the server that scores highest for it. */
+  /** Picks the server with the highest hash of address and key (rendezvous hashing). */
   #pickServer(name: string): ServerConnection | undefined {
     let best: { readonly address: string; readonly score: number } | undefined;
     for (const address of this.#options.servers()) {

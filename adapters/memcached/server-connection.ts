@@ -74,14 +74,17 @@ export class ServerConnection {
     this.#onDisconnect();
   }
 
-  /** `VALUE key flags size`, the bytes, and so on until `END`. */
+  /**
+   * Parses a `get` response into `found`. Each hit is a line `VALUE key flags size` followed by the
+   * data. Returns the number of bytes consumed, or undefined if the response is incomplete.
+   */
   #readValues(bytes: Buffer, found: Map<string, Uint8Array>): number | undefined {
     let at = 0;
     for (;;) {
       const end = bytes.indexOf(LINE_END, at);
       if (end < 0) return undefined;
       const [word, key, , size] = bytes.toString("latin1", at, end).split(" ");
-      // An error is an answer without values.
+      // Any other line, whether `END` or an error, ends the response.
       if (word !== "VALUE") return end + 2;
       const start = end + 2;
       const stop = start + Number(size);
@@ -143,7 +146,7 @@ export class ServerConnection {
     });
     socket.on("error", () => {});
     socket.on("close", () => this.#socket === socket && this.#onDisconnect());
-    // Nothing is lost with a cache, so it keeps no process alive.
+    // A cache connection should not keep the process from exiting.
     socket.unref();
     return socket;
   }

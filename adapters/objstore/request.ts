@@ -49,7 +49,10 @@ export async function request(
   }
 }
 
-/** Not a generator, which costs several more promises for each chunk. */
+/**
+ * Iterates over a stream's chunks. The iterator is hand-written because an async generator
+ * allocates several more promises per chunk.
+ */
 function iterateChunks(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8Array> {
   const reader = stream.getReader();
   const iterator: AsyncIterator<Uint8Array> = {

@@ -21,13 +21,16 @@ export interface IssuedToken {
   readonly lifeMs: number;
 }
 
+/**
+ * Creates a token source that caches the result of `fetchToken` and renews it before it expires.
+ */
 export function createRefreshingToken(
   clock: Clock,
   fetchToken: () => Promise<IssuedToken>,
 ): TokenSource {
   const credential = new RefreshingCredential(clock, async () => {
     const { token, lifeMs } = await fetchToken().catch((error: Error) => {
-      // Such as a token file that is missing.
+      // Other errors, such as a missing token file, are not worth retrying.
       throw error instanceof RemoteFailure ? error : credentialFailure(error.message, false);
     });
     return { value: token, lifeMs };
@@ -37,7 +40,10 @@ export function createRefreshingToken(
 
 export interface MetadataAccess {
   readonly clock: Clock;
-  /** Never through a proxy, which would return the identity of its own machine. */
+  /**
+   * The fetch function for the cloud's metadata service. It must not use a proxy, or the service
+   * would return the identity of the proxy's machine.
+   */
   readonly metadataFetch?: Fetch;
 }
 
@@ -74,7 +80,7 @@ export async function fetchText(
 ): Promise<string> {
   const url = new URL(address);
   const attempt = { signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS), progress: () => {} };
-  // The size of a compressed body would not be the announced one.
+  // Disable compression, because the size of a decompressed body would not match Content-Length.
   const headers = new Headers(init.headers);
   headers.set("accept-encoding", "identity");
   const { ok, status, bytes } = await request(url, attempt, { ...init, headers }, fetch).catch(
@@ -84,7 +90,7 @@ export async function fetchText(
   );
   const text = new TextDecoder().decode(bytes);
   if (ok) return text;
-  const { error, error_description: description } = parse(text) ?? {};
+  const { error, error_description: description } = parseJsonObject(text) ?? {};
   const reasons = [`status ${status}`, error, description].filter(
     (part) => typeof part === "string",
   );
@@ -98,7 +104,7 @@ export async function fetchJson(
   init: RequestInit,
   transient?: readonly number[],
 ): Promise<Record<string, unknown>> {
-  const json = parse(await fetchText(deps, url, init, transient));
+  const json = parseJsonObject(await fetchText(deps, url, init, transient));
   if (json === undefined)
     throw credentialFailure(`${new URL(url).host} returned invalid JSON`, true);
   return json;
@@ -113,7 +119,7 @@ export function parseTokenResponse(json: Record<string, unknown>): IssuedToken {
   return { token, lifeMs: 1000 * (Number(seconds) || 3600) };
 }
 
-function parse(text: string): Record<string, unknown> | undefined {
+function parseJsonObject(text: string): Record<string, unknown> | undefined {
   try {
     const json: unknown = JSON.parse(text);
     return typeof json === "object" && json !== null

@@ -1,3 +1,4 @@
+/** Tests the minimal XML reader for object store responses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { elements, elementText, escapeXml } from "./xml.ts";

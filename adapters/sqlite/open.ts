@@ -1,4 +1,4 @@
-/** Opens the delete request database and translates SQLite errors. */
+/** Opens and migrates the SQLite database of delete requests, and translates SQLite errors. */
 import { getTableColumns, getTableName } from "drizzle-orm";
 import { UnknownVersion } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../core/model/errors.ts";

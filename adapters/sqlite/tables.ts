@@ -1,8 +1,9 @@
 /**
- * The delete request schema: Loki 3.x's tables, so that its file can be imported, and one extra
- * table for parts and receipts. Times are in milliseconds.
+ * The SQLite schema for delete requests. It has Loki 3.x's tables, so that Loki's file can be
+ * imported, and one extra table. A request is split by time range into parts, which Loki calls
+ * shards. Times are in milliseconds.
  */
-// Typed SQL over Bun's SQLite: https://orm.drizzle.team. Nothing else here writes SQL for rows.
+// Rows are read and written only through Drizzle (https://orm.drizzle.team), a typed query builder.
 import { index, integer, primaryKey, sqliteTable, text } from "drizzle-orm/sqlite-core";
 
 export const requests = sqliteTable("requests", {
@@ -17,7 +18,7 @@ export const requests = sqliteTable("requests", {
   query: text("query").notNull(),
 });
 
-/** Parts that are not processed. */
+/** Loki's table of the request parts that have not been processed yet. */
 export const shards = sqliteTable("shards", {
   id: text("id").notNull(),
   userId: text("user_id").notNull(),
@@ -34,7 +35,10 @@ export const cacheGen = sqliteTable("cache_gen", {
   genNum: text("gen_num").notNull(),
 });
 
-/** Specific to lokits: one row per request part, with a receipt once it is processed. */
+/**
+ * A table that only lokits has: one row per request part, with counts of what was deleted once the
+ * part is processed.
+ */
 export const parts = sqliteTable(
   "lokits_parts",
   {

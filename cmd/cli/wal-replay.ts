@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
-import { DiskLogDisk } from "../../adapters/disk/log-disk.ts";
+import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
@@ -53,7 +53,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const [dir] = flags.positionals;
   if (dir === undefined) throw new UsageError("a WAL directory is required");
   if (flags.on("stdin")) console.error("warning: --stdin has no effect on wal-replay");
-  const disk = new DiskLogDisk(dir);
+  const disk = new LocalWalDisk(dir);
   const names = existsSync(dir) ? readdirSync(dir) : [];
   if (!names.some((name) => /^(checkpoint\.)?\d+$/.test(name))) {
     const hint = names.includes("wal") ? `: did you mean ${join(dir, "wal")}?` : "";
@@ -110,7 +110,7 @@ interface StoreOptions {
 }
 
 async function storeWal(
-  disk: DiskLogDisk,
+  disk: LocalWalDisk,
   { store, config, tenant, onDamage }: StoreOptions,
 ): Promise<void> {
   const logger = stderrLogger("warn");

@@ -1,5 +1,5 @@
 /** Threads for work that no query waits for. They start on first use. */
-import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
+import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/segments/build.ts";
@@ -13,8 +13,15 @@ const INLINE_BUILD_KB = 256;
 const HAS_THREADS = canStartThreads();
 
 // Builds outrank query threads: queries over uncovered chunks would otherwise starve them.
-const builder = new Threads<BackgroundTask, unknown>({ role: "background", width: 1, niceness: 8 });
-const compressors = new Threads<BackgroundTask, Uint8Array>({ role: "background", niceness: 12 });
+const builder = new ThreadPool<BackgroundTask, unknown>({
+  role: "background",
+  width: 1,
+  niceness: 8,
+});
+const compressors = new ThreadPool<BackgroundTask, Uint8Array>({
+  role: "background",
+  niceness: 12,
+});
 let lastBuild = 0;
 
 export function startSegmentBuild(expectedKb: number): SegmentBuild {

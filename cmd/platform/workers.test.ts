@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
+import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import { createLabels } from "../../core/lib/labels/labels.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
 import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
@@ -31,7 +31,7 @@ const QUERIES = [
 const TASK_BYTES = 2 << 20;
 
 test("threads that start in the middle of a query do not change its result", async () => {
-  const threads: TaskWorkers = new Threads({
+  const threads: TaskWorkers = new ThreadPool({
     program: fileURLToPath(new URL("../thread.ts", import.meta.url)),
     width: 2,
     sentAs: toSharedTask,

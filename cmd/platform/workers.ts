@@ -1,6 +1,6 @@
 /** Worker threads that run parts of queries on all cores of the machine. */
 
-import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
+import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { TaskDeps } from "../../core/query/engine/exchange/run-task.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
 import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
@@ -25,7 +25,7 @@ const never = new AbortController().signal;
 export function queryWorkers(tools: TaskDeps): TaskWorkers {
   const runInline = (task: QueryTask, signal = never) => runTask(task, tools, signal);
   const threads = canStartThreads()
-    ? new Threads<QueryTask, TaskResult>({
+    ? new ThreadPool<QueryTask, TaskResult>({
         width: cpuLimit(),
         movesWith: transferList,
         sentAs: toSharedTask,

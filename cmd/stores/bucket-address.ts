@@ -1,9 +1,9 @@
-/** Addresses of buckets on the command line: `gs://bucket/prefix?name=value`. */
+/** Parses bucket URLs from the command line, such as `gs://bucket/prefix?name=value`. */
 import { UsageError } from "../terminal/flags.ts";
 
 export interface BucketAddress {
   readonly bucket: string;
-  /** "" or ending in "/". */
+  /** The key prefix, which is either empty or ends in "/". */
   readonly prefix: string;
   readonly parameters: URLSearchParams;
 }

@@ -9,7 +9,7 @@ import { STATE_PREFIX } from "../../core/storage/compactor/keys.ts";
 import { readChunkName } from "../../core/storage/repair/chunk-name.ts";
 import type { PeriodStore } from "./store-config.ts";
 
-/** Throws when none of the stores holds an index or a chunk: there is nothing to read, to mend or to compact. */
+/** Throws if none of the stores contains an index or a chunk. */
 export async function assertBucketExists(stores: readonly PeriodStore[]): Promise<void> {
   const problems: string[] = [];
   for (const store of stores) {
@@ -21,7 +21,10 @@ export async function assertBucketExists(stores: readonly PeriodStore[]): Promis
   throw new Error(problems.join("; "));
 }
 
-/** A server's data directory is easily taken for its bucket, and its newest lines are not in the bucket yet. */
+/**
+ * Returns a hint if the path belongs to a server's data directory. Users often mistake that
+ * directory for the bucket, or look in the bucket for lines that are not flushed yet.
+ */
 function dataDirectoryHint({ folder }: PeriodStore): string {
   if (folder === undefined) return "";
   const directory = basename(folder) === "chunks" ? dirname(folder) : folder;

@@ -1,12 +1,19 @@
-/** Detects a bucket that equals or lies inside another, where a copy would copy its own output. */
+/**
+ * Detects whether one bucket is the same as another or nested inside it. Copying into such a
+ * destination would make the copy read its own output.
+ */
 import { realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { OpenedStore } from "./remote-opener.ts";
 
 export async function isInsideBucket(inner: OpenedStore, outer: OpenedStore): Promise<boolean> {
-  const a = await resolveLocation(inner);
-  const b = await resolveLocation(outer);
-  return a !== undefined && b !== undefined && a.startsWith(b);
+  const innerLocation = await resolveLocation(inner);
+  const outerLocation = await resolveLocation(outer);
+  return (
+    innerLocation !== undefined &&
+    outerLocation !== undefined &&
+    innerLocation.startsWith(outerLocation)
+  );
 }
 
 async function resolveLocation({ folder, remote }: OpenedStore): Promise<string | undefined> {

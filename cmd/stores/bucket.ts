@@ -26,7 +26,9 @@ import {
 } from "./store-config.ts";
 
 export interface BucketAddress {
+  /** The value of `--store`: a path or a bucket URL. */
   readonly store: string | undefined;
+  /** The path of the configuration file. */
   readonly config: string | undefined;
   /** Overrides how the configuration file is read. */
   readonly readConfig?: ((path: string) => Promise<string>) | undefined;
@@ -35,7 +37,7 @@ export interface BucketAddress {
   readonly mustExist?: boolean;
 }
 
-/** Throws UsageError if the configuration has several stores. */
+/** Opens a single bucket. Throws UsageError if the configuration has several stores. */
 export async function openBucket(address: BucketAddress): Promise<Bucket> {
   const { stores, schema } = await openStores(address);
   if (stores.length > 1) {
@@ -45,7 +47,9 @@ export async function openBucket(address: BucketAddress): Promise<Bucket> {
   return createCommandBucket(stores[0]!, schema, address);
 }
 
-/** Throws UsageError if neither a store nor a configuration is given. */
+/**
+ * Opens one bucket per store. Throws UsageError if neither a store nor a configuration is given.
+ */
 export async function openBuckets(address: BucketAddress): Promise<Buckets> {
   const { stores, schema, unread, usesSegments } = await openStores(address);
   return new Buckets(
@@ -71,14 +75,15 @@ export async function openWritableBuckets(
 ): Promise<{ buckets: Buckets; schema: Schema }> {
   const { all, schema } = await openBuckets(address);
   if (schema !== undefined) return { buckets: new Buckets(all), schema };
-  const known = await withSchema(all[0]!);
-  return { buckets: new Buckets([known.bucket]), schema: known.schema };
+  const discovered = await withSchema(all[0]!);
+  return { buckets: new Buckets([discovered.bucket]), schema: discovered.schema };
 }
 
 export interface ServerBucketDeps {
   readonly limits: LimitsProvider;
   readonly logger: Logger;
   readonly meter?: Meter;
+  /** Identifies this process in the names of the index files that it uploads. */
   readonly uploader: string;
   /** Queries fail fast on an unreachable store and continue without its data. */
   readonly impatient?: boolean;
@@ -89,6 +94,7 @@ export interface ServerBucketDeps {
   readonly keepings?: readonly IndexCacheSettings[];
 }
 
+/** Creates a server's buckets from stores that are already open. */
 export function createBuckets(
   { stores, schema, unread }: ConfiguredStore,
   { keepings = [], ...deps }: ServerBucketDeps,
@@ -109,6 +115,7 @@ interface Stores {
   readonly usesSegments?: boolean;
   readonly stores: readonly PeriodStore[];
   readonly schema?: Schema;
+  /** The schema periods that lokits cannot read. */
   readonly unread?: readonly UnsupportedPeriod[];
 }
 

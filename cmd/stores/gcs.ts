@@ -69,7 +69,10 @@ async function openGcs(
   return makeGcsStore(settings, { ...storeDeps, tokens });
 }
 
-/** There the metadata server is worth retries: on GKE it needs a few seconds after a pod starts. */
+/**
+ * Whether this process runs on Google Cloud. If so, requests to the metadata server are worth
+ * retrying, because on GKE it becomes ready a few seconds after a pod starts.
+ */
 async function isGoogleMachine(): Promise<boolean> {
   const product = await readFile("/sys/class/dmi/id/product_name", "utf8").catch(() => "");
   return product.startsWith("Google");
@@ -84,8 +87,8 @@ function withScheme(host: string): string {
  * is used.
  */
 async function findCredentials(env: Env): Promise<Readonly<Record<string, unknown>> | undefined> {
-  const named = env["GOOGLE_APPLICATION_CREDENTIALS"];
-  if (named) return parseGoogleCredentials(await readFile(named, "utf8"));
+  const credentialsPath = env["GOOGLE_APPLICATION_CREDENTIALS"];
+  if (credentialsPath) return parseGoogleCredentials(await readFile(credentialsPath, "utf8"));
   const gcloudPath = join(homedir(), ".config/gcloud/application_default_credentials.json");
   const text = await readFile(gcloudPath, "utf8").catch(() => undefined);
   return text === undefined ? undefined : parseGoogleCredentials(text);

@@ -1,4 +1,7 @@
-/** A store by its name in a schema: `filesystem`, `s3`, `aws`, or one of `storage_config.named_stores`. */
+/**
+ * Opens the object store that a schema period names in `object_store`. The name is either a
+ * built-in type, such as `filesystem` or `s3`, or an entry of `storage_config.named_stores`.
+ */
 import type { Config } from "../../core/config/config.ts";
 import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
@@ -8,18 +11,18 @@ import { REMOTE_TYPES, type RemoteType } from "./providers.ts";
 import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
-const FOLDER = "filesystem";
+const FILESYSTEM = "filesystem";
 
 /** Returns the error message for an unsupported store name, using Loki's text where it has one. */
 export function checkStoreName(config: Config, name: string): string | undefined {
-  const isLocal = name === FOLDER || findNamedStore(config, FOLDER, name) !== undefined;
+  const isLocal = name === FILESYSTEM || findNamedStore(config, FILESYSTEM, name) !== undefined;
   if (isLocal || findRemoteType(config, name) !== undefined) return undefined;
   if (OBJECT_STORES.includes(name))
     return `not implemented: ${name} store, use its S3 API through object_store: s3 with storage_config.aws`;
   return `Unrecognized storage client ${name}, choose one of: ${OBJECT_STORES.join(", ")}`;
 }
 
-/** The type of a store by the type's own name, or by that of one below `named_stores`. */
+/** Finds the remote provider for a built-in type name or for an entry of `named_stores`. */
 function findRemoteType(config: Config, name: string): RemoteType | undefined {
   return REMOTE_TYPES.find(
     ({ names, block }) => names.includes(name) || findNamedStore(config, block, name) !== undefined,
@@ -31,7 +34,7 @@ function findNamedStore(config: Config, kind: string, name: string): Item | unde
   return named?.[name] as Item | undefined;
 }
 
-/** Throws BadRequest. */
+/** Opens the store with this name. Throws BadRequest if it is unsupported or misconfigured. */
 export async function openNamed(
   config: Config,
   name: string,
@@ -41,8 +44,8 @@ export async function openNamed(
   if (problem !== undefined) throw new BadRequest(problem);
   const trimmed = config.text("storage_config.object_prefix").replace(/^\/+|\/+$/g, "");
   const prefix = trimmed === "" ? "" : `${trimmed}/`;
-  const ownFolder = findNamedStore(config, FOLDER, name)?.["directory"];
-  const type = ownFolder === undefined ? findRemoteType(config, name) : undefined;
+  const namedDirectory = findNamedStore(config, FILESYSTEM, name)?.["directory"];
+  const type = namedDirectory === undefined ? findRemoteType(config, name) : undefined;
   if (type !== undefined) {
     const named = findNamedStore(config, type.block, name);
     const read = (key: string) =>
@@ -55,7 +58,7 @@ export async function openNamed(
     const objects = bucketView(bucket, prefix, chunkDelimiter);
     return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
   }
-  const folder = String(ownFolder ?? config.text("storage_config.filesystem.directory"));
+  const folder = String(namedDirectory ?? config.text("storage_config.filesystem.directory"));
   if (folder === "") {
     throw new BadRequest(
       "the object store filesystem has no folder: set storage_config.filesystem.directory",

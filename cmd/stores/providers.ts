@@ -4,11 +4,14 @@
 import type { RemoteOpener } from "./remote-opener.ts";
 
 export interface RemoteType {
-  /** Its names in a schema's `object_store`; the first is canonical. */
+  /**
+   * The values of a schema period's `object_store` that select this provider. The first is
+   * canonical.
+   */
   readonly names: readonly string[];
-  /** Its block below `storage_config` and below `storage_config.named_stores`. */
+  /** The provider's key under `storage_config` and `storage_config.named_stores`. */
   readonly block: string;
-  /** What its addresses begin with: `s3` for `s3://bucket`. */
+  /** The provider's URL schemes, such as `s3` for `s3://bucket`. */
   readonly schemes: readonly string[];
   /** Loaded lazily, because vendor SDKs are slow to import and commands on files need none. */
   readonly load: () => Promise<RemoteOpener>;

@@ -1,4 +1,7 @@
-/** What every object store client gets from this process. */
+/**
+ * Builds the dependencies that all remote object store clients share: clock, randomness, fetch,
+ * digests and telemetry.
+ */
 
 import { nativeDigests } from "../../adapters/runtime/bun/digests.ts";
 import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";

@@ -6,7 +6,7 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { KeyForm } from "../../core/storage/store/chunks/chunk-store.ts";
 
 export interface RemoteOpener {
-  /** Throws UsageError for an invalid address. */
+  /** Opens a store from its URL. Throws UsageError if the URL is invalid. */
   byAddress(address: string): Promise<OpenedStore>;
   /**
    * Opens from a configuration block. Throws BadRequest with Loki's messages for invalid settings.
@@ -14,6 +14,7 @@ export interface RemoteOpener {
   bySettings(read: ReadKey, telemetry: StoreTelemetry): Promise<RemoteBucket>;
 }
 
+/** Reads one setting from the provider's configuration block. */
 export type ReadKey = (key: string) => Value | undefined;
 
 /** Receives request metrics, and logs of features that the service lacks. */
@@ -26,18 +27,21 @@ export interface StoreTelemetry {
 
 export interface RemoteBucket {
   readonly objects: ObjectStore;
-  /** To be applied together with the prefix, by `bucketView`. */
+  /**
+   * The replacement for ":" in chunk keys. The caller applies it, with the key prefix, through
+   * `bucketView`.
+   */
   readonly chunkDelimiter?: string | undefined;
-  /** As `OpenedStore.remote`. */
+  /** The service and bucket, in the format of `OpenedStore.remote`. */
   readonly remote: string | undefined;
 }
 
 /** An open object store and its location. */
 export interface OpenedStore {
   readonly objects: ObjectStore;
-  /** How Loki would name chunk objects there. */
+  /** The naming scheme that Loki uses for chunk objects in this kind of store. */
   readonly form: KeyForm;
-  /** For messages. */
+  /** The name to show in messages. */
   readonly name: string;
   /** The path of a local store. */
   readonly folder?: string;

@@ -11,7 +11,7 @@ import { UsageError } from "../terminal/flags.ts";
 
 export interface S3Address {
   readonly options: S3Options;
-  /** "" or ending in "/". */
+  /** The key prefix, which is either empty or ends in "/". */
   readonly prefix: string;
   /** The name for messages, without credentials. */
   readonly name: string;
@@ -28,6 +28,7 @@ const PARAMETERS: Readonly<Record<string, (value: string) => S3Options>> = {
   chunk_delimiter: (value) => ({ chunk_delimiter: value }),
 };
 
+/** Parses an S3 URL. Throws UsageError for a missing bucket name or an unknown parameter. */
 export function readS3Address(address: string): S3Address {
   if (/^inmemory:/i.test(address)) {
     return { options: { s3: address.toLowerCase() }, prefix: "", name: "inmemory" };

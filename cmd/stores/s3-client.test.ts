@@ -1,3 +1,7 @@
+/**
+ * Tests the choice between the two S3 drivers, and their concurrency, object naming and TLS
+ * settings.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -30,7 +34,7 @@ after(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("the SDK is used for the endpoints that only it knows", () => {
+test("the SDK is chosen for buckets and endpoints that the fetch driver does not support", () => {
   const files = { AWS_CONFIG_FILE: "/dev/null", AWS_SHARED_CREDENTIALS_FILE: "/dev/null" };
   const isSdk = (options: S3Options, env = {}) =>
     needsSdk(readS3Settings({ ...BASE, ...options }), { ...files, ...env });
@@ -62,7 +66,7 @@ test("128 requests are in flight at once", async () => {
   assert.equal(arrived, 128);
 });
 
-test("prefixes and chunk_delimiter give Loki's names, in the bucket that the name with colons selects", async () => {
+test("objects are named as in Loki, and the bucket is chosen before chunk_delimiter is applied", async () => {
   const buckets = ["one", "two", "three"];
   for (const bucket of buckets) await service.makeBucket(bucket);
   const aws = { ...BASE, endpoint, bucketnames: buckets.join(), chunk_delimiter: "-" };
@@ -126,7 +130,8 @@ test("both clients honour private authorities and client certificates", {
     await assert.rejects(get({ ...ca, ...client, server_name: "other" }), /ALTNAME/);
   }
 
-  // A folder as a pod mounts it, without hash links. Authorities are read once by a process.
+  // Test a CA directory as Kubernetes mounts it, without OpenSSL's hash links. This needs a child
+  // process, because each process loads its CAs only once.
   const mounted = join(folder, "mounted");
   mkdirSync(mounted);
   copyFileSync(ca.ca_file, join(mounted, "company.crt"));

@@ -1,4 +1,7 @@
-/** Chooses and connects the S3 client: the fast one on `fetch` where it is known to do the same, otherwise the AWS SDK. */
+/**
+ * Creates an S3 client. The faster `fetch` driver is used for configurations in which it is known
+ * to behave like the AWS SDK, and the SDK is used otherwise.
+ */
 
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -58,7 +61,10 @@ const ENDPOINT_VARIABLES = [
   "AWS_USE_DUALSTACK_ENDPOINT",
 ];
 
-/** Throws BadRequest. */
+/**
+ * Whether the settings or the runtime require the AWS SDK. Throws BadRequest if LOKITS_S3_CLIENT is
+ * invalid.
+ */
 export function needsSdk(
   { buckets, pathStyle, endpoint, region = "" }: S3Settings,
   env: Env,
@@ -77,7 +83,11 @@ export function needsSdk(
   );
 }
 
-/** The SDK looks in the profiles and then asks the EC2 instance, whose region means nothing to another service. */
+/**
+ * Asks the SDK for the region, which it takes from the AWS profiles or the EC2 instance. The
+ * instance's region is irrelevant to other providers, so for them the SDK is asked only if a
+ * profile sets a region.
+ */
 async function findRegion({ endpoint }: S3Settings, env: Env): Promise<string | undefined> {
   const isAws = endpoint === undefined || endpoint.includes(".amazonaws.com");
   return isAws || readProfiles(env).includes("region")

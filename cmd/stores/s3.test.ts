@@ -1,3 +1,4 @@
+/** Tests the parsing of S3 URLs and settings, and opening buckets on local S3 servers. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -63,7 +64,7 @@ test("readS3Options() reads a block, and treats Loki's default retry count as un
   assert.equal(readS3Options((key) => block[key]).backoff_config?.max_retries, 7);
 });
 
-test("inmemory:// is a store that keeps nothing", async () => {
+test("inmemory:// opens a new, empty in-memory store", async () => {
   const { objects, form } = await openS3("inmemory:///bucket");
   await objects.put("a", new Uint8Array(1));
   assert.equal((await objects.get("a"))?.length, 1);
@@ -96,7 +97,7 @@ test("openS3() finds endpoint, region and keys in the environment", async () => 
   assert.equal(await objects.get("fake/a"), undefined);
 });
 
-/** Runs with these variables of the process set, and with no others of Amazon's. */
+/** Runs `work` with the given environment variables set and all other AWS_* variables removed. */
 async function withEnv(env: Record<string, string>, work: () => Promise<void>): Promise<void> {
   const before = { ...process.env };
   for (const name of Object.keys(before)) if (name.startsWith("AWS_")) delete process.env[name];
@@ -109,7 +110,7 @@ async function withEnv(env: Record<string, string>, work: () => Promise<void>): 
   }
 }
 
-test("region and keys are those that Amazon's variables and files name, in Amazon's order", async () => {
+test("the region and keys come from AWS variables and profiles, with AWS's precedence", async () => {
   const folder = await mkdtemp(join(tmpdir(), "lokits-aws-"));
   const mock = await new MockS3("mock").listen();
   await mock.makeBucket("logs");
@@ -126,7 +127,7 @@ test("region and keys are those that Amazon's variables and files name, in Amazo
     "[default]\naws_access_key_id = ANN\naws_secret_access_key = a\n" +
       "[ops]\naws_access_key_id = OPS\naws_secret_access_key = o\n",
   );
-  const scopeOf = async (env: Record<string, string>, query = "") => {
+  const signingKeyAndRegion = async (env: Record<string, string>, query = "") => {
     let scope = "";
     await withEnv({ ...files, ...env }, async () => {
       const { objects } = await openS3(`s3://logs?endpoint=${mock.endpoint}${query}`);
@@ -137,14 +138,14 @@ test("region and keys are those that Amazon's variables and files name, in Amazo
     return scope;
   };
   try {
-    assert.equal(await scopeOf({}), "ANN eu-central-1");
-    assert.equal(await scopeOf({ AWS_PROFILE: "ops" }), "OPS ap-south-1");
-    assert.equal(await scopeOf({ AWS_DEFAULT_REGION: "eu-west-3" }), "ANN eu-west-3");
+    assert.equal(await signingKeyAndRegion({}), "ANN eu-central-1");
+    assert.equal(await signingKeyAndRegion({ AWS_PROFILE: "ops" }), "OPS ap-south-1");
+    assert.equal(await signingKeyAndRegion({ AWS_DEFAULT_REGION: "eu-west-3" }), "ANN eu-west-3");
     const both = { AWS_REGION: "us-west-2", AWS_DEFAULT_REGION: "eu-west-3", AWS_PROFILE: "ops" };
-    assert.equal(await scopeOf(both), "OPS us-west-2");
-    assert.equal(await scopeOf(both, "&region=sa-east-1"), "OPS sa-east-1");
-    const nothing = { ...keys, AWS_CONFIG_FILE: join(folder, "none") };
-    assert.equal(await scopeOf(nothing), `${keys.AWS_ACCESS_KEY_ID} us-east-1`);
+    assert.equal(await signingKeyAndRegion(both), "OPS us-west-2");
+    assert.equal(await signingKeyAndRegion(both, "&region=sa-east-1"), "OPS sa-east-1");
+    const withoutConfig = { ...keys, AWS_CONFIG_FILE: join(folder, "none") };
+    assert.equal(await signingKeyAndRegion(withoutConfig), `${keys.AWS_ACCESS_KEY_ID} us-east-1`);
   } finally {
     await mock.close();
     await rm(folder, { recursive: true });
@@ -155,16 +156,16 @@ test("a bucket is reached through the proxy of the environment, unless NO_PROXY 
   // The host does not resolve, so the request can only succeed through the proxy.
   const proxy = await new MockS3("proxy").listen();
   await proxy.makeBucket("logs");
-  const far = "s3://logs?endpoint=http://s3.invalid:9000&region=us-east-1";
+  const proxiedUrl = "s3://logs?endpoint=http://s3.invalid:9000&region=us-east-1";
   try {
-    const { objects } = await openS3(far, { ...keys, HTTP_PROXY: proxy.endpoint });
+    const { objects } = await openS3(proxiedUrl, { ...keys, HTTP_PROXY: proxy.endpoint });
     await objects.put("fake/a", new Uint8Array(3));
     assert.equal((await objects.get("fake/a"))?.length, 3);
     assert.equal(proxy.requests.at(-1)!.headers.host, "s3.invalid:9000");
     const { length } = proxy.requests;
     const env = { ...keys, http_proxy: "http://127.0.0.1:1", no_proxy: "s3.invalid,10.0.0.0/8" };
-    const near = await openS3(`s3://logs?endpoint=${service.endpoint}&region=us-east-1`, env);
-    assert.equal(await near.objects.get("fake/none"), undefined);
+    const direct = await openS3(`s3://logs?endpoint=${service.endpoint}&region=us-east-1`, env);
+    assert.equal(await direct.objects.get("fake/none"), undefined);
     assert.equal(proxy.requests.length, length);
   } finally {
     await proxy.close();

@@ -66,7 +66,7 @@ export function formatS3Location(options: S3Options, env: Env = process.env): st
 /** Loki's default retry count. It is treated as unset, so that our own default applies. */
 const LOKI_TRIES = 5;
 
-/** The options that a block's keys give, such as `http_config.timeout`. */
+/** Reads the S3 options from a configuration block, converting durations to milliseconds. */
 export function readS3Options(read: ReadKey): S3Options {
   const text = (key: string) => String(read(key) ?? "");
   const flag = (key: string) => read(key) === true;

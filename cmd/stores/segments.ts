@@ -1,4 +1,7 @@
-/** Index segment settings of commands and servers. */
+/**
+ * Builds the settings for index segments, the search indexes that let queries skip data, for CLI
+ * commands and for servers.
+ */
 import type { Config } from "../../core/config/config.ts";
 import type { SegmentSettings } from "../../core/storage/store/bucket.ts";
 import { startSegmentBuild } from "../platform/background.ts";
@@ -10,14 +13,17 @@ export function commandSegments(enabled = true): SegmentSettings {
   return { enabled, startBuild: startSegmentBuild };
 }
 
-/** Divides the cache budget among `stores` buckets. */
-export function serverSegments(config: Config, stores: number): SegmentSettings {
+/**
+ * Returns the settings for one of a server's stores. The cache budget is divided evenly among the
+ * stores.
+ */
+export function serverSegments(config: Config, storeCount: number): SegmentSettings {
   const cacheBytes =
     config.bytes("storage_config.index_segment_cache_bytes") ||
     Math.min(DEFAULT_CACHE_BYTES_MAX, memoryLimit() / 12);
   return {
     enabled: config.bool("storage_config.index_segments"),
-    cacheBytes: cacheBytes / stores,
+    cacheBytes: cacheBytes / storeCount,
     startBuild: startSegmentBuild,
     inBackground: true,
     marksDamage: true,

@@ -1,4 +1,4 @@
-/** The buckets that a configuration names, with their schema. */
+/** Opens the object stores that a configuration's schema periods refer to. */
 import type { Config } from "../../core/config/config.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import type { Item } from "../../core/config/value.ts";
@@ -36,7 +36,7 @@ export interface ConfiguredStore {
   readonly schema: Schema;
   /** Schema periods that cannot be read. */
   readonly unread: readonly UnsupportedPeriod[];
-  /** At least one; that of the oldest period first. */
+  /** The stores, starting with that of the oldest period. The list is never empty. */
   readonly stores: readonly PeriodStore[];
   /** Starts reporting remote requests to the meter, and unsupported features to the logger. */
   readonly setTelemetry: (telemetry: { readonly meter: Meter; readonly logger: Logger }) => void;
@@ -47,7 +47,8 @@ export function wrapStores(
   storage: ConfiguredStore,
   calls: Pick<StoreCalls, "through">,
 ): ConfiguredStore {
-  // The compactor recognizes periods that share a store by its identity.
+  // Wrap each store only once, because the compactor compares stores by identity to find periods
+  // that share one.
   const wrapped = new Map<ObjectStore, ObjectStore>();
   const wrap = (store: ObjectStore) => {
     if (!wrapped.has(store)) wrapped.set(store, calls.through(store));
@@ -68,7 +69,6 @@ export async function openStoresFromConfigFile(
   read = readTextFile,
 ): Promise<ConfiguredStore & { readonly usesSegments: boolean }> {
   const { config } = await loadConfig({
-    // The name is one file's: commas in it are no list.
     args: ["-config.file", configFile],
     readFile: read,
     env: process.env,
@@ -149,7 +149,7 @@ export async function openConfigured(
   };
 }
 
-/** Loki has two names for Amazon's store. */
+/** Resolves aliases, such as `aws` for `s3`. */
 function canonicalName(name: string): string {
   return REMOTE_TYPES.find(({ names }) => names.includes(name))?.names[0] ?? name;
 }
@@ -168,7 +168,9 @@ function getShipperKey(period: Item | undefined): string {
  */
 function resolveIndexPrefix(config: Config, period: Item | undefined): string {
   const target = period?.["index.path_prefix"];
-  const isOwn = typeof target === "string" && target !== INDEX_PREFIX && target !== "";
-  const prefix = isOwn ? target : config.text(`${getShipperKey(period)}.shared_store_key_prefix`);
+  const hasPeriodPrefix = typeof target === "string" && target !== INDEX_PREFIX && target !== "";
+  const prefix = hasPeriodPrefix
+    ? target
+    : config.text(`${getShipperKey(period)}.shared_store_key_prefix`);
   return prefix + (period === undefined ? "" : splitTablePrefix(period).folders);
 }

@@ -1,4 +1,7 @@
-/** A bucket by its address: `file:///path`, a path, or `s3://bucket`. */
+/**
+ * Opens an object store from the value of `--store`: a local path, a `file://` URL, or a remote URL
+ * such as `s3://bucket`.
+ */
 import { isAbsolute, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";

@@ -69,7 +69,7 @@ async function main(): Promise<void> {
     const bucket = join(folder, kind);
     try {
       if (!existsSync(bucket)) await (kind === "compact" ? fillCompact : fillRetention)(bucket);
-      // The work changes the bucket, so a kept one is copied.
+      // Run on a copy, so that a bucket saved with --keep can be reused.
       const copy = `${bucket}-copy`;
       rmSync(copy, { recursive: true, force: true });
       spawnSync("cp", ["-r", bucket, copy]);
@@ -153,12 +153,12 @@ function printTiming(what: string, startMs: number): void {
   console.log(`${what} in ${((Date.now() - startMs) / 1000).toFixed(1)} s, ${cpu} s of CPU so far`);
 }
 
-/** Resident bytes of this process, now and at most, as Linux counts them. */
+/** Returns the current and peak resident memory of this process in bytes. Linux only. */
 function readMemory(): { now: number; peak: number } {
   const status = readFileSync("/proc/self/status", "utf8");
-  const of = (name: string) =>
+  const readField = (name: string) =>
     1024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(status)?.[1]);
-  return { now: of("VmRSS"), peak: of("VmHWM") };
+  return { now: readField("VmRSS"), peak: readField("VmHWM") };
 }
 
 function mb(bytes: number): string {
@@ -177,7 +177,7 @@ function createSeries(number: number) {
   return { labels: withTenant(labels, TENANT), own: labels, fingerprint: fingerprint(labels) };
 }
 
-/** A table of files, each with a chunk of every series. */
+/** Fills one index table with files that each reference one chunk of every series. */
 async function fillCompact(folder: string): Promise<void> {
   const store = new DiskObjectStore(folder);
   const random = new Random(1);
@@ -191,7 +191,8 @@ async function fillCompact(folder: string): Promise<void> {
   const file = writer.finish();
   const files = Number(values.files);
   for (let index = 0; index < files; index++) {
-    // Building each anew would take most of an hour: the chunks of the last one are moved and renamed.
+    // Building every file from scratch would take nearly an hour, so the previous file is reused
+    // with new chunk times and checksums.
     moveChunks(file, Math.floor(DAY_MS / (files + 1)), random);
     const stored = gzipSync(file, { level: 1 });
     await store.put(`index/index_19658/${1_698_000_000 + index}-ingester-0.tsdb.gz`, stored);

@@ -37,7 +37,7 @@ export class CorpusRandom {
 
   /** Picks an item with a strong bias toward the start of the list. */
   pickSkewed<T>(list: readonly T[]): T {
-    // Drawn twice: the first draw only tells whether there is a second one.
+    // This check never succeeds, but removing its random draw would change the corpus.
     if (Math.floor(list.length ** this.next()) - 1 < 0) return list[0]!;
     return list[Math.min(list.length - 1, Math.floor(list.length ** this.next()) - 1)]!;
   }

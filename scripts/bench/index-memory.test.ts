@@ -1,3 +1,7 @@
+/**
+ * Runs index-memory.ts to check that the memory estimate of an open index file is close to its real
+ * heap usage.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -8,8 +12,8 @@ test("the estimated size of an open index file tracks its heap usage after each 
   const { stdout } = spawnSync(process.execPath, [script], { encoding: "utf8" });
   const steps = [...stdout.matchAll(/^(.+): (\d+) bytes held, (\d+) counted$/gm)];
   assert.equal(steps.length, 4, stdout);
-  for (const [line, , held, counted] of steps) {
-    const share = Number(counted) / Number(held);
-    assert.ok(share > 0.85 && share < 1.25, line);
+  for (const [line, , heapBytes, estimatedBytes] of steps) {
+    const ratio = Number(estimatedBytes) / Number(heapBytes);
+    assert.ok(ratio > 0.85 && ratio < 1.25, line);
   }
 });

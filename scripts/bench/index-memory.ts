@@ -20,8 +20,8 @@ const STEPS: Readonly<Record<string, (file: OpenIndex) => void>> = {
 };
 
 // Warm up first, so that compiled code is not attributed to the file.
-const other = open(buildIndexFile(1000));
-for (const step of Object.values(STEPS)) step(other);
+const warmUpFile = open(buildIndexFile(1000));
+for (const step of Object.values(STEPS)) step(warmUpFile);
 
 const bytes = buildIndexFile(series);
 const before = measureHeap();
@@ -32,8 +32,8 @@ for (const [name, step] of Object.entries(STEPS)) {
   console.log(`${name}: ${usedBytes} bytes held, ${file.bytes} counted`);
 }
 
-function find(one: OpenIndex): void {
-  one.find(EVERYTHING, []);
+function find(index: OpenIndex): void {
+  index.find(EVERYTHING, []);
 }
 
 function open(content: Uint8Array): OpenIndex {

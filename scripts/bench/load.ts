@@ -1,10 +1,13 @@
-/** Pushes the fixed corpus, for the scripts that need a few large streams. */
+/**
+ * Pushes the standard corpus from corpus.ts to a server, for benchmarks that need a few large
+ * streams.
+ */
 import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
 import { snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
 import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { type CorpusEntry, type CorpusOptions, corpus } from "./corpus.ts";
 
-/** 271 MB of lines in 259 pushes. */
+/** The parameters of the standard corpus, which has 271 MB of lines in 259 pushes. */
 export const LOAD: CorpusOptions = { seed: 7, lines: 1_500_000, pods: 8, span: 21_600 };
 
 const BODY_BYTES = 1 << 20;

@@ -31,7 +31,7 @@ const flags = [
   // The default limit would stop the queries at 501 series, long before memory runs out.
   "-querier.max-query-series=0",
 ];
-// Counting the heap would hold up `/ready`.
+// Disable heap statistics, because collecting them blocks the event loop and would delay `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
 const { url, child, samples } = await startMonitoredServer(folder, flags, values["address-kib"]);
 const begin = Date.now() - 3_600_000;

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { NO_RATE_LIMITS, startMonitoredServer } from "./monitored-server.ts";
 import { encodeOtlpRequest, getTraceId } from "./otlp-records.ts";
-import { cpuMs, idle, peakBytes } from "./processes.ts";
+import { cpuMs, peakBytes, waitUntilIdle } from "./processes.ts";
 import { median } from "./statistics.ts";
 import { createStealMeter, formatStealTime } from "./steal-time.ts";
 
@@ -46,7 +46,7 @@ try {
   console.log(`${records} records pushed: ${pushMs.toFixed(0)} ms, ${used}`);
   console.log(`read back after a kill: ${(await measureMs(restart)).toFixed(0)} ms`);
   await fetch(`${server.url}/flush`, { method: "POST" });
-  await idle(server.child.pid!);
+  await waitUntilIdle(server.child.pid!);
   await restart("SIGTERM");
   for (const [name, query, lines] of QUERIES) {
     const times: number[] = [];

@@ -27,8 +27,9 @@ export interface Sample extends RuntimeSample {
 export interface MonitoredServer {
   readonly url: string;
   readonly child: ChildProcess;
-  /** One a second; their times count from `begin`. */
+  /** One sample per second, timed from the last call of `begin`. */
   readonly samples: Sample[];
+  /** Discards the samples so far and restarts their clock. */
   begin(): void;
 }
 
@@ -105,27 +106,27 @@ export function reportMemoryGrowth(samples: readonly Sample[], warmSeconds: numb
   const fifth = Math.max(1, Math.floor(warm.length / 5));
   const first = warm.slice(0, fifth);
   const last = warm.slice(-fifth);
-  const line = (name: string, of: (sample: Sample) => number) => {
-    const before = mean(first.map(of));
-    const after = mean(last.map(of));
-    const peak = Math.max(...warm.map(of));
+  const reportGrowth = (name: string, getValue: (sample: Sample) => number) => {
+    const before = mean(first.map(getValue));
+    const after = mean(last.map(getValue));
+    const peak = Math.max(...warm.map(getValue));
     console.log(
       `${name}: ${before.toFixed(0)} MB after ${warmSeconds} seconds, ${after.toFixed(0)} MB at the end (${(after / before).toFixed(2)}), at most ${peak.toFixed(0)} MB`,
     );
     return after / before;
   };
-  const resident = line("resident", ({ rss }) => rss);
+  const resident = reportGrowth("resident", ({ rss }) => rss);
   const minutes = Array.from({ length: Math.floor(warm.length / 60) }, (_, minute) =>
     mean(warm.slice(60 * minute, 60 * (minute + 1)).map(({ rss }) => rss)),
   );
   if (minutes.length > 1) {
-    const least = Math.min(...minutes);
-    const most = Math.max(...minutes);
-    console.log(`resident, by the minute: ${least.toFixed(0)} to ${most.toFixed(0)} MB`);
+    const min = Math.min(...minutes);
+    const max = Math.max(...minutes);
+    console.log(`resident, by the minute: ${min.toFixed(0)} to ${max.toFixed(0)} MB`);
   }
   if (warm.some(({ heap }) => heap > 0)) {
-    line("heap", ({ heap }) => heap / MB);
-    line("buffers", ({ extra }) => extra / MB);
+    reportGrowth("heap", ({ heap }) => heap / MB);
+    reportGrowth("buffers", ({ extra }) => extra / MB);
   }
   console.log(
     `timers late: ${formatPercentiles(warm.map(({ lateMs }) => lateMs))} of the worst each second`,
@@ -141,11 +142,11 @@ export function mean(values: readonly number[]): number {
 }
 
 export function formatPercentiles(times: readonly number[]): string {
-  const at = (share: number) => `${quantile(times, share).toFixed(0)} ms`;
+  const at = (fraction: number) => `${quantile(times, fraction).toFixed(0)} ms`;
   return `p50 ${at(0.5)}, p99 ${at(0.99)}, max ${at(1)}`;
 }
 
-export function quantile(times: readonly number[], share: number): number {
+export function quantile(times: readonly number[], fraction: number): number {
   const sorted = times.toSorted((a, b) => a - b);
-  return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0;
+  return sorted[Math.min(sorted.length - 1, Math.floor(fraction * sorted.length))] ?? 0;
 }

@@ -21,7 +21,10 @@ export function getTraceId(record: number): string {
   return id(record >> 2).repeat(4);
 }
 
-/** `ExportLogsServiceRequest` of `count` records from the number `first` on, a microsecond apart after `fromMs`. */
+/**
+ * Encodes an `ExportLogsServiceRequest` with `count` records, numbered from `first`. Record n is
+ * timestamped n microseconds after `fromMs`.
+ */
 export function encodeOtlpRequest(
   first: number,
   count: number,

@@ -54,7 +54,7 @@ export class Child {
   }
 }
 
-/** User and system time so far. */
+/** Returns the user and system CPU time that a process has used so far. */
 export function cpuMs(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
   return (Number(fields[11]) + Number(fields[12])) * 10;
@@ -67,7 +67,7 @@ export function peakBytes(pid: number): number {
 }
 
 /** Waits until a process has used less than a twentieth of a core for some seconds. */
-export async function idle(pid: number): Promise<void> {
+export async function waitUntilIdle(pid: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < IDLE_TIMEOUT_MS; waitedMs += IDLE_WINDOW_MS) {
     const before = cpuMs(pid);
     await Bun.sleep(IDLE_WINDOW_MS);
@@ -76,7 +76,10 @@ export async function idle(pid: number): Promise<void> {
   throw new Error(`process ${pid} is still busy after ${IDLE_TIMEOUT_MS / 1000} s`);
 }
 
-/** On a busy machine a thread of low priority can have work and get no CPU time. */
+/**
+ * Whether any thread is running or waiting for a CPU. On a busy machine, a low-priority thread may
+ * have work without using CPU time.
+ */
 function isRunnable(pid: number): boolean {
   return Bun.spawnSync(["ps", "-L", "-o", "state=", "-p", `${pid}`]).stdout.includes("R");
 }

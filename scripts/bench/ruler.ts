@@ -37,7 +37,7 @@ await inFolder((cwd) =>
     renameSync(join(cwd, "writer/bucket"), join(cwd, "chunks"));
     const file = writeJson(join(cwd, "lokits.yaml"), {
       ...buildServerConfig(cwd),
-      // The rules look at the middle of the load.
+      // Delay evaluation so that the rules query the middle of the corpus's time range.
       limits_config: {
         ruler_evaluation_delay_duration: `${Date.now() - START_MS - 3 * 3_600_000}ms`,
       },

@@ -1,4 +1,9 @@
-/** CPU time of one S3 request, for each client in fresh processes: `bun scripts/bench/s3-requests.ts`. */
+/**
+ * Compares the CPU time per request of the two S3 drivers against a local MinIO. Each run uses a
+ * fresh process.
+ *
+ * Usage: bun scripts/bench/s3-requests.ts
+ */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { openS3Options } from "../../cmd/stores/s3.ts";

@@ -6,7 +6,7 @@
 type StringMap = Readonly<Record<string, string>>;
 
 export interface ShapedLine {
-  /** Nanoseconds after the first. */
+  /** The line's timestamp, in nanoseconds after the workload's start time. */
   readonly at?: number;
   /** Labels in addition to `app`. */
   readonly labels?: StringMap;
@@ -17,7 +17,7 @@ export interface ShapedLine {
 export interface Shape {
   /** Lines per unit of `size`, or a fixed count if the lines themselves grow. */
   readonly lines: number | { readonly fixed: number };
-  /** A stream comes in the push once for each of its lines. */
+  /** If true, the push repeats the stream's labels for every line instead of grouping the lines. */
   readonly isScattered?: boolean;
   line(index: number, size: number): ShapedLine;
 }

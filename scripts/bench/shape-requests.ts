@@ -1,7 +1,7 @@
 /** The requests that shapes.ts sends for every workload: common stages, aggregations and routes. */
 
 export interface ShapeRequest {
-  /** Below `/loki/api/v1/`. */
+  /** The path relative to `/loki/api/v1/`. */
   readonly path: string;
   readonly params: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -17,9 +17,9 @@ const manySteps = (query: string): ShapeRequest => ({
   params: { query, step: "0.025" },
 });
 const logs = (stages: string) => range(`${ALL} ${stages}`);
-const counted = (stages: string) => `count_over_time(${ALL} ${stages} [1m])`;
+const countOverTime = (stages: string) => `count_over_time(${ALL} ${stages} [1m])`;
 const route = (path: string): ShapeRequest => ({ path, params: { query: ALL, step: "10" } });
-const TOOK = `${ALL} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
+const UNWRAPPED_DURATION = `${ALL} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
 
 export const SHAPE_REQUESTS: Readonly<Record<string, ShapeRequest>> = {
   lines: logs(""),
@@ -39,14 +39,16 @@ export const SHAPE_REQUESTS: Readonly<Record<string, ShapeRequest>> = {
   ),
   distinct: logs("| logfmt | distinct user"),
   sorted: logs("| logfmt | sort by user desc | first 10"),
-  count: range(`sum(${counted("")})`),
-  "count each": range(counted("")),
-  "count parsed": range(`sum by (k1) (${counted("| json | drop __error__")})`),
-  "top traces": range(`topk(5, sum by (trace_id, pod) (${counted("")}))`),
-  without: range(`count(sum without (k1) (${counted("| logfmt")}))`),
-  quantile: range(`quantile_over_time(0.9, ${TOOK}) by (app)`),
-  ratio: range(`sum(sum by (pod) (${counted('|= "1"')}) / sum by (pod) (${counted("")}))`),
-  "wide quantile": manySteps(`quantile_over_time(0.9, ${TOOK}) by (app)`),
+  count: range(`sum(${countOverTime("")})`),
+  "count each": range(countOverTime("")),
+  "count parsed": range(`sum by (k1) (${countOverTime("| json | drop __error__")})`),
+  "top traces": range(`topk(5, sum by (trace_id, pod) (${countOverTime("")}))`),
+  without: range(`count(sum without (k1) (${countOverTime("| logfmt")}))`),
+  quantile: range(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
+  ratio: range(
+    `sum(sum by (pod) (${countOverTime('|= "1"')}) / sum by (pod) (${countOverTime("")}))`,
+  ),
+  "wide quantile": manySteps(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
   "wide counter": manySteps(
     `sum(rate_counter(${ALL} | logfmt took | keep took | unwrap duration(took) | __error__="" [1m]))`,
   ),

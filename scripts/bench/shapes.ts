@@ -20,7 +20,7 @@ import { SHAPE_REQUESTS } from "./shape-requests.ts";
 
 interface Step {
   readonly ms: number;
-  /** The longest that `/ready` took meanwhile. */
+  /** The highest latency of `/ready` during the step. */
   readonly waitMs: number;
   /** 0 if the request timed out. */
   readonly status: number;
@@ -51,7 +51,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
   console.log(`${name}: ${small.peakMb} MB, ${large.peakMb} MB`);
   for (const [step, { ms, waitMs, status }] of large.steps) {
     const before = small.steps.get(step)?.ms ?? Number.NaN;
-    // Without its lines every later step would be quick.
+    // The push must succeed, or the later steps would measure an empty server.
     const hasFailed = step === "push" ? status !== 204 : status === 0;
     const isWrong = (ms > SHORT_MS && ms > GROWTH_MAX * before) || hasFailed;
     if (isWrong) process.exitCode = 1;

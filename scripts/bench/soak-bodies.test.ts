@@ -1,3 +1,7 @@
+/**
+ * Tests that the soak test's precompressed push bodies stay valid when their timestamps are
+ * rewritten.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";

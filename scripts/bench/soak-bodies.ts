@@ -1,6 +1,7 @@
 /**
- * The pushes of soak-load.ts. They are compressed once, and only their times are written anew: the sender shares its cores with
- * the server that it measures.
+ * Builds the push bodies for soak-load.ts. The sender shares CPUs with the server under test, so
+ * each body is compressed only once. Its timestamps are then overwritten in the compressed bytes
+ * before each push.
  */
 import { ByteCursor } from "../../core/lib/bytes/cursor.ts";
 import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
@@ -20,9 +21,9 @@ const TIME_PLACEHOLDER = Uint8Array.of(
 );
 
 export interface Body {
-  /** Protobuf in a block of snappy. */
+  /** The snappy-compressed protobuf. */
   readonly compressed: Uint8Array<ArrayBuffer>;
-  /** Bytes of the protobuf. */
+  /** The uncompressed size in bytes. */
   readonly size: number;
   /** The offsets of the entries' timestamps in `compressed`. */
   readonly times: readonly number[];
@@ -40,7 +41,7 @@ export function makeBodies(count: number, lines: number): Body[] {
     stream.message(2, new ProtoWriter().bytes(1, TIME_PLACEHOLDER).string(2, line));
     if (++taken % lines > 0) continue;
     const body = new ProtoWriter();
-    for (const each of streams.values()) body.message(1, each);
+    for (const writer of streams.values()) body.message(1, writer);
     all.push(compressWithLiteralTimes(body.take()));
     streams = new Map();
   }
@@ -78,13 +79,13 @@ function compressWithLiteralTimes(bytes: Uint8Array): Body {
   const offsets = readCopyOffsets(snappyEncodeBlock(bytes));
   const isTime = new Uint8Array(bytes.length);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const firsts = new Set<number>();
+  const timestampStarts = new Set<number>();
   for (
     let at = text.indexOf(TIME_PLACEHOLDER);
     at >= 0;
     at = text.indexOf(TIME_PLACEHOLDER, at + TIME_PLACEHOLDER.length)
   ) {
-    firsts.add(at);
+    timestampStarts.add(at);
     isTime.fill(1, at, at + TIME_PLACEHOLDER.length);
   }
   const offsetAt = (at: number) => (isTime[at] || isTime[at - offsets[at]!] ? 0 : offsets[at]!);
@@ -94,30 +95,33 @@ function compressWithLiteralTimes(bytes: Uint8Array): Body {
   for (let at = 0, end = 1; at < bytes.length; at = end++) {
     const offset = offsetAt(at);
     const last = Math.min(bytes.length, at + ELEMENT_MAX);
-    while (end < last && offsetAt(end) === offset && !firsts.has(end)) end++;
+    while (end < last && offsetAt(end) === offset && !timestampStarts.has(end)) end++;
     out.u8(((end - at - 1) << 2) | (offset === 0 ? 0 : COPY_OF_TWO_BYTES));
-    if (firsts.has(at)) times.push(out.size);
+    if (timestampStarts.has(at)) times.push(out.size);
     out.raw(offset === 0 ? bytes.subarray(at, end) : Uint8Array.of(offset, offset >> 8));
   }
   return { compressed: new Uint8Array(out.view()), size: bytes.length, times };
 }
 
-/** For each byte of a block that `snappyEncodeBlock` made, from how far back it is copied; 0 in a literal. */
+/**
+ * Parses the output of `snappyEncodeBlock`. For each uncompressed byte, returns the offset of the
+ * copy that produces it, or 0 if it is part of a literal.
+ */
 function readCopyOffsets(packed: Uint8Array): Uint16Array {
   const cursor = new ByteCursor(packed);
   const offsets = new Uint16Array(cursor.uvarint());
-  const little = (size: number) =>
+  const readLittleEndian = (size: number) =>
     cursor.take(size).reduceRight((sum, byte) => 256 * sum + byte, 0);
   for (let at = 0; at < offsets.length; ) {
     const tag = cursor.u8();
     const kind = tag & 3;
     const rest = tag >> 2;
     if (kind === 0) {
-      const size = 1 + (rest < ELEMENT_MAX ? rest : little(rest - ELEMENT_MAX + 1));
+      const size = 1 + (rest < ELEMENT_MAX ? rest : readLittleEndian(rest - ELEMENT_MAX + 1));
       cursor.skip(size);
       at += size;
-    } else if (kind === COPY_OF_TWO_BYTES) offsets.fill(little(2), at, (at += rest + 1));
-    else offsets.fill(256 * (rest >> 3) + little(1), at, (at += (rest & 7) + 4));
+    } else if (kind === COPY_OF_TWO_BYTES) offsets.fill(readLittleEndian(2), at, (at += rest + 1));
+    else offsets.fill(256 * (rest >> 3) + readLittleEndian(1), at, (at += (rest & 7) + 4));
   }
   return offsets;
 }

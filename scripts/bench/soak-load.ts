@@ -44,7 +44,7 @@ const BODIES = 100;
 
 const bodies = makeBodies(BODIES, BODY_LINES);
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
-// Counting the heap would hold up `/ready`.
+// Disable heap statistics, because collecting them blocks the event loop and would delay `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
 const server = await startMonitoredServer(folder, [
   "-server.http-listen-port=0",
@@ -60,7 +60,7 @@ const failures = new Map<string, number>();
 const ready: number[] = [];
 const latencies: Record<string, number[]> = { "/ready": ready };
 const pushed = { bytes: 0, bodies: 0 };
-/** Bytes a second; infinite at first. */
+/** The target push rate in bytes per second. It is unlimited during calibration. */
 let rate = Number.POSITIVE_INFINITY;
 let began = performance.now();
 let sent = 0;
@@ -75,8 +75,8 @@ rate = peakRate / 2;
 server.begin();
 [began, sent] = [performance.now(), 0];
 console.log(`takes ${megabytes(peakRate)} a second at most, gets half of that from now on`);
-const stolenLately = createStealMeter();
-const stolenInAll = createStealMeter();
+const recentSteal = createStealMeter();
+const totalSteal = createStealMeter();
 for (let passed = 0; passed < seconds; ) {
   const pause = Math.min(30, seconds - passed);
   await Bun.sleep(1000 * pause);
@@ -85,7 +85,7 @@ for (let passed = 0; passed < seconds; ) {
   const rss = mean(recent.map(({ rss }) => rss));
   const late = recent.map(({ busyMs }) => busyMs);
   console.log(
-    `${passed} s: resident ${rss.toFixed(0)} MB, event loop blocked ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
+    `${passed} s: resident ${rss.toFixed(0)} MB, event loop blocked ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(ready)}; ${(100 * recentSteal()).toFixed(0)} % stolen`,
   );
 }
 stop.abort();
@@ -98,7 +98,7 @@ for (const name of ["/ready", "idle server"]) {
   const late = times.filter((ms) => ms > READY_MS).length;
   console.log(`${name}: ${late} of ${times.length} over ${READY_MS} ms`);
 }
-console.log(formatStealTime(stolenInAll()));
+console.log(formatStealTime(totalSteal()));
 const needle = latencies.needle ?? [];
 const ratio = quantile(needle, 0.99) / quantile(needle, 0.5);
 console.log(`needle: p99 is ${ratio.toFixed(1)} times the median`);
@@ -107,8 +107,9 @@ idle.child.kill();
 child.kill();
 await new Promise((done) => child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
-const isMissed = growth > GROWTH_MAX || quantile(ready, 1) > READY_MS || ratio > NEEDLE_RATIO_MAX;
-process.exit(isMissed || failures.size > 0 ? 1 : 0);
+const missedTarget =
+  growth > GROWTH_MAX || quantile(ready, 1) > READY_MS || ratio > NEEDLE_RATIO_MAX;
+process.exit(missedTarget || failures.size > 0 ? 1 : 0);
 
 async function push(): Promise<void> {
   while (!stop.signal.aborted) {

@@ -17,7 +17,10 @@ const PODS = 16;
 /** Lines per pod in each push. */
 const PUSH_LINES = 300;
 const RARE_EVERY = 97;
-/** Lines of a pod are a millisecond apart, and end before now. */
+/**
+ * The limit on lines per pod. Lines are a millisecond apart and start early enough that none is in
+ * the future.
+ */
 const LINES_MAX = 3_000_000;
 const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - LINES_MAX;
 
@@ -30,7 +33,7 @@ const folder = mkdtempSync(join(tmpdir(), "lokits-reads-"));
 const server = await (await Lokits.open()).start({ folder });
 const untilMs = performance.now() + 1000 * Number(flags.seconds);
 const seen = { queries: 0, lines: 0, wrong: 0 };
-/** Lines of each pod. */
+/** The number of acknowledged lines per pod. */
 let acknowledged = 0;
 
 const countRare = (lines: number) => Math.ceil(lines / RARE_EVERY);
@@ -113,7 +116,7 @@ async function checkLines(stages: string): Promise<void> {
   }
 }
 
-/** A push that is under way may be counted already. */
+/** Checks a count query. The result may include up to `inFlight` unacknowledged lines per pod. */
 async function checkCount(stages: string, inFlight = PUSH_LINES): Promise<void> {
   const expected = (lines: number) => PODS * COUNTS[stages]!(lines);
   const least = expected(acknowledged);

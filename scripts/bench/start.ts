@@ -1,7 +1,8 @@
 /**
- * From the start of a process to the first 200 at /ready, with no configuration and no data: wall and processor ms.
+ * Measures the wall and CPU time from launching a server, without configuration or data, until
+ * `/ready` returns 200.
  *
- *   bun scripts/bench/start.ts [--rounds 10]
+ * Usage: bun scripts/bench/start.ts [--rounds 10]
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -66,7 +67,7 @@ function readGroupCpuMs(group: number): number {
       const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
       if (Number(fields[2]) === group) ticks += Number(fields[11]) + Number(fields[12]);
     } catch {
-      // It ended meanwhile.
+      // The process exited after /proc was listed.
     }
   }
   return ticks * 10;

@@ -1,4 +1,4 @@
-/** Summaries of measurements. */
+/** Summary statistics for benchmark measurements. */
 
 export function quantile(values: readonly number[], fraction: number): number {
   const index = Math.min(values.length - 1, Math.floor(fraction * values.length));
@@ -9,7 +9,7 @@ export function median(values: readonly number[]): number {
   return quantile(values, 0.5);
 }
 
-/** Values below 1 count as 1, so that a zero does not decide the mean. */
+/** Values below 1 are treated as 1, because a single zero would make the mean zero. */
 export function geometricMean(values: readonly number[]): number {
   const sum = values.reduce((total, value) => total + Math.log(Math.max(value, 1)), 0);
   return Math.exp(sum / values.length);

@@ -1,3 +1,7 @@
+/**
+ * Tests the calculation of CPU steal time from /proc/stat. Steal time is the eighth number of each
+ * reading.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createStealMeter } from "./steal-time.ts";
@@ -8,6 +12,8 @@ test("steal time is a fraction of the non-idle CPU time since the previous readi
     "40 10 20 900 9 2 3 27 0 0",
     "40 10 20 999 9 2 3 27 0 0",
   ];
-  const share = createStealMeter(() => `cpu  ${readings.shift()}\ncpu0 1 1 1 1 1 1 1 1 0 0\n`);
-  assert.deepEqual([share(), share()], [0.25, 0]);
+  const readStealFraction = createStealMeter(
+    () => `cpu  ${readings.shift()}\ncpu0 1 1 1 1 1 1 1 1 0 0\n`,
+  );
+  assert.deepEqual([readStealFraction(), readStealFraction()], [0.25, 0]);
 });

@@ -1,3 +1,4 @@
+/** Runs stream-memory.ts to guard against growth in the ingester's memory use per stream. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

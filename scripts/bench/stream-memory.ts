@@ -56,7 +56,7 @@ async function streamMemory(): Promise<number> {
         const bytes = utf8(JSON.stringify({ streams: bodies }));
         const type = { contentType: "application/json", contentEncoding: "" };
         await distributor.push(SINGLE_TENANT, { bytes, ...type });
-        // Within the tenant's rate.
+        // Advance the clock to stay within the tenant's rate limit.
         await clock.advance(1000);
       }
     }

@@ -59,7 +59,7 @@ const limits = {
 };
 const deps = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
 
-/** Labels as Kubernetes gives them: a pod has a name of its own, the rest is shared. */
+/** Returns Kubernetes-style labels. Only `pod` is unique to the stream. */
 function labelsAt(index: number) {
   return createLabels({
     cluster: "eu-1",
@@ -108,7 +108,7 @@ await pushAll(4);
 await measure("memory and bucket, compacted and three files", [memory, bucket.source]);
 process.exit(0);
 
-/** A line for each stream, each round in another second. */
+/** Pushes one line to every stream. Each round is one second later than the previous one. */
 async function pushAll(round: number): Promise<void> {
   for (let done = 0; done < STREAMS; done += STREAMS_PER_PUSH) {
     const streams = Array.from({ length: Math.min(STREAMS_PER_PUSH, STREAMS - done) }, (_, at) => {

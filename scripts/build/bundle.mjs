@@ -1,5 +1,6 @@
-// Run by npm after an install and before a package is made: puts what bundles.ts makes into dist/bundle. In a checkout the
-// program does not depend on it: without it, or once a source has changed, cmd/launch.mjs starts the sources.
+// Builds dist/bundle with bundles.ts. npm runs this script after an install and before packing. In
+// a checkout the bundle is optional: cmd/launch.mjs runs the sources if it is missing or out of
+// date.
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
@@ -8,7 +9,7 @@ import { BUNDLES, bun, program } from "../../cmd/program.mjs";
 
 const script = fileURLToPath(new URL("bundles.ts", import.meta.url));
 
-// In a clone, npx and npm link run this script too.
+// npx and npm link also run this script. Skip the build for them if the bundle is up to date.
 if (["exec", "link"].includes(process.env.npm_command) && program().startsWith(BUNDLES))
   process.exit(0);
 
@@ -25,6 +26,6 @@ try {
 } catch (error) {
   if (made !== undefined) rmSync(made, { recursive: true, force: true });
   console.error(`no bundle of lokits was made (has npm ci run here?): ${error.message}`);
-  // A package has no sources to start instead.
+  // The failure is fatal only when packing, because a package has no sources to fall back on.
   if (["pack", "publish"].includes(process.env.npm_command)) process.exitCode = 1;
 }

@@ -8,16 +8,16 @@ import { buildUi } from "../../cmd/ui/build.ts";
 
 const cmd = resolve(import.meta.dirname, "../../cmd");
 const PROGRAM = join(cmd, "lokits.ts");
-/** With its bytecode the program starts in half the time. */
+/** Build options for Bun. Precompiled bytecode halves the start-up time. */
 const FOR_BUN = { target: "bun", format: "cjs", bytecode: true } as const;
 
 /** A polyfill for the only built-in in use that Node 20 lacks. */
 const FOR_NODE_20 =
   "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
 
-let page: Promise<BunPlugin> | undefined;
+let cachedUiPlugin: Promise<BunPlugin> | undefined;
 
-/** What an npm package has in `dist/bundle`. */
+/** Writes all bundles that the npm package ships in `dist/bundle`. */
 export async function writeBundles(folder: string): Promise<void> {
   await build({ ...FOR_BUN, entrypoints: [PROGRAM], outdir: folder });
   await writeQueryBundle(join(folder, "query"));
@@ -26,8 +26,9 @@ export async function writeBundles(folder: string): Promise<void> {
 }
 
 /**
- * The program with nothing but `query` on files and servers: Bun reads all of a bundle before it runs any of it.
- * `cmd/program.mjs` starts it only for command lines that need no more, and checks only the listed sources for changes.
+ * Writes a small bundle that supports only `query` on files and servers. It starts faster, because
+ * Bun reads a whole bundle before running it. `cmd/program.mjs` uses it when the command line
+ * allows, and checks the files in sources.txt to see whether it is stale.
  */
 export async function writeQueryBundle(outdir: string): Promise<void> {
   const plugin: BunPlugin = {
@@ -40,7 +41,8 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
             : ["./bucket.ts", "./background-thread.ts"].includes(path);
         return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
       });
-      // Ohm builds grammars of its own when it is imported, and a text search never parses with it.
+      // Load the Ohm parser library lazily. Importing it builds its internal grammars, and a plain
+      // text search does not need it.
       builder.onLoad({ filter: /ohm-js[\\/]index\.mjs$/ }, () => ({
         contents:
           'export const makeRecipe = (recipe) => require("./src/main.js").makeRecipe(recipe);',
@@ -61,7 +63,7 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
   await Bun.write(join(outdir, "sources.txt"), sources.join("\n"));
 }
 
-/** The program and the library for any runtime; each loads only the pieces that it needs. */
+/** Writes the CLI and the library as code-split ES modules that run on Bun, Node and Deno. */
 export async function writePortable(outdir: string): Promise<void> {
   const entrypoints = [PROGRAM, join(cmd, "library/library.ts")];
   await build({
@@ -72,7 +74,7 @@ export async function writePortable(outdir: string): Promise<void> {
     banner: FOR_NODE_20,
     outdir,
   });
-  // So that the folder runs wherever it is copied to.
+  // Mark the files as ES modules, so that the folder works wherever it is copied.
   await Bun.write(join(outdir, "package.json"), '{"type":"module"}\n');
 }
 
@@ -91,16 +93,21 @@ export async function bundleWorker(): Promise<string> {
 /** Builds a standalone executable that ignores bunfig.toml and .env in its working directory. */
 export async function compile(options: CompileBuildOptions): Promise<void> {
   const compile = { ...options, autoloadBunfig: false, autoloadDotenv: false };
-  // Bytecode is made by the Bun of this machine, and is trusted on its platform alone.
+  // Omit bytecode when cross-compiling, because it is only known to work on the platform that
+  // generated it.
   const bytecode = options.executablePath === undefined;
   await build({ ...FOR_BUN, bytecode, entrypoints: [PROGRAM], compile });
 }
 
 async function build(config: BuildConfig): Promise<BuildOutput> {
-  page ??= uiPlugin();
+  cachedUiPlugin ??= uiPlugin();
   // Identifiers are not minified, because they appear in errors.
   const minify = { syntax: true, whitespace: true };
-  return await Bun.build({ ...config, minify, plugins: [await page, ...(config.plugins ?? [])] });
+  return await Bun.build({
+    ...config,
+    minify,
+    plugins: [await cachedUiPlugin, ...(config.plugins ?? [])],
+  });
 }
 
 async function uiPlugin(): Promise<BunPlugin> {

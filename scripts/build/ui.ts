@@ -1,4 +1,7 @@
-/** Prints the page's files as JSON, for a server that runs from its sources on Node or Deno. */
+/**
+ * Builds the web UI and prints its files as JSON. A server that runs from source on Node or Deno
+ * uses this script to get the UI.
+ */
 import { buildUi } from "../../cmd/ui/build.ts";
 
 process.stdout.write(JSON.stringify(await buildUi()));

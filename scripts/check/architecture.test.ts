@@ -1,4 +1,4 @@
-/** The architecture page matches the tree. */
+/** Checks that docs/architecture.md is consistent with the source tree. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -15,13 +15,14 @@ test("every path on the architecture page exists", () => {
 });
 
 test("the architecture page names every folder of core and adapters", () => {
-  const folders = [...list("core"), ...list("adapters")].filter((it) => it.isDirectory());
+  const folders = [...list("core"), ...list("adapters")].filter((entry) => entry.isDirectory());
   const missing = folders.map(({ name }) => name).filter((name) => !page.includes(`\`${name}\``));
   assert.deepEqual(missing, []);
 });
 
-test("a stage is known only to the files that the architecture page lists", () => {
-  // Its own file, generated code, and the lists of all keywords.
+test("the architecture page lists every file that must change to add a LogQL stage", () => {
+  // `decolorize` serves as the sample stage. Its own file, tests, generated code and keyword lists
+  // are exempt.
   const exempt = /(test|decolorize|gen|advice|pretty)\.ts$|testing\//;
   const unlisted = ["core/logql", "core/query/engine"]
     .flatMap((folder) =>

@@ -75,7 +75,7 @@ function checkOrder(from: string, to: string): string | undefined {
   return rank(target) < rank(source) ? undefined : `${target[depth]} is not below ${source[depth]}`;
 }
 
-/** Returns one cycle for each import that closes one. */
+/** Finds import cycles by depth-first search, reporting one per back edge. */
 function findCycles(graph: ReadonlyMap<string, readonly string[]>): string[][] {
   const cycles: string[][] = [];
   const visited = new Set<string>();

@@ -1,7 +1,8 @@
 /**
- * The tests of the command line and of the server, with the program on Node and on Deno. Bun runs the tests themselves.
+ * Runs the CLI and server tests with lokits itself on Node and on Deno. The test runner is still
+ * Bun.
  *
- *   npm run test:runtimes [-- --on deno] [FILE or FOLDER …]
+ * Usage: npm run test:runtimes [-- --on deno] [FILE or FOLDER …]
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,7 +10,9 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { writePortable } from "../build/bundles.ts";
 
-/** Every command, and what of a server depends on its runtime. */
+/**
+ * The default test files, which cover the commands and the runtime-dependent parts of the server.
+ */
 const TESTS = [
   "cmd/client/client.test.ts",
   "cmd/client/tls.test.ts",
@@ -28,7 +31,7 @@ const TESTS = [
   "cmd/cli/tail/tail.test.ts",
 ];
 
-/** These run on the runtime itself. */
+/** The arguments that run the Node adapter's tests with each runtime's own test runner. */
 const ADAPTER_TESTS: Readonly<Record<string, readonly string[]>> = {
   node: ["--test", "--test-force-exit", "adapters/runtime/node/*.test.ts"],
   deno: ["test", "-A", "--no-check", "--no-lock", "adapters/runtime/node"],

@@ -1,3 +1,4 @@
+/** Tests the detection of unexpectedly skipped tests in the output of Bun, Node and Deno. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

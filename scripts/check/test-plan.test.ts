@@ -1,3 +1,4 @@
+/** Tests how test files are assigned to the quick and slow suites and to runtimes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SLOW_TESTS } from "./slow-tests.ts";
@@ -48,7 +49,7 @@ test("the quick suite exercises every subsystem and every runtime", () => {
   }
 });
 
-test("a new file is quick, and a path selects whole folder names", () => {
+test("a new file joins the quick suite, and a path filter matches whole folder names only", () => {
   const added = ["core/ingest/new.test.ts", "core/ingestion/new.test.ts"];
   assert.deepEqual(listRuns(planTests(added, "quick", ["core/ingest"])), [`bun ${added[0]}`]);
 });

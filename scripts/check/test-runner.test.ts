@@ -1,3 +1,4 @@
+/** Tests that the test runner identifies which file of a batch failed, on every runtime. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -14,7 +14,7 @@ const TAP = 273;
 const STEPS = 7_800_000_000_000n;
 const wrap = (value: bigint) => BigInt.asUintN(64, value);
 
-/** Two polynomials below z^607, multiplied. */
+/** Multiplies two polynomials modulo z^607 - z^334 - 1, with 64-bit coefficients. */
 function multiply(a: readonly bigint[], b: readonly bigint[]): bigint[] {
   const out = new Array<bigint>(2 * LENGTH - 1).fill(0n);
   for (const [i, x] of a.entries()) {

@@ -1,6 +1,7 @@
 /**
- * The grammars of core/logql/syntax: what is generated is up to date, and both describe one language.
- * Sentences made from the LALR grammar at random must parse with Ohm's.
+ * Tests LogQL's two grammars: the Ohm grammar that parses queries, and the LALR grammar that
+ * produces Loki's syntax errors. The generated files must be up to date, and Ohm must accept random
+ * sentences of the LALR grammar.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -25,7 +25,10 @@ export function findOutdatedFiles(): string[] {
     .map(([name]) => name);
 }
 
-/** The grammar's recipe, in which each token is one character. */
+/**
+ * Generates the module with Ohm's recipe (its precompiled grammar). Each token name is replaced
+ * with the single character that encodes the token.
+ */
 function recipeModule(source: string): string {
   const overChars = source
     .split("\n")
@@ -56,8 +59,10 @@ function messagesModule(source: string): string {
 }
 
 /**
- * First the productions as `left:size`, then a line for each state: `token>state …;left>state …;always;
- * token<production …`. Tokens are kinds, nonterminals and productions are counted from 0.
+ * Serializes the LALR table. The first line lists the productions as `nonterminal:length`. Each
+ * further line is a state with four fields, separated by semicolons: shifts (`token>state`), gotos
+ * (`nonterminal>state`), the default reduction, and other reductions (`token<production`). All
+ * symbols are written as numbers.
  */
 function printTable(grammar: Grammar): string {
   const nonterminal = (name: string) => grammar.nonterminals.indexOf(name);

@@ -4,11 +4,15 @@
  * reduction becomes its default. See messages.bnf for the grammar format.
  */
 
-/** What a state does. A reduction is the index of a production. */
+/**
+ * The actions of one parser state. Shifts and gotos map to state indexes, and reductions to
+ * production indexes.
+ */
 export interface State {
   readonly shifts: ReadonlyMap<string, number>;
   readonly gotos: ReadonlyMap<string, number>;
   readonly reductions: ReadonlyMap<string, number>;
+  /** The default reduction, used for tokens that have no other action. */
   readonly always: number | undefined;
 }
 
@@ -18,6 +22,7 @@ interface Item {
   readonly dot: number;
 }
 
+/** An LR(0) state: its kernel items, and the next state for each symbol. */
 interface Core {
   readonly kernel: readonly Item[];
   readonly next: Map<string, number>;
@@ -25,7 +30,7 @@ interface Core {
   readonly lookaheads: Set<string>[];
 }
 
-/** Stands for whatever may follow the kernel. */
+/** The dummy lookahead that reveals where a kernel item's lookaheads propagate. */
 const ANY = "#";
 
 export function makeStates(grammar: Grammar): State[] {
@@ -87,13 +92,13 @@ class Tables {
   }
 
   #makeCores(): void {
-    const known = new Map<string, number>();
+    const existing = new Map<string, number>();
     const add = (kernel: readonly Item[]): number => {
       const key = kernel.map(getItemKey).sort().join(" ");
-      let index = known.get(key);
+      let index = existing.get(key);
       if (index === undefined) {
         index = this.#cores.length;
-        known.set(key, index);
+        existing.set(key, index);
         const lookaheads = kernel.map(() => new Set<string>());
         this.#cores.push({ kernel, next: new Map(), lookaheads });
       }
@@ -114,12 +119,12 @@ class Tables {
     return this.#right(production)[dot];
   }
 
-  /** The items that belong to these, each with the tokens that may follow it. */
+  /** Computes the LR(1) closure of the items. */
   #closure(
     start: readonly { item: Item; lookaheads: Iterable<string> }[],
   ): Map<string, { item: Item; lookaheads: Set<string> }> {
     const found = new Map<string, { item: Item; lookaheads: Set<string> }>();
-    const waiting: string[] = [];
+    const worklist: string[] = [];
     const add = (item: Item, lookaheads: Iterable<string>) => {
       const key = getItemKey(item);
       const entry = found.get(key) ?? { item, lookaheads: new Set<string>() };
@@ -127,10 +132,10 @@ class Tables {
       for (const token of lookaheads) entry.lookaheads.add(token);
       if (found.has(key) && entry.lookaheads.size === before) return;
       found.set(key, entry);
-      waiting.push(key);
+      worklist.push(key);
     };
     for (const { item, lookaheads } of start) add(item, lookaheads);
-    for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) {
+    for (let key = worklist.pop(); key !== undefined; key = worklist.pop()) {
       const { item, lookaheads } = found.get(key)!;
       const symbol = this.#symbolAt(item);
       const productions = this.#byLeft.get(symbol ?? "") ?? [];
@@ -197,7 +202,10 @@ class Tables {
     return { shifts, gotos, reductions, always };
   }
 
-  /** The parser shifts unless both sides have a precedence. */
+  /**
+   * Resolves a shift/reduce conflict. The parser shifts unless both the production and the token
+   * have a precedence.
+   */
   #isReductionFirst(production: number, token: string): boolean {
     const tokens = this.#right(production).filter((symbol) => !this.#first.has(symbol));
     const rule = this.#grammar.precedence.get(tokens.at(-1) ?? "");
@@ -234,7 +242,7 @@ function mostFrequent(values: Iterable<number>): number | undefined {
   return best?.[0];
 }
 
-// Reads the text of a grammar into the productions that lalr.ts makes its tables of.
+// The rest of this file parses the grammar's text into productions.
 
 export interface Grammar {
   readonly productions: readonly Production[];
@@ -263,7 +271,7 @@ export function readGrammar(text: string, withExtensions: boolean): Grammar {
     if (line === "" || line.startsWith("#") || (line.startsWith("+") && !withExtensions)) continue;
     const [first, ...words] = line.replace(/^\+ /, "").split(" ");
     if (first!.startsWith("%")) {
-      const level = new Set([...precedence.values()].map((known) => known.level)).size;
+      const level = new Set([...precedence.values()].map((existing) => existing.level)).size;
       for (const token of words) precedence.set(token, { level, side: first!.slice(1) });
     } else {
       for (const right of expandOptionals(words.slice(1)))

@@ -1,3 +1,6 @@
+/**
+ * Checks that docs/reference/metrics.md is up to date and lists the metrics that the code records.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";

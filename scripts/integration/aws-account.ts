@@ -1,16 +1,16 @@
 /**
- * Sets up an AWS account in moto: a role with a minimal policy, and an STS proxy that records
- * requests.
+ * Sets up an account in moto, the AWS emulator: a role with a minimal policy, and an STS proxy that
+ * records requests.
  */
 import { createServer, type IncomingMessage } from "node:http";
 import type { S3Service } from "./s3-service.ts";
 
 export const ROLE_ARN = "arn:aws:iam::123456789012:role/AWS-Loki-Role";
 
-const IAM =
+const IAM_AUTHORIZATION =
   "AWS4-HMAC-SHA256 Credential=x/20231101/us-east-1/iam/aws4_request, SignedHeaders=host, Signature=x";
 
-/** A minimal policy for one bucket, and its role. */
+/** Creates the role ROLE_ARN with minimal permissions on one bucket. */
 export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
   const anyone = { Effect: "Allow", Action: "sts:AssumeRoleWithWebIdentity", Principal: "*" };
   const policy = {
@@ -41,7 +41,7 @@ export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
 async function iam({ endpoint }: S3Service, call: Record<string, string>): Promise<void> {
   const response = await fetch(endpoint, {
     method: "POST",
-    headers: { authorization: IAM },
+    headers: { authorization: IAM_AUTHORIZATION },
     body: new URLSearchParams({ Version: "2010-05-08", ...call }),
   });
   if (!response.ok) throw new Error(`moto: ${call["Action"]}: ${await response.text()}`);
@@ -67,8 +67,11 @@ export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
   const server = createServer(async (request, response) => {
     const body = await readBody(request);
     tokens.push(new URLSearchParams(body).get("WebIdentityToken") ?? "");
-    // moto knows the service by the host's name.
-    const headers = { "content-type": "application/x-www-form-urlencoded", authorization: STS };
+    // Without an AWS host name, moto needs the Authorization header to identify the service.
+    const headers = {
+      "content-type": "application/x-www-form-urlencoded",
+      authorization: STS_AUTHORIZATION,
+    };
     const upstream = await fetch(moto.endpoint, { method: "POST", headers, body });
     const xml = await upstream.text();
     const end = new Date(Date.now() + (listener.lifeMs ?? 0)).toISOString();
@@ -93,7 +96,7 @@ export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
   return listener;
 }
 
-const STS = IAM.replace("/iam/", "/sts/");
+const STS_AUTHORIZATION = IAM_AUTHORIZATION.replace("/iam/", "/sts/");
 
 async function readBody(message: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];

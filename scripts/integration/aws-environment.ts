@@ -1,6 +1,9 @@
-/** Keeps the AWS SDK in this process from the machine's profiles, its instance metadata and AWS itself. */
+/**
+ * Isolates tests from real AWS credentials, by stopping the SDK from using local profiles, EC2
+ * instance metadata or the real STS.
+ */
 
-/** Returns the function that restores the variables. */
+/** Replaces the AWS_* environment variables, and returns a function that restores them. */
 export function isolateAwsEnvironment(): () => void {
   const clear = () => {
     const found = Object.entries(process.env).filter(([name]) => name.startsWith("AWS_"));

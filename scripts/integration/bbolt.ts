@@ -6,10 +6,10 @@ import { join } from "node:path";
 
 const PROGRAM = join(homedir(), ".cache/lokits/go/bbolt");
 
-/** For `skip` of a test: why it cannot run, or false. */
+/** The value for a test's `skip` option: a reason if bbolt is missing, and false otherwise. */
 export const WITHOUT_BBOLT = existsSync(PROGRAM) ? false : "bbolt (Go) is not installed";
 
-/** What `bbolt check` and the like print. Throws when they fail. */
+/** Runs a bbolt command and returns its output. Throws if the command fails. */
 export function bbolt(...args: readonly string[]): string {
   return execFileSync(PROGRAM, args, { encoding: "utf8" });
 }

@@ -10,7 +10,10 @@ export interface Daemon {
   stop(): Promise<void>;
 }
 
-/** Resolves when it listens at the address, and answers at the path if one is given. */
+/**
+ * Runs a command and waits until `address` accepts connections. If `path` is given, it also waits
+ * for a successful HTTP response there.
+ */
 export async function startDaemon(
   [program, ...args]: readonly string[],
   address: string,
@@ -35,7 +38,7 @@ export async function startDaemon(
   return { address, stop };
 }
 
-/** Uses the Helm chart's maximum item size. */
+/** Starts memcached with the same maximum item size as Loki's Helm chart. */
 export function startMemcached(
   address: string,
   extraArgs: readonly string[] = [],

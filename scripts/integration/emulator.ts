@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
-/** What `.ci/run` installs. */
+/** The directory in which `.ci/run` installs test tools. */
 export const INSTALLED = join(homedir(), ".cache/lokits");
 
 const NODE = join(import.meta.dirname, "../../node_modules/.bin/node");
@@ -26,7 +26,7 @@ export async function startEmulator(
 ): Promise<Emulator | undefined> {
   const path = join(INSTALLED, program);
   if (!existsSync(path)) return undefined;
-  // The machine's own Node may be older than a program wants.
+  // Use the Node from node_modules, because the system's may be too old for the emulator.
   const command = path.endsWith(".js") ? [NODE, path] : [path];
   const child = spawn(command[0]!, [...command.slice(1), ...args], { stdio: "ignore", env });
   const end = new Promise<void>((resolve) => child.once("exit", () => resolve()));

@@ -19,7 +19,7 @@ export interface FaultyProxy {
   /** `PUT /bucket/key` of each request, in order. */
   readonly requests: readonly string[];
   readonly injected: Readonly<Record<keyof Faults, number>>;
-  /** Requests for which this is true get the 404 of an ingress that has lost its route. */
+  /** Selects the paths that get a plain 404, like that of a misconfigured ingress. */
   isUnrouted: (path: string) => boolean;
   /** Whether a request to the upstream server is in flight. */
   isBusy(): boolean;
@@ -39,7 +39,7 @@ export async function startFaultyProxy(
   target: string,
   faults: Faults,
   seed: number,
-  /** Whether a GET of this path asks for the bytes of an object; S3's paths when left out. */
+  /** Whether a GET of this path downloads an object. The default suits S3. */
   isObjectPath: (path: string) => boolean = (path) => !path.includes("list-type"),
 ): Promise<FaultyProxy> {
   const random = new Random(seed);
@@ -118,7 +118,7 @@ function resetConnection(outgoing: ServerResponse, response: UpstreamResponse | 
   outgoing.write(response.body.subarray(0, response.body.length >> 1), () => outgoing.destroy());
 }
 
-/** Sends the request on as it came, its Host included: that is signed. */
+/** Forwards the request unchanged. The Host header must be kept because the signature covers it. */
 function forward(
   target: string,
   incoming: IncomingMessage,

@@ -1,4 +1,4 @@
-/** A real etcd and a real Consul for tests, each alone on 127.0.0.1. */
+/** Starts single-node etcd and Consul servers on 127.0.0.1 for tests. */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";

@@ -16,12 +16,15 @@ export const WITHOUT_KUBE_APISERVER =
 
 export interface KubeApiserver {
   readonly url: string;
-  /** As the administrator. Rejects unless the answer is a success. */
+  /**
+   * Sends a request as the cluster administrator and returns the body. Rejects unless the status is
+   * 2xx.
+   */
   call(method: string, path: string, body?: object): Promise<string>;
   stop(): Promise<void>;
 }
 
-/** Its CA is `ca.pem` in the folder. */
+/** Starts etcd and the API server, and writes the CA certificate to `ca.pem` in `folder`. */
 export async function startKubeApiserver(folder: string): Promise<KubeApiserver> {
   const certificates = new TestCertificates(folder);
   certificates.authority("ca");

@@ -35,27 +35,30 @@ export function testListener(listen: Listen): void {
     return reply;
   }
 
-  const testAccepted = (name: string, asked: RequestSizes) =>
+  const testAccepted = (name: string, sizes: RequestSizes) =>
     test(`listen() accepts ${name}`, async () => {
-      assert.deepEqual(await sendRequest(asked), [200, `${asked.query} ${asked.header}`]);
+      assert.deepEqual(await sendRequest(sizes), [200, `${sizes.query} ${sizes.header}`]);
     });
 
-  const testRejected = (name: string, asked: RequestSizes) =>
+  const testRejected = (name: string, sizes: RequestSizes) =>
     test(`listen() rejects ${name} and states the limit`, async () => {
-      const [status, text] = await sendRequest(asked);
+      const [status, text] = await sendRequest(sizes);
       assert.equal(status, 431);
       assert.match(text, new RegExp(`have \\d+ bytes, want at most ${HEAD_BYTES_MAX};`));
     });
 
-  testAccepted("a query of the length that the querier's bound allows", {
+  testAccepted("a query of the maximum length that the querier allows", {
     query: 131_072,
     header: 1,
   });
-  testAccepted("a query past Bun's own bound", { query: 17_000, header: 1 });
+  testAccepted("a query above Bun's default header limit", { query: 17_000, header: 1 });
   testAccepted("a long header", { query: 2, header: 900_000 });
-  testRejected("an address over the bound", { query: HEAD_BYTES_MAX, header: 1 });
-  testRejected("a header over the bound", { query: 2, header: HEAD_BYTES_MAX });
-  testRejected("both together", { query: 600_000, header: 600_000 });
+  testRejected("an oversized URL", { query: HEAD_BYTES_MAX, header: 1 });
+  testRejected("an oversized header", { query: 2, header: HEAD_BYTES_MAX });
+  testRejected("a URL and a header that are too large together", {
+    query: 600_000,
+    header: 600_000,
+  });
 
   async function serve(options: Partial<ListenOptions>) {
     const server = await listen({
@@ -99,10 +102,10 @@ export function testListener(listen: Listen): void {
   });
 
   test("malformed HTTP and conflicting lengths never reach the handler", async () => {
-    let asked = 0;
+    let handlerCalls = 0;
     const server = await serve({
       fetch: async (request) => {
-        asked++;
+        handlerCalls++;
         return new Response(String((await request.arrayBuffer()).byteLength));
       },
     });
@@ -126,7 +129,7 @@ export function testListener(listen: Listen): void {
       assert.match(reply, /^(HTTP\/1.1 (400|505) |$)/, JSON.stringify(text));
     }
     // Only the last request has valid headers.
-    assert.ok(asked <= 1, `${asked} came through`);
+    assert.ok(handlerCalls <= 1, `${handlerCalls} came through`);
     await server.stop();
   });
 
@@ -152,7 +155,8 @@ export function testListener(listen: Listen): void {
     let pieces = 0;
     const pull = (controller: ReadableStreamDefaultController<Uint8Array>) => {
       if (pieces === 10) setTimeout(() => (hasTimerRun = true), 0);
-      // Work for a millisecond; all pieces together fit into a socket.
+      // Block for a millisecond per piece. The whole response fits in the socket buffer, so
+      // backpressure never forces a yield.
       for (const began = performance.now(); performance.now() - began < 1; );
       controller.enqueue(Uint8Array.of(0x78));
       if (++pieces === 1000 || hasTimerRun) controller.close();
@@ -184,8 +188,8 @@ export function testListener(listen: Listen): void {
       },
     });
     const start = (path: string) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
-    // Each ends since the server closes the connection; the pieces of the last are drained meanwhile.
-    const [idle, second, think, stream, stalledBytes] = await Promise.all([
+    // Each call returns only when the server closes its connection.
+    const [idle, incompleteRequest, slowHandler, stream, stalledBytes] = await Promise.all([
       sendRaw(server.port, start("/")),
       sendRaw(server.port, `${start("/")}GET / HTTP/1.1\r\nX-A: `),
       sendRaw(server.port, start("/think")),
@@ -193,8 +197,8 @@ export function testListener(listen: Listen): void {
       runStalledClient(server.port, start("/large")),
     ]);
     assert.match(idle, /thought$/);
-    assert.match(second, /thought$/);
-    assert.match(think, /thought$/);
+    assert.match(incompleteRequest, /thought$/);
+    assert.match(slowHandler, /thought$/);
     assert.match(stream, /piece 1[\s\S]*piece 2[\s\S]*0\r\n\r\n$/);
     assert.ok(stalledBytes < 64 << 20, `${stalledBytes} bytes`);
     await server.stop();

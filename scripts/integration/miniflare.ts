@@ -20,20 +20,20 @@ export interface WorkerdOptions {
   readonly script?: string;
   readonly compatibilityDate?: string;
   readonly compatibilityFlags?: readonly string[];
-  /** Has `/cdn-cgi/handler/scheduled?cron=…` call the triggers. */
+  /** Lets tests run cron triggers by requesting `/cdn-cgi/handler/scheduled?cron=…`. */
   readonly unsafeTriggerHandlers?: boolean;
   readonly bindings?: Readonly<Record<string, string>>;
   readonly inspectorPort?: number;
   readonly r2Buckets?: readonly string[];
 }
 
-/** Why a test of the worker is skipped; false where it runs. */
+/** The value for a test's `skip` option: a reason if Miniflare is missing, and false otherwise. */
 export const withoutWorkerd = existsSync(INSTALLED) ? false : "miniflare is not installed";
 
 export async function startWorkerd(options: WorkerdOptions): Promise<Workerd> {
   const { Miniflare } = (await import(join(INSTALLED, "dist/src/index.js"))) as {
     Miniflare: new (options: WorkerdOptions & { cf: false }) => Workerd;
   };
-  // Otherwise it asks Cloudflare where this machine is.
+  // `cf: false` stops Miniflare from fetching geolocation data from Cloudflare.
   return new Miniflare({ ...options, cf: false });
 }

@@ -1,4 +1,7 @@
-/** A real MinIO. The test keys have only the four actions that the reference deployment's policy grants. */
+/**
+ * Starts a MinIO server for tests. The test user may only list, put, get and delete objects, as in
+ * a least-privilege deployment.
+ */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -26,7 +29,7 @@ const POLICY = {
   ],
 };
 
-/** Undefined where it is not installed. */
+/** Returns undefined if MinIO is not installed. */
 export async function startMinio(): Promise<Required<S3Service> | undefined> {
   const folder = await mkdtemp(join(tmpdir(), "lokits-minio-"));
   const address = `127.0.0.1:${await freePort()}`;
@@ -53,7 +56,7 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
   const admin = (...args: string[]) =>
     promisify(execFile)(join(INSTALLED, "minio/bin/mc"), ["admin", ...args], { env });
   await writeFile(join(folder, "policy.json"), JSON.stringify(POLICY));
-  // It listens before it has loaded its users.
+  // Retry, because MinIO accepts connections before it has loaded its users.
   await eventually(
     async () => void (await admin("policy", "create", "test", "loki", join(folder, "policy.json"))),
   );

@@ -21,7 +21,10 @@ export interface MockCapabilities {
    * header.
    */
   readonly etags?: "md5" | "random" | "kms";
-  /** An old service has only the first version of listings, which goes on by `marker`. */
+  /**
+   * The supported version of ListObjects. Version 1 paginates with `marker` instead of a
+   * continuation token.
+   */
   readonly listings?: 1 | 2;
 }
 
@@ -46,7 +49,7 @@ interface StoredObject {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-const PAGE = 50;
+const PAGE_SIZE = 50;
 
 export class MockS3 implements S3Service {
   readonly name: string;
@@ -227,12 +230,12 @@ export class MockS3 implements S3Service {
           : `<CommonPrefixes><Prefix>${text}</Prefix></CommonPrefixes>`,
       );
     }
-    const page = [...found].slice(0, PAGE);
+    const page = [...found].slice(0, PAGE_SIZE);
     const last = page.at(-1)?.[0].replace(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`);
-    const more = found.size > PAGE;
+    const isTruncated = found.size > PAGE_SIZE;
     return xml(
       "ListBucketResult",
-      `<IsTruncated>${more}</IsTruncated>${more && !isV1 ? `<NextContinuationToken>${last}</NextContinuationToken>` : ""}` +
+      `<IsTruncated>${isTruncated}</IsTruncated>${isTruncated && !isV1 ? `<NextContinuationToken>${last}</NextContinuationToken>` : ""}` +
         page.map(([, item]) => item).join(""),
     );
   }

@@ -1,5 +1,6 @@
 /**
- * moto's server (PyPI): S3 and STS in memory, in a Python process of its own that ends with ours.
+ * Starts moto, an in-memory emulator of AWS S3 and STS, in a Python process that is killed when
+ * this process exits.
  */
 import { spawn } from "node:child_process";
 import { freePort } from "./free-port.ts";
@@ -24,7 +25,7 @@ def put_alone(self):
 S3Response.put_object = put_alone
 main()`;
 
-/** Undefined where Python or moto is not installed. */
+/** Returns undefined if Python or moto is not installed. */
 export async function startMoto(): Promise<S3Service | undefined> {
   const port = await freePort();
   const args = ["-c", SERVER, "-H", "127.0.0.1", "-p", String(port)];

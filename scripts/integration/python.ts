@@ -1,4 +1,7 @@
-/** Python as tests start it: with the packages that .ci/run installs for them, or else the machine's own. */
+/**
+ * Locates the Python interpreter for tests. It prefers the environment that `.ci/run` installs, and
+ * falls back to the system's python3.
+ */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";

@@ -19,7 +19,7 @@ export type RetrySettings = Pick<RemoteSettings, "http" | "backoff">;
 
 export interface RemoteService {
   readonly title: string;
-  /** `http://127.0.0.1:41234` */
+  /** The server's base URL, such as `http://127.0.0.1:41234`. */
   readonly endpoint: string;
   /** Creates an empty bucket and returns its name. */
   newBucket(): Promise<string>;
@@ -37,7 +37,10 @@ export interface OpenStoreOptions {
 
 const MIB = 1024 * 1024;
 const NO_LIMIT = { timeoutMs: Number.POSITIVE_INFINITY, silenceMs: 30_000 };
-const QUICK: RetrySettings = { http: NO_LIMIT, backoff: { minMs: 5, maxMs: 50, triesMax: 3 } };
+const FAST_RETRIES: RetrySettings = {
+  http: NO_LIMIT,
+  backoff: { minMs: 5, maxMs: 50, triesMax: 3 },
+};
 
 export function remoteStoreTests(service: RemoteService): void {
   const { title, newBucket, open } = service;
@@ -56,7 +59,7 @@ export function remoteStoreTests(service: RemoteService): void {
   });
 
   test(`${title}: a missing bucket throws Unavailable with its name and status`, async () => {
-    const store = open("nobody-made-this", { patience: QUICK });
+    const store = open("nobody-made-this", { patience: FAST_RETRIES });
     for (const work of [
       () => store.get("fake/a"),
       () => store.put("fake/a", new Uint8Array(1)),
@@ -74,7 +77,7 @@ export function remoteStoreTests(service: RemoteService): void {
     const faults = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
     const proxy = await startFaultyProxy(service.endpoint, faults, 1);
     try {
-      const store = open(await newBucket(), { endpoint: proxy.endpoint, patience: QUICK });
+      const store = open(await newBucket(), { endpoint: proxy.endpoint, patience: FAST_RETRIES });
       await store.put("fake/chunk", new Uint8Array(3));
       const objectsOnly = (path: string) => /^[^?]*chunk/.test(path);
       for (const isUnrouted of [objectsOnly, () => true]) {
@@ -98,8 +101,8 @@ export function remoteStoreTests(service: RemoteService): void {
     const proxy = await startFaultyProxy(service.endpoint, faults, 1);
     try {
       // With one request at a time, the others are aborted while queued.
-      const around = { ...systemDeps, requestsMax: 1 };
-      const store = open(await newBucket(), { endpoint: proxy.endpoint, around });
+      const deps = { ...systemDeps, requestsMax: 1 };
+      const store = open(await newBucket(), { endpoint: proxy.endpoint, around: deps });
       const stop = new AbortController();
       const { signal } = stop;
       const operations = [
@@ -118,7 +121,7 @@ export function remoteStoreTests(service: RemoteService): void {
     }
   });
 
-  test(`${title}: under SlowDown, silence, broken connections and flipped bits nothing is lost`, async () => {
+  test(`${title}: no data is lost under throttling, timeouts, connection resets and bit flips`, async () => {
     const faults = { slowDown: 0.3, silence: 0.1, reset: 0.05, flip: 0.1 };
     const proxy = await startFaultyProxy(service.endpoint, faults, 11, service.isObject);
     // A server that is slow because the machine is busy must not count as stalled.
@@ -135,8 +138,8 @@ export function remoteStoreTests(service: RemoteService): void {
       });
       await exercise(store);
       const listed = await Array.fromAsync(open(bucket).list(""), ({ key }) => key);
-      const own = listed.filter((key) => !key.startsWith("lokits/"));
-      assert.deepEqual(own, ["big", ...KEPT]);
+      const testKeys = listed.filter((key) => !key.startsWith("lokits/"));
+      assert.deepEqual(testKeys, ["big", ...KEPT_KEYS]);
       const { slowDown, silence, reset, flip } = proxy.injected;
       const counts = JSON.stringify(proxy.injected);
       assert.ok(slowDown > 20 && silence > 5 && reset > 2 && flip > 1, counts);
@@ -146,35 +149,38 @@ export function remoteStoreTests(service: RemoteService): void {
   });
 }
 
-const KEPT = Array.from({ length: 60 }, (_, index) => `kept/${String(index).padStart(2, "0")}`);
-const GONE = Array.from({ length: 20 }, (_, index) => `gone/${index}`);
+const KEPT_KEYS = Array.from(
+  { length: 60 },
+  (_, index) => `kept/${String(index).padStart(2, "0")}`,
+);
+const DELETED_KEYS = Array.from({ length: 20 }, (_, index) => `gone/${index}`);
 
-/** Writes, reads, lists and deletes, each answer checked. */
+/** Writes, reads, lists and deletes objects, and checks every result. */
 async function exercise(store: ObjectStore): Promise<void> {
   const generateBytes = (key: string) => new Random(key.length + Number(key.slice(5))).bytes(3000);
   const big = new Random(2).bytes(9 * MIB);
   await Promise.all([
     store.put("big", big),
-    ...KEPT.map(async (key, index) => {
+    ...KEPT_KEYS.map(async (key, index) => {
       // Every third put is conditional. A lost response must not make the object look like another
       // writer's.
       const ifAbsent = index % 3 === 0;
       assert.equal(await store.put(key, generateBytes(key), { ifAbsent }), true, key);
     }),
-    ...GONE.map((key) => store.put(key, generateBytes(key))),
+    ...DELETED_KEYS.map((key) => store.put(key, generateBytes(key))),
   ]);
   assert.equal(await store.put("kept/00", new Uint8Array(1), { ifAbsent: true }), false);
   await Promise.all([
-    ...KEPT.map(async (key) => assertSame(await store.get(key), generateBytes(key))),
-    ...GONE.map((key) => store.delete(key)),
+    ...KEPT_KEYS.map(async (key) => assertSame(await store.get(key), generateBytes(key))),
+    ...DELETED_KEYS.map((key) => store.delete(key)),
   ]);
   assertSame(await store.get("big"), big);
   assert.equal(await store.get("gone/1"), undefined);
-  assert.deepEqual(await Array.fromAsync(store.list("kept/"), ({ key }) => key), KEPT);
+  assert.deepEqual(await Array.fromAsync(store.list("kept/"), ({ key }) => key), KEPT_KEYS);
 }
 
 export function assertSame(actual: Uint8Array | undefined, expected: Uint8Array): void {
-  assert.ok(actual !== undefined && Buffer.compare(actual, expected) === 0, "other bytes");
+  assert.ok(actual !== undefined && Buffer.compare(actual, expected) === 0, "the bytes differ");
 }
 
 function toKeyAndSize({ key, size }: { key: string; size: number }): [string, number] {

@@ -20,7 +20,7 @@ const SERVICES: Readonly<Record<string, MockCapabilities>> = {
   "like OVH": { conditions: "refused", checksums: "ignored" },
   "like an older MinIO": { conditions: "ignored", checksums: "ignored" },
   "with SSE-KMS by default": { etags: "kms", checksums: "ignored" },
-  "whose ETags are no MD5": { etags: "random", checksums: "ignored" },
+  "whose ETags are not MD5 hashes": { etags: "random", checksums: "ignored" },
 };
 
 export async function testS3Compatibility(name: string, make: MakeStore): Promise<void> {
@@ -47,7 +47,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
       make(readS3Settings(optionsFor(service, "b")), createDeps(clock)),
     );
     const requests = () => service.requests.splice(0).map(({ method, key }) => `${method} ${key}`);
-    return { service, store, said: logs, requests, [Symbol.asyncDispose]: () => service.close() };
+    return { service, store, logs, requests, [Symbol.asyncDispose]: () => service.close() };
   }
   const bytes = new Random(3).bytes(100);
 
@@ -56,7 +56,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
     const { service, store } = fixture;
     const folders = Array.from({ length: 120 }, (_, index) => `f${index}`).sort();
     const keys = folders.map((folder) => `${folder}/a`);
-    // With the empty objects that consoles create for folders.
+    // Include the empty placeholder objects that web consoles create for folders.
     service.listed = () => [...keys, "f1/", "f2/"];
     const list = (startAfter: string) =>
       Array.fromAsync(store.list("", { startAfter }), ({ key }) => key);
@@ -80,7 +80,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
     }
   });
 
-  test(`${name}: a bucket in another region is followed there`, async () => {
+  test(`${name}: a redirect to the bucket's region is followed`, async () => {
     await using fixture = await setUp({});
     const moved = {
       ...failure(301, "PermanentRedirect"),
@@ -94,7 +94,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
 
   test(`${name}: an unsupported feature is detected once, logged once and then avoided`, async () => {
     await using fixture = await setUp({ conditions: "refused", checksums: "refused" });
-    const { store, said: logs, requests } = fixture;
+    const { store, logs, requests } = fixture;
     await store.put("a", bytes, { ifAbsent: true });
     await store.get("a");
     assert.ok(requests().length > 4);
@@ -111,7 +111,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
 
   test(`${name}: support for If-None-Match is probed only once`, async () => {
     await using fixture = await setUp({});
-    const { store, said: logs, requests } = fixture;
+    const { store, logs, requests } = fixture;
     assert.equal(await store.put("a", bytes, { ifAbsent: true }), true);
     assert.deepEqual(requests(), ["HEAD a", "PUT a", "PUT a"]);
     assert.equal(await store.put("b", bytes, { ifAbsent: true }), true);
@@ -124,10 +124,10 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
     await using fixture = await setUp({ conditions: "refused" });
     const { store } = fixture;
     const large = new Random(1).bytes(9 * MIB);
-    const made = await Promise.all(
+    const results = await Promise.all(
       [1, 2, 3].map(() => store.put("big", large, { ifAbsent: true })),
     );
-    assert.equal(made.filter(Boolean).length, 1);
+    assert.equal(results.filter(Boolean).length, 1);
     assert.equal(await store.put("big", large, { ifAbsent: true }), false);
   });
 
@@ -198,24 +198,24 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
       const large = new Random(1).bytes(9 * MIB);
       assert.equal(await store.put("big", large, { ifAbsent: true }), true);
       assert.equal(Buffer.compare((await store.get("big"))!, large), 0);
-      const of = (wanted: string) =>
+      const countPosts = (wanted: string) =>
         service.requests.filter(({ method, query }) => method === "POST" && query.has(wanted))
           .length;
-      assert.deepEqual([of("uploads"), of("uploadId")], [3, 3]);
+      assert.deepEqual([countPosts("uploads"), countPosts("uploadId")], [3, 3]);
     });
   }
 
   test(`${name}: completing a multipart upload treats a 200 with an error body as a failure`, async () => {
     await using fixture = await setUp({});
     const { service, store } = fixture;
-    let late = 0;
+    let completions = 0;
     service.fault = ({ method, query }) =>
-      method === "POST" && query.has("uploadId") && late++ < 2
+      method === "POST" && query.has("uploadId") && completions++ < 2
         ? { ...failure(200, "InternalError", "We encountered an internal error."), status: 200 }
         : undefined;
     const large = new Random(1).bytes(9 * MIB);
     assert.equal(await store.put("big", large), true);
-    assert.equal(late, 3);
+    assert.equal(completions, 3);
     assert.equal(Buffer.compare((await store.get("big"))!, large), 0);
     service.fault = ({ method, query }) =>
       method === "POST" && query.has("uploadId") ? failure(200, "AccessDenied") : undefined;
@@ -253,8 +253,9 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
 }
 
 /**
- * Opens a store whose claim delay ends once all concurrent claimants have written, however busy the
- * machine is.
+ * Without conditional writes, `ifAbsent` is emulated by a claim: write, wait for CLAIM_MS, and read
+ * back. This opens a store in which that wait ends once all concurrent writers have written, so
+ * that tests do not depend on timing.
  */
 function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
   let claims = { active: 0, waiting: [] as (() => void)[] };
@@ -283,12 +284,12 @@ function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
     delete: store.delete.bind(store),
     put: async (key, bytes, options) => {
       if (!options?.ifAbsent) return await store.put(key, bytes, options);
-      const own = claims;
-      own.active++;
+      const currentClaims = claims;
+      currentClaims.active++;
       try {
         return await store.put(key, bytes, options);
       } finally {
-        own.active--;
+        currentClaims.active--;
         check();
       }
     },

@@ -1,7 +1,10 @@
-/** An S3 server for tests. It listens on 127.0.0.1 and starts empty. */
+/**
+ * The interface shared by the S3 servers that tests use, such as MinIO, moto and s3rver. Each runs
+ * locally and starts empty.
+ */
 export interface S3Service {
   readonly name: string;
-  /** `http://127.0.0.1:41234` */
+  /** The server's base URL, such as `http://127.0.0.1:41234`. */
   readonly endpoint: string;
   /** Credentials for a server that does not accept TEST_KEYS. */
   readonly keys?: typeof TEST_KEYS;

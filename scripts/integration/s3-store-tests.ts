@@ -44,7 +44,7 @@ export async function s3StoreTests(
       },
     });
 
-    test(`${title}: objects over several buckets are one store`, async () => {
+    test(`${title}: a store that is sharded over several buckets lists all of its objects`, async () => {
       const buckets = [await newBucket(), await newBucket(), await newBucket()];
       const store = open(optionsFor(service, buckets.join(",")));
       const keys = Array.from({ length: 40 }, (_, index) => `f${index % 4}/${index}`).sort();
@@ -53,14 +53,17 @@ export async function s3StoreTests(
       assert.deepEqual(listed, keys);
       assert.deepEqual((await store.folders("")).folders, ["f0", "f1", "f2", "f3"]);
       for (const bucket of buckets) {
-        const one = open(optionsFor(service, bucket));
-        const own = keys.filter((key) => selectBucket(key, buckets) === bucket);
-        assert.ok(own.length > 0);
-        assert.deepEqual(await Array.fromAsync(one.list(""), ({ key }) => key), own);
+        const bucketStore = open(optionsFor(service, bucket));
+        const expectedKeys = keys.filter((key) => selectBucket(key, buckets) === bucket);
+        assert.ok(expectedKeys.length > 0);
+        assert.deepEqual(
+          await Array.fromAsync(bucketStore.list(""), ({ key }) => key),
+          expectedKeys,
+        );
       }
     });
 
-    test(`${title}: what Loki wrote to S3 reads back as it was put`, async () => {
+    test(`${title}: objects recorded from Loki round-trip unchanged`, async () => {
       const store = open(optionsFor(service, await newBucket()));
       const objects = goldenObjects();
       for (const [key, bytes] of objects) await store.put(key, bytes);
@@ -81,7 +84,8 @@ export async function s3StoreTests(
       });
     });
 
-    // Of the two only s3rver looks at the time of a request.
+    // s3rver rejects requests with a skewed clock. moto does not, so this test passes trivially
+    // there.
     test(`${title}: an hour of clock skew is corrected from the server's time`, async () => {
       const store = open(optionsFor(service, await newBucket()));
       const { now } = Date;
@@ -96,7 +100,9 @@ export async function s3StoreTests(
   }
 }
 
-/** Encryption and storage class, which s3rver does not keep. */
+/**
+ * Tests the encryption and storage class headers. s3rver does not store them, so this needs moto.
+ */
 function testObjectHeaders(
   title: string,
   service: S3Service,
@@ -126,7 +132,10 @@ function testObjectHeaders(
   });
 }
 
-/** Servers that stop after the tests. Without moto there is a skipped test that says so. */
+/**
+ * Starts s3rver and moto, and stops them after the tests. Registers a skipped test if moto is
+ * missing.
+ */
 async function startServices(): Promise<S3Service[]> {
   const moto = await startMoto();
   if (moto === undefined) test("moto", { skip: "moto is not installed (.ci/run installs it)" });
@@ -148,7 +157,7 @@ export function optionsFor(service: S3Service, buckets: string): S3Options {
   };
 }
 
-/** Makes a bucket with a name of its own, each time. */
+/** Returns a function that creates a uniquely named bucket on each call. */
 export function bucketMaker(service: S3Service): () => Promise<string> {
   let count = 0;
   return async () => {

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { S3Service } from "./s3-service.ts";
 
-/** What is used of the package, which has no types. */
+/** The part of s3rver's API that is used here. The package has no type declarations. */
 interface S3rver {
   readonly store: {
     getResourcePath(bucket: string, key: string, resource: "object"): string;
@@ -85,7 +85,10 @@ function waitForFiles(store: S3rver["store"]): void {
   };
 }
 
-/** It removes a directory with its last object, so each one that is there is a common prefix. */
+/**
+ * Patches listings to report every directory as a common prefix. This is correct because s3rver
+ * removes empty directories.
+ */
 function listAllFolders(store: S3rver["store"]): void {
   const listObjects = store.listObjects.bind(store);
   store.listObjects = async (bucket, options) => {

@@ -20,7 +20,7 @@ export interface WebIdentityTestOptions {
   readonly roleArn: string;
   readonly tokenFile: string;
   readonly stsEndpoint: string;
-  /** For the renewal of keys. */
+  /** The clock that determines when credentials are refreshed. */
   readonly clock: Clock;
 }
 

@@ -21,7 +21,10 @@ import { Network } from "./cluster/network.ts";
 import { startTopology } from "./cluster/topology.ts";
 
 const RECOVERY_MS = 10_000;
-/** In line 0 Loki names a column that is left over from the query before. */
+/**
+ * Matches a tolerated difference: for a parse error at line 0, Loki reports a column left over from
+ * the previous query.
+ */
 const STALE_COLUMN = /text "parse error[^:]*(:.*)", want "parse error at line 0, col \d+\1"/;
 
 const { values } = parseArgs({
@@ -37,7 +40,7 @@ const folder = mkdtempSync(join(tmpdir(), "lokits-faults-"));
 console.log(`data, settings and logs are in ${folder}`);
 const topology = await startTopology({ folder, roles, network });
 
-/** Pushes the lines that Loki's recorded answers are about. */
+/** Pushes the log lines from which Loki's responses were recorded. */
 async function pushCorpus(): Promise<boolean> {
   const streams = recordedLines({ seed: 1, lines: 6000, pods: 3 }).map(({ labels, ts, line }) => ({
     stream: labels,

@@ -1,9 +1,9 @@
 /**
- * Runs all roles of a cluster on this machine until it is stopped:
+ * Runs every role of a cluster on this machine until interrupted.
  *
- *   bun scripts/stress/cluster.ts --port 22100 --folder /tmp/cluster --settings limits.yaml
+ * bun scripts/stress/cluster.ts --port 22100 --folder /tmp/cluster --settings limits.yaml
  *
- * The settings are YAML of blocks that all have, such as `limits_config`.
+ * `--settings` names a YAML file with configuration for all members, such as `limits_config`.
  */
 import { mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,11 +1,14 @@
-/** A short run of the differential test. `bun scripts/stress/differential.ts` runs it at length and with new seeds. */
+/**
+ * A short run of the differential test, which checks that every read path returns the same results
+ * as a plain scan. Use differential.ts for longer runs with new seeds.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../fixtures/rounds.ts";
 import { findDifference, type QueryOutcome } from "./differential/results.ts";
 import { runDifferential } from "./differential/run.ts";
 
-/** Those that need a bucket of their own take longer to prepare; `.ci/run` runs them. */
+/** The setups that start quickly. `.ci/run` also runs those that must prepare their own bucket. */
 const SETUPS = ["indexed", "threads", "unflushed", "damaged", "cluster", "frontend", "library"];
 
 test("every read path returns the same results as a plain scan", { timeout: 900_000 }, async () => {

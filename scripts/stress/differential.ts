@@ -1,4 +1,7 @@
-/** The differential test at any length; see docs/testing.md. */
+/**
+ * The command line of the differential test, which runs random queries through every read path and
+ * compares the results with a plain scan. See docs/testing.md.
+ */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { runDifferential } from "./differential/run.ts";
@@ -84,7 +87,7 @@ if (options.help) {
   console.log(HELP);
   process.exit(0);
 }
-// Only an exit runs the handler that stops the servers.
+// Exit explicitly on a signal, so that the exit handler stops the servers.
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
 
 let done = 0;

@@ -1,4 +1,7 @@
-/** A short run of scripts/stress/fuzz.ts: other inputs each day, and the same all day. */
+/**
+ * A short run of the LogQL fuzzer in fuzz.ts. The seed is the current date, so the inputs change
+ * daily.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fuzz } from "./fuzz.ts";
@@ -8,5 +11,5 @@ test("4,000 fuzzed inputs cause no crash or hang", { timeout: 300_000 }, async (
   const { outcomes, crashes, hangs } = await fuzz({ seed, count: 4_000 });
   const inputs = Object.values(outcomes).reduce((sum, count) => sum + count, 0);
   assert.deepEqual([crashes, hangs, inputs], [[], [], 4_000], `seed ${seed}`);
-  assert.ok(outcomes["answered"]! > 400, "too few of them are queries");
+  assert.ok(outcomes["answered"]! > 400, "too few inputs are valid queries");
 });

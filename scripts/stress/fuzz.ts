@@ -30,7 +30,7 @@ const HANG_MS = 1000;
 const STUCK_MS = 60_000;
 /** A wall-clock limit, because a deadlocked input uses no CPU time. */
 const WALL_TIMEOUT_MS = 30 * 60_000;
-/** Inputs between two reports of the thread. */
+/** The number of inputs that the worker processes between reports. */
 const BATCH = 500;
 
 interface Task {
@@ -53,15 +53,15 @@ export async function fuzz({
   seed,
   count,
   first = 0,
-  say = () => {},
+  say: log = () => {},
 }: FuzzOptions): Promise<FuzzReport> {
   const outcomes: Record<string, number> = {};
   const found = { crash: [] as string[], hang: [] as string[] };
   const end = first + count;
-  const recordFailure = (kind: "crash" | "hang", index: number, words: string) => {
-    const text = `${kind} at --seed ${seed} --first ${index} --count 1: ${words}\n  ${JSON.stringify(fuzzText(seed, index))}`;
+  const recordFailure = (kind: "crash" | "hang", index: number, detail: string) => {
+    const text = `${kind} at --seed ${seed} --first ${index} --count 1: ${detail}\n  ${JSON.stringify(fuzzText(seed, index))}`;
     found[kind].push(text);
-    say(text);
+    log(text);
   };
   for (let next = first; next < end; ) {
     const stuck = await runThread({ seed, first: next, end }, (report) => {
@@ -78,7 +78,10 @@ export async function fuzz({
   return { outcomes, crashes: found.crash, hangs: found.hang };
 }
 
-/** Resolves with the number of the input that the thread is stuck in, undefined when it is through. */
+/**
+ * Runs inputs on a worker thread. Resolves to the index of the input on which it got stuck, or to
+ * undefined if it finished.
+ */
 function runThread(
   { seed, first, end }: Omit<Task, "progress">,
   onReport: (report: Report) => void,

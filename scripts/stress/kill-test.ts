@@ -20,6 +20,7 @@ export interface KillOptions {
 export interface KillReport {
   readonly acknowledged: number;
   readonly lost: number;
+  /** The number of returned lines that are duplicated or were never sent. */
   readonly invented: number;
 }
 
@@ -29,10 +30,10 @@ const LINES_PER_PUSH = 20;
 const SMALL_STREAMS = 5;
 /** The approximate interval between manual flushes. */
 const FLUSH_MS = 100;
-/** How long a round lives before it is killed, milliseconds. */
+/** The range of time for which the server runs before it is killed. */
 const LIFE_MS = { least: 30, most: 700 };
 
-export async function killTest({ rounds, seed, port, say }: KillOptions): Promise<KillReport> {
+export async function killTest({ rounds, seed, port, say: log }: KillOptions): Promise<KillReport> {
   const random = createRandom(seed);
   const data = mkdtempSync(join(tmpdir(), "lokits-kill-"));
   const ledger: Ledger = { sent: new Set(), acknowledged: new Set(), times: 0n };
@@ -50,7 +51,7 @@ export async function killTest({ rounds, seed, port, say }: KillOptions): Promis
       await kill(server);
       stop.abort();
       await Promise.all(workers);
-      if (round % 10 === 0) say(`${round} rounds, ${ledger.acknowledged.size} lines acknowledged`);
+      if (round % 10 === 0) log(`${round} rounds, ${ledger.acknowledged.size} lines acknowledged`);
     }
     const server = await start(config, url);
     const found = await readAll(url, rounds);
@@ -64,6 +65,7 @@ export async function killTest({ rounds, seed, port, say }: KillOptions): Promis
 interface Ledger {
   readonly sent: Set<string>;
   readonly acknowledged: Set<string>;
+  /** The offset from START of the latest timestamp, in nanoseconds. */
   times: bigint;
 }
 
@@ -109,7 +111,7 @@ async function flush(url: string, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Every line that the server has, with how often it has it. */
+/** Returns how many times each line occurs on the server. */
 async function readAll(url: string, rounds: number): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   for (let round = 1; round <= rounds; round++) {
@@ -141,7 +143,10 @@ function compareWithLedger(
   return { acknowledged: acknowledged.size, lost, invented };
 }
 
-/** Small chunks and short periods, so that a kill falls into flushes and checkpoints too. */
+/**
+ * Writes a configuration with small chunks and short intervals, so that kills also hit flushes and
+ * checkpoints.
+ */
 function writeConfig(data: string, port: number): string {
   const path = join(data, "config.yaml");
   writeFileSync(

@@ -9,7 +9,7 @@ import { parseArgs } from "node:util";
 import { detectsBug, INJECTED_BUGS } from "./storage/injected-bugs.ts";
 import { runStorage } from "./storage/run.ts";
 
-const SEEDS_PER_MISTAKE = 200;
+const SEEDS_PER_BUG = 200;
 
 const { values } = parseArgs({
   options: {
@@ -23,7 +23,7 @@ const from = Number(values.from);
 const count = Number(values.count);
 if (!Number.isSafeInteger(from) || !Number.isSafeInteger(count) || count < 1)
   throw new Error("--from and --count must be whole numbers, and --count at least 1");
-process.exitCode = (await (values.mistakes ? findMistakes() : runSeeds())) ? 0 : 1;
+process.exitCode = (await (values.mistakes ? detectsAllBugs() : runSeeds())) ? 0 : 1;
 
 async function runSeeds(): Promise<boolean> {
   const totals: Record<string, number> = {};
@@ -45,16 +45,14 @@ async function runSeeds(): Promise<boolean> {
   return failed === 0;
 }
 
-async function findMistakes(): Promise<boolean> {
-  const end = from + Math.min(count, SEEDS_PER_MISTAKE);
+async function detectsAllBugs(): Promise<boolean> {
+  const end = from + Math.min(count, SEEDS_PER_BUG);
   let foundAll = true;
-  for (const mistake of INJECTED_BUGS) {
+  for (const bug of INJECTED_BUGS) {
     let seed = from;
-    while (seed < end && !(await detectsBug(seed, mistake))) seed++;
+    while (seed < end && !(await detectsBug(seed, bug))) seed++;
     foundAll &&= seed < end;
-    console.log(
-      `${mistake.name}: ${seed < end ? `${mistake.violates} in seed ${seed}` : "NOT FOUND"}`,
-    );
+    console.log(`${bug.name}: ${seed < end ? `${bug.violates} in seed ${seed}` : "NOT FOUND"}`);
   }
   return foundAll;
 }

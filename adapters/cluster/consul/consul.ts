@@ -5,17 +5,19 @@ import { Unavailable } from "../../../core/model/errors.ts";
 import type { KeyValueStore } from "../../../core/ports/key-value.ts";
 
 export interface ConsulOptions {
-  /** `consul:8500`, or with a scheme. */
+  /** The address of the Consul agent, such as `consul:8500`. The scheme defaults to `http://`. */
   readonly host: string;
   /** The ACL token, or "" for none. */
   readonly token: string;
   readonly timeoutMs: number;
+  /** Whether reads use Consul's strongly consistent mode. */
   readonly isConsistent: boolean;
   readonly fetch?: Fetch;
 }
 
 type Entries = readonly { readonly Value: string | null; readonly ModifyIndex: number }[];
 
+/** Creates a key-value store that uses Consul's ModifyIndex as the version for compare-and-swap. */
 export function consulKeyValue({
   host,
   token,
@@ -31,7 +33,8 @@ export function consulKeyValue({
     try {
       const response = await fetch(`${base}/v1/kv/${path}${query}`, { ...init, headers, signal });
       const text = await response.text();
-      // Consul's own 404 has no body, unlike that of a proxy.
+      // Consul reports a missing key as a 404 without a body. A 404 from a proxy has a body, and is
+      // an error.
       if (response.status === 404 && text === "" && init === undefined) return [];
       if (!response.ok) throw new Error(`${response.status} ${text.slice(0, 200).trim()}`);
       return JSON.parse(text);

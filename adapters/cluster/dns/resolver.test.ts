@@ -1,3 +1,4 @@
+/** Tests how the search list in resolv.conf is applied to SRV lookups. */
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";

@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Resolver, ServiceRecord } from "../../../core/ports/resolver.ts";
 
+/** resolv.conf(5) caps the `ndots` option at this value. */
 const NDOTS_MAX = 15;
 
 export const systemResolver: Resolver = {

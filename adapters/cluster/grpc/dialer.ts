@@ -50,9 +50,9 @@ const RECONNECT_MAX_MS = 5000;
 /** The flow-control window. HTTP/2's default of 64 KiB stalls both sides. */
 const WINDOW_BYTES = 1 << 20;
 
-const GZIP = 2;
-const NO_COMPRESS = 2;
-const SMALL_BYTES = 1024;
+const GZIP_ALGORITHM_ID = 2;
+const NO_COMPRESS_FLAG = 2;
+const COMPRESS_BYTES_MIN = 1024;
 
 /**
  * Sends small messages uncompressed, because gzip would cost more than the rest of the call. gRPC
@@ -60,8 +60,11 @@ const SMALL_BYTES = 1024;
  */
 class SelectiveCompressionCall extends InterceptingCall {
   override sendMessageWithContext(context: object, message: Uint8Array): void {
-    const isSmall = message.length < SMALL_BYTES;
-    super.sendMessageWithContext(isSmall ? { ...context, flags: NO_COMPRESS } : context, message);
+    const isSmall = message.length < COMPRESS_BYTES_MIN;
+    super.sendMessageWithContext(
+      isSmall ? { ...context, flags: NO_COMPRESS_FLAG } : context,
+      message,
+    );
   }
 }
 
@@ -78,6 +81,7 @@ function addHeaders(headers: () => Readonly<Record<string, string>>): Intercepto
     });
 }
 
+/** Opens gRPC connections to peers. All connections share the same limits and TLS settings. */
 export class GrpcDialer implements RpcDialer {
   readonly #options: ChannelOptions;
   readonly #tls: ClientTls | undefined;
@@ -106,7 +110,7 @@ export class GrpcDialer implements RpcDialer {
       "grpc.service_config_disable_resolution": 1,
       "grpc.use_local_subchannel_pool": 1,
       ...(compression === "gzip" && {
-        "grpc.default_compression_algorithm": GZIP,
+        "grpc.default_compression_algorithm": GZIP_ALGORITHM_ID,
       }),
       interceptors: [
         ...(headers === undefined ? [] : [addHeaders(headers)]),

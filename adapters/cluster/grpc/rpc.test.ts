@@ -1,4 +1,4 @@
-/** Runs the RPC port's contract suite over real sockets, with and without compression. */
+/** Runs the shared RPC contract tests on gRPC over real sockets, with and without compression. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rpcContract } from "../../../core/ports/rpc.contract.ts";

@@ -53,6 +53,7 @@ export interface ServerTls {
   readonly clientCa?: Uint8Array | undefined;
 }
 
+/** Starts a gRPC server for the given handlers, and resolves once its port is bound. */
 export async function listenGrpc(
   handlers: RpcHandlers,
   options: ListenOptions,
@@ -132,7 +133,7 @@ function wrapUnary(
   handle: Extract<RpcHandler, { unary: unknown }>["unary"],
 ): handleUnaryCall<Uint8Array, Uint8Array> {
   return (call, done) => {
-    handle(call.request, toServedCall(call)).then(
+    handle(call.request, createCallContext(call)).then(
       (message) => done(null, message),
       (error) => done(toStatus(error)),
     );
@@ -143,8 +144,8 @@ function wrapStream(
   handle: Extract<RpcHandler, { stream: unknown }>["stream"],
 ): handleBidiStreamingCall<Uint8Array, Uint8Array> {
   return (call) => {
-    const served = toServedCall(call);
-    void write(call, handle(readMessages(call), served), served.signal).then(
+    const context = createCallContext(call);
+    void writeResponses(call, handle(readMessages(call), context), context.signal).then(
       () => call.end(),
       // grpc-js ends the call with the status that it is given as an error.
       (error) => call.emit("error", toStatus(error) satisfies Status),
@@ -153,7 +154,7 @@ function wrapStream(
 }
 
 /** Writes responses with backpressure, and stops when the call is cancelled. */
-async function write(
+async function writeResponses(
   call: ServerDuplexStream<Uint8Array, Uint8Array>,
   responses: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
@@ -171,7 +172,7 @@ async function write(
   }
 }
 
-function toServedCall(
+function createCallContext(
   call: Pick<ServerDuplexStream<Uint8Array, Uint8Array>, "metadata" | "cancelled" | "getPeer"> & {
     on(event: "cancelled", listener: () => void): unknown;
   },

@@ -16,6 +16,10 @@ export interface Status {
   readonly metadata: Metadata;
 }
 
+/**
+ * Converts a handler's error to a status. Details are encoded as a `google.rpc.Status` message,
+ * whose fields are code (1), message (2) and details (3).
+ */
 export function toStatus(error: unknown): Status {
   const metadata = new Metadata();
   if (!(error instanceof RpcFailure)) {
@@ -33,7 +37,7 @@ export function toStatus(error: unknown): Status {
   return { code, details: toWellFormed(message), metadata };
 }
 
-/** Converts a grpc-js error to the port's error type. */
+/** Converts an error from grpc-js to an RpcFailure. */
 export function toRpcFailure(error: unknown): RpcFailure {
   const { code, details, message, metadata } = error as Partial<Status> & Error;
   const text = details ?? message;

@@ -28,7 +28,7 @@ const skip = skipIfMissing("serf");
 const SETTINGS = { ...LAN_GOSSIP, syncIntervalMs: 2000, gossipToDeadMs: 300_000 };
 const run = promisify(execFile);
 
-/** These are killed when the test ends, even if it fails. */
+/** The serf processes started so far. They are killed when the test ends, even if it fails. */
 const started: Serf[] = [];
 
 class Serf {
@@ -147,10 +147,10 @@ async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<vo
 
   assert.equal(await ours.join([serf.address]), 1);
   assert.equal(await other.join([serf.address]), 1);
-  await waitFor("serf sees ours come", serfLists("ours alive role=one"));
-  await waitFor("serf sees the other come", serfLists("other alive role=one"));
+  await waitFor("serf sees member 'ours' join", serfLists("ours alive role=one"));
+  await waitFor("serf sees member 'other' join", serfLists("other alive role=one"));
   await waitFor("ours sees serf", sees(ours, "serf", "alive"));
-  await waitFor("ours sees the other come", sees(ours, "other", "alive"));
+  await waitFor("member 'ours' sees member 'other' join", sees(ours, "other", "alive"));
 
   ours.setMeta(encodeTags("role=two"));
   await waitFor("serf sees ours change", serfLists("ours alive role=two"));
@@ -161,9 +161,9 @@ async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<vo
 
   const second = await Serf.start("second", key);
   await second.runCommand("join", serf.address);
-  await waitFor("the other sees the second come", sees(other, "second", "alive"));
+  await waitFor("member 'other' sees the second serf agent join", sees(other, "second", "alive"));
   await second.runCommand("leave");
-  await waitFor("the other sees the second leave", sees(other, "second", "left"));
+  await waitFor("member 'other' sees the second serf agent leave", sees(other, "second", "left"));
 
   await ours.stop();
   await waitFor("serf sees ours die", serfLists("ours failed role=two"));
@@ -180,6 +180,6 @@ async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<vo
   const last = await startMember("last", key);
   assert.equal(await last.join([serf.address]), 1);
   serf.kill();
-  await waitFor("the last sees serf die", sees(last, "serf", "dead"));
+  await waitFor("member 'last' sees serf die", sees(last, "serf", "dead"));
   await last.stop();
 }

@@ -1,8 +1,10 @@
 /**
- * The transport of dskit, which Loki's members speak: TCP alone, a connection for each packet.
+ * The gossip transport of Grafana's dskit library, which Loki uses. It runs over TCP only, and
+ * opens a new connection for each packet. The first byte of a connection gives its type:
  *
- *   packet   01 | size u8, address of the sender | packet | MD5 of it, 16
- *   stream   02 | both ways
+ * - 1, a packet: the length of the sender's address (1 byte), that address, the payload, and the
+ * payload's MD5 (16 bytes).
+ * - 2, a stream: arbitrary bytes follow in both directions.
  */
 import { createHash } from "node:crypto";
 import { createServer, type Server, type Socket } from "node:net";
@@ -19,17 +21,21 @@ import { SocketStream } from "./socket-stream.ts";
 const PACKET = 1;
 const STREAM = 2;
 const DIGEST_SIZE = 16;
-/** No member sends larger ones. */
+/** The size limit of an incoming packet. Well-behaved members stay below it. */
 const PACKET_SIZE_MAX = 16 * 1024 * 1024;
 /**
  * The limit on packets in flight. Further packets are dropped, which is safe because gossip
  * retransmits.
  */
 const SENDING_MAX = 256;
-/** Bytes that all incoming connections hold together. Beyond it large messages are dropped, and probes still pass. */
+/**
+ * The limit on bytes received across all open incoming connections. Above it, connections with
+ * large messages are closed, while small messages such as probes still get through.
+ */
 const RECEIVING_BYTES_MAX = 48 * 1024 * 1024;
-const SMALL_BYTES = 64 * 1024;
-const FIRST_BYTES_MS = 10_000;
+const SMALL_MESSAGE_BYTES = 64 * 1024;
+/** The time that a new connection has to deliver its packet or to start a stream. */
+const ACCEPT_TIMEOUT_MS = 10_000;
 
 export interface TcpTransportOptions {
   /**
@@ -134,7 +140,7 @@ class TcpTransport implements ListeningTransport {
       if (socket.destroyed) return;
       received += length;
       this.#receivingBytes += length;
-      if (received > SMALL_BYTES && this.#receivingBytes > RECEIVING_BYTES_MAX)
+      if (received > SMALL_MESSAGE_BYTES && this.#receivingBytes > RECEIVING_BYTES_MAX)
         socket.destroy(new Error(`incoming gossip exceeds ${RECEIVING_BYTES_MAX} bytes at once`));
     });
     socket.once("close", () => {
@@ -148,7 +154,7 @@ class TcpTransport implements ListeningTransport {
     const from = joinAddress(socket.remoteAddress ?? "", socket.remotePort ?? 0);
     const stream = new SocketStream(socket, from);
     this.#limitReceived(socket);
-    const timer = setTimeout(() => socket.destroy(), FIRST_BYTES_MS);
+    const timer = setTimeout(() => socket.destroy(), ACCEPT_TIMEOUT_MS);
     try {
       const first = await stream.read();
       if (first?.[0] === STREAM && this.#handler !== undefined) {
@@ -199,7 +205,7 @@ async function readAll(stream: GossipStream, first: Uint8Array): Promise<Uint8Ar
   }
 }
 
-/** Resolves to the port. */
+/** Starts listening, and resolves to the port that was bound. */
 export function listenOn(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);

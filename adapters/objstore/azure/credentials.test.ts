@@ -54,27 +54,37 @@ test("workload identities and service principals use their tenant's token endpoi
   );
   assert.equal(workload.path, "/t/oauth2/v2.0/token");
   assert.equal(workload.fields["client_assertion"], "content of /token");
-  const who = { tenantId: "t2", clientId: "c2", clientSecret: "s" };
-  const principal = await captureRequest((authority) => ({ kind: "principal", authority, ...who }));
+  const principalFields = { tenantId: "t2", clientId: "c2", clientSecret: "s" };
+  const principal = await captureRequest((authority) => ({
+    kind: "principal",
+    authority,
+    ...principalFields,
+  }));
   assert.equal(principal.path, "/t2/oauth2/v2.0/token");
   assert.equal(principal.fields["client_secret"], "s");
   assert.equal(principal.fields["scope"], "https://storage.azure.com/.default");
 });
 
-test("default credentials are a principal, then a workload, then the machine", async () => {
-  const ask = (env: object) =>
+test("default credentials prefer a service principal, then workload identity, then managed identity", async () => {
+  const requestWithEnv = (env: object) =>
     captureRequest(
       (authority) => ({ kind: "default", authority }),
       () => ({ AZURE_CLIENT_ID: "c", AZURE_TENANT_ID: "t", ...env }),
     );
   const workload = { AZURE_FEDERATED_TOKEN_FILE: "/token" };
-  assert.equal((await ask({ ...workload, AZURE_CLIENT_SECRET: "s" })).fields["client_secret"], "s");
-  assert.equal((await ask(workload)).fields["client_assertion"], "content of /token");
-  assert.match((await ask({})).path, /^\/metadata\/.*client_id=c$/);
-  await assert.rejects(ask({ AZURE_CLIENT_CERTIFICATE_PATH: "/pem" }), /PATH is not supported/);
+  assert.equal(
+    (await requestWithEnv({ ...workload, AZURE_CLIENT_SECRET: "s" })).fields["client_secret"],
+    "s",
+  );
+  assert.equal((await requestWithEnv(workload)).fields["client_assertion"], "content of /token");
+  assert.match((await requestWithEnv({})).path, /^\/metadata\/.*client_id=c$/);
+  await assert.rejects(
+    requestWithEnv({ AZURE_CLIENT_CERTIFICATE_PATH: "/pem" }),
+    /PATH is not supported/,
+  );
 });
 
-test("a failure of the identity service says nothing of an object, and is retried if transient", async () => {
+test("a token service failure is not mistaken for an object error, and is retried if transient", async () => {
   let status = 0;
   await using server = await startTokenServer(() => Response.json({ error: ABSENT }, { status }));
   const deps = {

@@ -25,26 +25,34 @@ export interface IdentityDeps extends MetadataAccess {
   readonly runCli?: (args: readonly string[]) => Promise<string>;
   readonly fetch?: Fetch;
   readonly readFile: (path: string) => Promise<string>;
-  /** `AZURE_CLIENT_ID` and the like, which platforms set; `IDENTITY_ENDPOINT` of App Service. */
+  /**
+   * The environment, for variables such as `AZURE_CLIENT_ID` and App Service's `IDENTITY_ENDPOINT`.
+   */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** `http://169.254.169.254` */
+  /** The base URL of the instance metadata service, normally `http://169.254.169.254`. */
   readonly metadataUrl: string;
 }
 
 export type TokenIdentity = Exclude<AzureIdentity, { kind: "key" } | { kind: "sas" }>;
 
-const STORAGE = "https://storage.azure.com/";
-/** The instance metadata service answers these while an identity is being assigned, or while it is updated. */
+const STORAGE_RESOURCE = "https://storage.azure.com/";
+/**
+ * Statuses that the metadata service returns temporarily, while an identity is being assigned or
+ * the service is being updated.
+ */
 const METADATA_TRANSIENT = [404, 410];
 const PROBE_MS = 1000;
-const REMEDY =
+const LOGIN_HINT =
   "Run az login, or set AZURE_STORAGE_KEY (for a bucket), or AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET";
 
-/** `resource` is what the tokens are for, and ends in a slash. Throws BadRequest. */
+/**
+ * Creates a source of automatically refreshed tokens. `resource` is the URL of the service to
+ * access, with a trailing slash. Throws BadRequest for unsupported credentials.
+ */
 export function azureTokens(
   configured: TokenIdentity,
   deps: IdentityDeps,
-  resource = STORAGE,
+  resource = STORAGE_RESOURCE,
 ): TokenSource {
   const identity =
     configured.kind === "default" ? fromEnvironment(configured.authority, deps.env) : configured;
@@ -53,7 +61,10 @@ export function azureTokens(
     identity.kind === "managed" &&
     !deps.env["IDENTITY_ENDPOINT"]
   )
-    return createRefreshingToken(deps.clock, machineOrCli(identity.clientId, deps, resource));
+    return createRefreshingToken(
+      deps.clock,
+      fromManagedIdentityOrCli(identity.clientId, deps, resource),
+    );
   return createRefreshingToken(deps.clock, () => {
     if (identity.kind === "managed") return fromManagedIdentity(identity.clientId, deps, resource);
     if (identity.kind === "federated") return fromWorkload(identity.authority, deps, resource);
@@ -62,7 +73,10 @@ export function azureTokens(
   });
 }
 
-/** The order of Azure's DefaultAzureCredential: a service principal, workload identity, the machine. */
+/**
+ * Chooses an identity in the order of Azure's DefaultAzureCredential: service principal, workload
+ * identity, managed identity.
+ */
 function fromEnvironment(
   cloud: string,
   env: IdentityDeps["env"],
@@ -84,8 +98,11 @@ function fromEnvironment(
   return { kind: "managed", clientId: clientId || undefined };
 }
 
-/** The first source that gives a token is kept, so that an outage never changes the principal. */
-function machineOrCli(
+/**
+ * Tries the managed identity and then the Azure CLI. The first source that succeeds is used from
+ * then on, so that an outage never changes the principal.
+ */
+function fromManagedIdentityOrCli(
   clientId: string | undefined,
   deps: IdentityDeps,
   resource: string,
@@ -95,7 +112,7 @@ function machineOrCli(
     if (source === "machine") return await fromManagedIdentity(clientId, deps, resource);
     if (source === "cli") return await fromCli(deps, resource);
     let problem = `${deps.metadataUrl} does not respond`;
-    // Without its Metadata header, the service refuses the probe at once.
+    // The probe omits the Metadata header, so a reachable service rejects it immediately.
     if (await isReachable(deps, instanceTokenUrl(clientId, deps, resource), PROBE_MS)) {
       try {
         const token = await fromManagedIdentity(clientId, deps, resource);
@@ -108,7 +125,7 @@ function machineOrCli(
     }
     const token = await fromCli(deps, resource).catch((error: Error) => {
       throw credentialFailure(
-        `found no Azure credentials (managed identity: ${problem}; az: ${error.message}). ${REMEDY}`,
+        `found no Azure credentials (managed identity: ${problem}; az: ${error.message}). ${LOGIN_HINT}`,
         false,
       );
     });
@@ -155,7 +172,7 @@ async function fromManagedIdentity(
     const query = new URLSearchParams({ "api-version": "2019-08-01", ...params });
     const headers = { "x-identity-header": header };
     const json = await fetchJson({ fetch }, `${endpoint}?${query}`, { headers });
-    // It says when the token ends, in seconds since 1970.
+    // App Service reports the expiry as a Unix time in seconds, not as a lifetime.
     return {
       ...parseTokenResponse(json),
       lifeMs: Number(json["expires_on"]) * 1000 - clock.nowMs(),

@@ -1,4 +1,4 @@
-/** Azure Blob Storage's client against Azurite, by the account's key and by a signature. */
+/** Tests the Azure Blob Storage client against the Azurite emulator. */
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
@@ -30,10 +30,10 @@ if (server === undefined) {
 } else {
   const { endpoint } = server;
   after(() => server.close());
-  const createSettings = (container: string, place: string, credential = `AccountKey=${KEY}`) =>
+  const createSettings = (container: string, baseUrl: string, credential = `AccountKey=${KEY}`) =>
     readAzureSettings({
       container_name: container,
-      connection_string: `AccountName=${ACCOUNT};BlobEndpoint=${place}/${ACCOUNT};${credential}`,
+      connection_string: `AccountName=${ACCOUNT};BlobEndpoint=${baseUrl}/${ACCOUNT};${credential}`,
     });
   let count = 0;
   const newBucket = async () => {
@@ -45,15 +45,18 @@ if (server === undefined) {
     title: "azure on Azurite",
     endpoint,
     newBucket,
-    open: (container, { endpoint: place = endpoint, patience, around = systemDeps } = {}) => {
-      const settings = { ...createSettings(container, place), ...patience };
-      return makeAzureStore(settings, { ...around, tokens: NO_TOKEN });
+    open: (
+      container,
+      { endpoint: baseUrl = endpoint, patience, around: deps = systemDeps } = {},
+    ) => {
+      const settings = { ...createSettings(container, baseUrl), ...patience };
+      return makeAzureStore(settings, { ...deps, tokens: NO_TOKEN });
     },
     isObject: (path) => !path.includes("comp=list"),
   });
 
   for (const prefix of ["", "eu/prod/"])
-    test(`azure on Azurite: chunks below "${prefix}" are called as Loki calls them`, async () => {
+    test(`azure on Azurite: chunks below "${prefix}" get the same blob names as in Loki`, async () => {
       const name = await newBucket();
       const azure = {
         container_name: name,
@@ -84,7 +87,7 @@ if (server === undefined) {
     });
 }
 
-test("azure: the directories of a hierarchical namespace are no objects", async () => {
+test("azure: listings omit the directories of a hierarchical namespace", async () => {
   const blob = (name: string, type: string) =>
     `<Blob><Name>${name}</Name><Properties><ResourceType>${type}</ResourceType><Content-Length>0</Content-Length></Properties></Blob>`;
   const xml = `<EnumerationResults>${blob("a", "directory")}${blob("a/b", "file")}</EnumerationResults>`;
@@ -97,8 +100,9 @@ test("azure: the directories of a hierarchical namespace are no objects", async 
 });
 
 async function makeContainer(endpoint: string, name: string): Promise<void> {
-  const made = await sendSigned(endpoint, "PUT", `/${name}?restype=container`);
-  if (!made.ok) throw new Error(`no container: status ${made.status} ${await made.text()}`);
+  const response = await sendSigned(endpoint, "PUT", `/${name}?restype=container`);
+  if (!response.ok)
+    throw new Error(`no container: status ${response.status} ${await response.text()}`);
 }
 
 async function sendSigned(endpoint: string, method: string, path: string): Promise<Response> {

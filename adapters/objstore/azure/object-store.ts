@@ -44,9 +44,11 @@ export function makeAzureStore(settings: AzureSettings, deps: AzureDeps): Object
   return openRemote(new AzureDriver(settings, deps), settings, deps);
 }
 
-/** Since this one a part may have 4000 MiB; every cloud and Azurite speak it. */
+/**
+ * This API version allows blocks of 4000 MiB, and is supported by every Azure cloud and by Azurite.
+ */
 const API_VERSION = "2021-08-06";
-const META = "x-ms-meta-";
+const METADATA_PREFIX = "x-ms-meta-";
 const BLOCKS_MAX = 50_000;
 
 type Headers = Record<string, string>;
@@ -134,7 +136,7 @@ class AzureDriver implements StoreDriver {
   }
 
   async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
-    // All names of an object's blocks have one length.
+    // Azure requires all block IDs of a blob to have the same length.
     const id = toBase64(utf8(`${location.uploadId}-${String(location.number).padStart(5, "0")}`));
     const query = { comp: "block", blockid: id };
     const headers = { "content-md5": part.md5 };
@@ -161,20 +163,25 @@ class AzureDriver implements StoreDriver {
     method: string,
     { bucket, key }: ObjectLocation,
     attempt: Attempt,
-    more: { readonly query?: Query; readonly headers?: Headers; readonly body?: Uint8Array } = {},
+    options: {
+      readonly query?: Query;
+      readonly headers?: Headers;
+      readonly body?: Uint8Array;
+    } = {},
   ): Promise<BufferedResponse> {
     const { endpoint, identity } = this.#settings;
     const names = [bucket, ...(key === "" ? [] : key.split("/"))];
     const url = new URL(`${endpoint}/${names.map(encodeURIComponent).join("/")}`);
-    for (const [name, value] of Object.entries(more.query ?? {})) url.searchParams.set(name, value);
+    for (const [name, value] of Object.entries(options.query ?? {}))
+      url.searchParams.set(name, value);
     const headers: Headers = {
       "x-ms-version": API_VERSION,
       "x-ms-date": new Date(this.#clock.nowMs()).toUTCString(),
-      ...more.headers,
+      ...options.headers,
     };
     let token: string | undefined;
     if (this.#key !== undefined) {
-      const call = { method, url, headers, size: more.body?.length ?? 0 };
+      const call = { method, url, headers, size: options.body?.length ?? 0 };
       headers["authorization"] = await this.#key.authorization(call);
     } else if (identity.kind === "sas") {
       url.search += `${url.search === "" ? "?" : "&"}${identity.query}`;
@@ -189,7 +196,7 @@ class AzureDriver implements StoreDriver {
         method,
         // Request the bytes as stored.
         headers: { ...headers, "accept-encoding": "identity" },
-        ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
+        ...(options.body !== undefined && { body: options.body as Uint8Array<ArrayBuffer> }),
       },
       this.#fetch,
     );
@@ -203,7 +210,7 @@ class AzureDriver implements StoreDriver {
 function buildHeaders({ ifAbsent, metadata }: DriverWriteOptions): Headers {
   const headers: Headers = ifAbsent ? { "if-none-match": "*" } : {};
   for (const [name, value] of Object.entries(metadata)) {
-    headers[META + name.replaceAll("-", "_")] = value;
+    headers[METADATA_PREFIX + name.replaceAll("-", "_")] = value;
   }
   return headers;
 }
@@ -234,7 +241,8 @@ function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
   const length = headers.get("content-length");
   const metadata: Record<string, string> = {};
   headers.forEach((value, name) => {
-    if (name.startsWith(META)) metadata[name.slice(META.length).replaceAll("_", "-")] = value;
+    if (name.startsWith(METADATA_PREFIX))
+      metadata[name.slice(METADATA_PREFIX.length).replaceAll("_", "-")] = value;
   });
   const md5 = headers.get("content-md5");
   return {

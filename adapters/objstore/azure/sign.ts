@@ -1,11 +1,15 @@
-/** Signs a request with an account's key, as Azure's "Authorize with Shared Key" has it. */
+/**
+ * Signs Azure Storage requests with an account key, following Azure's "Authorize with Shared Key"
+ * specification.
+ */
 import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
 
 export interface SignedCall {
   readonly method: string;
   readonly url: URL;
-  /** All that is sent, with names in lower case. */
+  /** All request headers, with lower-case names. */
   readonly headers: Readonly<Record<string, string>>;
+  /** The length of the request body in bytes. */
   readonly size: number;
 }
 
@@ -25,6 +29,7 @@ export class AccountKey {
     this.#key = key;
   }
 
+  /** Returns the value of the Authorization header for a request. */
   async authorization(call: SignedCall): Promise<string> {
     this.#imported ??= importKey(this.#key);
     const text = utf8(textToSign(this.#account, call));

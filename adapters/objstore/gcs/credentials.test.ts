@@ -15,7 +15,7 @@ function createDeps(url: string, clock = new SimClock(START)) {
   return { clock, readFile, metadataUrl: url };
 }
 
-test("a service account signs for its token with its key", async () => {
+test("a service account requests its token with a JWT signed by its private key", async () => {
   const algorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
   const shape = { ...algorithm, modulusLength: 2048, publicExponent: new Uint8Array([1, 0, 1]) };
   const keys = await crypto.subtle.generateKey(shape, true, ["sign", "verify"]);
@@ -83,7 +83,7 @@ test("an external account exchanges its token, then impersonates a service accou
   assert.equal(server.requests[1]!.headers["authorization"], "Bearer federated");
 });
 
-test("credentials of another kind are refused by name", () => {
+test("unsupported credentials are rejected with an error that names the problem", () => {
   const assertRejected = (credentials: object, message: RegExp) =>
     assert.throws(
       () => createGoogleTokenSource({ ...credentials }, createDeps("http://127.0.0.1:1")),
@@ -100,7 +100,7 @@ test("credentials of another kind are refused by name", () => {
   assertRejected({ type: "external_account", credential_source: {} }, /neither file nor url/);
 });
 
-test("an impersonated service account gets its token with that of its source", async () => {
+test("impersonation authenticates with the token of the source credentials", async () => {
   await using server = await startTokenServer(({ path }) =>
     path === "/source" ? { access_token: "source" } : { accessToken: "lent" },
   );

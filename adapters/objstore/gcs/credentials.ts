@@ -19,23 +19,26 @@ import {
 } from "../token.ts";
 
 export interface CredentialDeps extends MetadataAccess {
-  /** The machine may not be Google's: fail without retries if the metadata server has never responded. */
+  /**
+   * Set when the process may be running outside Google Cloud. The metadata server is then probed
+   * first, and fetching a token fails without retries if the server has never responded.
+   */
   readonly probesMetadata?: boolean;
   readonly fetch?: Fetch;
-  /** For tokens that a platform writes into files. */
+  /** Reads a token file, such as one mounted by Kubernetes. */
   readonly readFile: (path: string) => Promise<string>;
-  /** `http://metadata.google.internal` */
+  /** The base URL of the metadata server, normally `http://metadata.google.internal`. */
   readonly metadataUrl: string;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
 const SCOPE = "https://www.googleapis.com/auth/devstorage.read_write";
-/** What a token needs to impersonate a service account. */
+/** The scope that a token needs in order to impersonate a service account. */
 const PLATFORM_SCOPE = "https://www.googleapis.com/auth/cloud-platform";
 const TOKEN_URL = "https://oauth2.googleapis.com/token";
 const LIFE_SECONDS = 3600;
-/** Includes a DNS lookup. */
+/** The timeout for probing the metadata server, including the DNS lookup. */
 const PROBE_MS = 3000;
 
 /**
@@ -124,7 +127,10 @@ async function fromRefreshToken(deps: CredentialDeps, fields: Fields): Promise<I
   );
 }
 
-/** Where a workload finds its own token. */
+/**
+ * The `credential_source` of an external account: the file or URL of the token to exchange for a
+ * Google token.
+ */
 interface SubjectSource {
   readonly environment_id?: string;
   readonly file?: string;

@@ -1,4 +1,4 @@
-/** Google Cloud Storage's client against fake-gcs-server, which serves Google's JSON API. */
+/** Tests the Google Cloud Storage client against the fake-gcs-server emulator. */
 import { after, test } from "node:test";
 import { readGcsSettings } from "../../../core/storage/objstore/gcs-settings.ts";
 import { startEmulator } from "../../../scripts/integration/emulator.ts";
@@ -27,13 +27,13 @@ if (server === undefined) {
       const name = `bucket-${process.pid}-${count++}`;
       const headers = { "content-type": "application/json" };
       const body = JSON.stringify({ name });
-      const made = await fetch(`${endpoint}/storage/v1/b`, { method: "POST", headers, body });
-      if (!made.ok) throw new Error(`no bucket: status ${made.status}`);
+      const response = await fetch(`${endpoint}/storage/v1/b`, { method: "POST", headers, body });
+      if (!response.ok) throw new Error(`no bucket: status ${response.status}`);
       return name;
     },
-    open: (bucket, { endpoint: other = endpoint, patience, around = systemDeps } = {}) => {
-      const settings = readGcsSettings({ bucket_name: bucket, endpoint: other });
-      return makeGcsStore({ ...settings, ...patience }, { ...around, tokens: NO_TOKEN });
+    open: (bucket, { endpoint: baseUrl = endpoint, patience, around: deps = systemDeps } = {}) => {
+      const settings = readGcsSettings({ bucket_name: bucket, endpoint: baseUrl });
+      return makeGcsStore({ ...settings, ...patience }, { ...deps, tokens: NO_TOKEN });
     },
     isObject: (path) => path.includes("alt=media"),
   });

@@ -183,15 +183,15 @@ class GcsDriver implements StoreDriver {
     const { bucket } = location;
     const prefix = partKey(location, "");
     const page = await this.list(bucket, { prefix }, attempt).catch(() => undefined);
-    const drops = (page?.objects ?? []).map(({ key }) => this.delete({ bucket, key }, attempt));
-    await Promise.allSettled(drops);
+    const deletions = (page?.objects ?? []).map(({ key }) => this.delete({ bucket, key }, attempt));
+    await Promise.allSettled(deletions);
   }
 
   async #send(
     method: string,
     path: string,
     attempt: Attempt,
-    more: { readonly headers?: Record<string, string>; readonly body?: Uint8Array } = {},
+    options: { readonly headers?: Record<string, string>; readonly body?: Uint8Array } = {},
   ): Promise<BufferedResponse> {
     const token = await this.#tokens.token(attempt.signal);
     const response = await request(
@@ -202,24 +202,24 @@ class GcsDriver implements StoreDriver {
         headers: {
           // Request the bytes as stored.
           "accept-encoding": "identity",
-          ...more.headers,
+          ...options.headers,
           ...(token !== undefined && { authorization: `Bearer ${token}` }),
         },
-        ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
+        ...(options.body !== undefined && { body: options.body as Uint8Array<ArrayBuffer> }),
       },
       this.#fetch,
     );
     if (response.ok) return response;
     if (response.status === 401 && token !== undefined) this.#tokens.expired(token);
     const failure = parseFailure(response, token !== undefined);
-    // A listing and an upload name no object that could be missing.
-    const isBucket = response.status === 404 && /\/o\?/.test(path);
-    throw isBucket ? new RemoteFailure("NoSuchBucket", 404, failure.message) : failure;
+    // A 404 for a listing or an upload can only mean that the bucket is missing.
+    const isBucketMissing = response.status === 404 && /\/o\?/.test(path);
+    throw isBucketMissing ? new RemoteFailure("NoSuchBucket", 404, failure.message) : failure;
   }
 
   /**
-   * A 404 without Google's error text may come from an emulator or a proxy, so a listing confirms
-   * it.
+   * Sends a request for one object. A 404 without Google's error text may come from an emulator or
+   * a proxy, so a listing is used to confirm that the object is missing.
    */
   async #sendObjectRequest(
     method: string,
@@ -234,7 +234,7 @@ class GcsDriver implements StoreDriver {
       if (!(error instanceof RemoteFailure) || error.status !== 404 || isAbsent(error)) throw error;
       const { objects } = await this.list(location.bucket, { prefix: location.key }, attempt);
       if (!objects.some(({ key }) => key === location.key)) throw new RemoteFailure(ABSENT, 404);
-      // It may have been written since, so the request is worth a retry.
+      // The object may have been created after the 404, so report a retryable failure.
       throw new RemoteFailure(error.code, NO_RESPONSE, "status 404 for an object that is listed");
     }
   }

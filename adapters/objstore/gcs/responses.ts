@@ -4,6 +4,7 @@ import type { WriteResult } from "../../../core/storage/objstore/driver.ts";
 import { ABSENT, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 import type { BufferedResponse } from "../request.ts";
 
+/** The fields of a GCS object resource that the driver uses. */
 export interface Resource {
   readonly name: string;
   readonly size?: string;
@@ -12,7 +13,10 @@ export interface Resource {
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
-/** An expired token is refreshed by the next attempt. */
+/**
+ * Converts an error response to a RemoteFailure. A 401 for a request with a token becomes
+ * ExpiredToken, so that the request is retried with a new token.
+ */
 export function parseFailure(
   { status, bytes }: BufferedResponse,
   hasToken: boolean,
@@ -27,7 +31,7 @@ export function parseFailure(
     message = error.message ?? message;
     code = error.errors?.[0]?.reason ?? code;
   } catch {
-    // The response came from an intermediary.
+    // The body is not Google's JSON, for example because a proxy sent it. Keep the raw text.
   }
   if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
   if (status === 404 && /bucket does not exist/i.test(message)) code = "NoSuchBucket";

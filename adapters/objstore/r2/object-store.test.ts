@@ -10,7 +10,7 @@ import { R2ObjectStore } from "./object-store.ts";
 
 const clock = { sleep: async () => {} };
 
-test("R2: an internal error is retried, a refusal is not", async () => {
+test("R2: an internal error is retried, but a permission error is not", async () => {
   const errors = [
     "internal error (10001)",
     "unavailable (10043)",

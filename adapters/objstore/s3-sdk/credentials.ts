@@ -19,10 +19,12 @@ import { handlerOptions } from "./handler.ts";
 
 export interface AwsIdentity {
   readonly region: string;
-  /** With `roleArn`, used in place of the chain. */
+  /**
+   * Static keys with which to assume `roleArn`, instead of keys from the default provider chain.
+   */
   readonly keys?: StaticKeys | undefined;
   readonly profile?: string | undefined;
-  /** Assumed with the keys that were given or found. */
+  /** The IAM role to assume, using `keys` or else the provider chain. */
   readonly roleArn?: string | undefined;
   readonly externalId?: string | undefined;
   readonly stsEndpoint?: string | undefined;
@@ -30,10 +32,16 @@ export interface AwsIdentity {
 }
 
 const STS_TIMEOUT_MS = 30_000;
-/** STS answers these with status 400 when it cannot reach the identity provider for a moment. */
+/**
+ * Error codes that STS returns, with status 400, when the identity provider is temporarily
+ * unreachable.
+ */
 const TRANSIENT = /^(InvalidIdentityToken|IDPCommunicationError)/;
 
-/** `transport` is used for requests to STS. */
+/**
+ * Returns automatically refreshed credentials from the AWS provider chain. `transport` is used for
+ * requests to STS.
+ */
 export function chainCredentials(
   identity: AwsIdentity,
   transport: Transport,
@@ -73,11 +81,13 @@ function createProvider(identity: AwsIdentity, transport: Transport) {
     ...(stsEndpoint && { endpoint: stsEndpoint }),
     ...(stsFips && { useFipsEndpoint: true }),
   };
-  // As the parent's, the region is only a default: SSO has a region of its own.
+  // Passing the region in `parentClientConfig` makes it a default, which SSO can override with its
+  // own region.
   const init = { clientConfig, parentClientConfig: { region }, ignoreCache: true };
   const { env } = process;
   const name = profile || env["AWS_PROFILE"] || env["AWS_DEFAULT_PROFILE"];
-  // Only a profile that the configuration names comes before web identity.
+  // Web identity takes precedence over a profile from the environment, but not over a configured
+  // profile.
   const chain =
     !profile && env["AWS_WEB_IDENTITY_TOKEN_FILE"] && env["AWS_ROLE_ARN"]
       ? fromTokenFile(init)

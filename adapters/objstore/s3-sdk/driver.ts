@@ -67,7 +67,7 @@ export class SdkS3Driver implements StoreDriver {
       return toObjectHeaders(await this.#client.send(command, toSendOptions(attempt)));
     } catch (error) {
       const failure = toRemoteFailure(error);
-      // A response to HEAD has no body, so its status has to do.
+      // A HEAD response has no body with an error code, so any 404 is taken as a missing object.
       throw failure.status === 404 ? new RemoteFailure(ABSENT, 404) : failure;
     }
   }

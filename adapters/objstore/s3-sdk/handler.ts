@@ -1,8 +1,8 @@
-/** A transport as options of the AWS SDK's HTTP handler. */
+/** Converts TLS and proxy settings to options for the AWS SDK's HTTP handler. */
 import type { AgentOptions } from "node:http";
 import type { Transport } from "../../../core/lib/net/transport.ts";
 
-const CONNECT_MS = 5000;
+const CONNECT_TIMEOUT_MS = 5000;
 
 export function handlerOptions({ tls = {}, proxy }: Transport, pool: AgentOptions = {}) {
   const { serverName, ...certificates } = tls;
@@ -11,7 +11,7 @@ export function handlerOptions({ tls = {}, proxy }: Transport, pool: AgentOption
     ...(proxy && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }),
   };
   return {
-    connectionTimeout: CONNECT_MS,
+    connectionTimeout: CONNECT_TIMEOUT_MS,
     httpAgent,
     httpsAgent: { ...httpAgent, ...certificates, ...(serverName && { servername: serverName }) },
   };

@@ -23,7 +23,7 @@ import { SdkS3Driver } from "./driver.ts";
 import { toRemoteFailure } from "./failure.ts";
 import { handlerOptions } from "./handler.ts";
 
-/** Where neither the settings nor the environment name a region. */
+/** The region to use if neither the settings nor the environment specify one. */
 const DEFAULT_REGION = "us-east-1";
 
 export interface SdkS3Deps extends RemoteStoreDeps {
@@ -59,7 +59,8 @@ function buildClientConfig(settings: S3Settings, deps: SdkS3Deps): S3ClientConfi
   const pool = { keepAlive: true, keepAliveMsecs: http.idleMs, maxSockets: requestsMax };
   return {
     ...endpointConfig(settings),
-    // Keys that are about to expire are not cached by the SDK, which leaves renewal to their source.
+    // Mark the keys as expiring now so that the SDK does not cache them. `credentials` does its own
+    // caching and renewal.
     credentials: async () => ({ ...(await credentials.keys()), expiration: new Date() }),
     region: region ?? DEFAULT_REGION,
     tls: !insecure,

@@ -1,3 +1,4 @@
+/** Tests AWS web identity credentials with both S3 drivers, against local STS and S3 servers. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { isolateAwsEnvironment } from "../../../scripts/integration/aws-environment.ts";

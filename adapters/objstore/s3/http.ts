@@ -23,13 +23,13 @@ export interface SigningDeps {
   readonly fetch?: Fetch;
 }
 
-export interface Call {
+export interface S3RequestOptions {
   readonly query?: Query;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
 }
 
-export interface Reply {
+export interface S3Response {
   readonly headers: Headers;
   readonly bytes: Uint8Array;
 }
@@ -49,7 +49,7 @@ export class SignedHttp {
   /** Buckets that turned out to be in another region than the configured one. */
   readonly #regions = new Map<string, string>();
   /** How far the server's clock is ahead of ours, learned from a rejected request. */
-  #aheadMs = 0;
+  #clockOffsetMs = 0;
 
   constructor(settings: S3Settings, deps: SigningDeps) {
     this.#settings = settings;
@@ -57,19 +57,22 @@ export class SignedHttp {
     this.#signer = new Signer("s3", deps.digests);
   }
 
-  /** Throws RemoteFailure for every status but 2xx. A wrong region or time is corrected once. */
+  /**
+   * Sends a request, and throws RemoteFailure unless the status is 2xx. If the response reveals a
+   * wrong region or clock skew, the request is corrected and sent once more.
+   */
   async send(
     method: string,
     location: ObjectLocation,
     attempt: Attempt,
-    { query = {}, headers = {}, body }: Call = {},
-  ): Promise<Reply> {
+    { query = {}, headers = {}, body }: S3RequestOptions = {},
+  ): Promise<S3Response> {
     const { credentials, clock, fetch } = this.#deps;
     const keys = await credentials.keys();
     for (let isRetry = false; ; isRetry = true) {
       const region = this.#regions.get(location.bucket) ?? this.#settings.region ?? DEFAULT_REGION;
       const url = buildUrl(this.#settings, region, location, query);
-      const timeMs = clock.nowMs() + this.#aheadMs;
+      const timeMs = clock.nowMs() + this.#clockOffsetMs;
       const bodyHash = this.#bodyHash(url, body);
       const signed = this.#signer.sign(
         { method, url, headers, bodyHash },
@@ -98,27 +101,34 @@ export class SignedHttp {
     return url.protocol === "https:" ? UNSIGNED_PAYLOAD : this.#deps.digests.sha256Hex(body);
   }
 
+  /**
+   * Records the bucket's real region if the response names a different one. Returns whether it did.
+   */
   #correctRegion(
     { status, headers, bytes }: BufferedResponse,
     bucket: string,
-    used: string,
+    signedRegion: string,
   ): boolean {
     if (status !== 301 && status !== 307 && status !== 400) return false;
     const region =
       headers.get("x-amz-bucket-region") ??
       elementText(new TextDecoder().decode(bytes), "Region") ??
       "";
-    // It becomes part of a host name.
-    if (region === used || !/^[a-z0-9-]+$/.test(region)) return false;
+    // Validate the region, because it will be inserted into a host name.
+    if (region === signedRegion || !/^[a-z0-9-]+$/.test(region)) return false;
     this.#regions.set(bucket, region);
     return true;
   }
 
-  #correctClock({ status, headers }: BufferedResponse, usedMs: number): boolean {
+  /**
+   * Records the offset of the server's clock if skew explains the rejection. Returns whether it
+   * did.
+   */
+  #correctClock({ status, headers }: BufferedResponse, signedAtMs: number): boolean {
     const serverMs = Date.parse(headers.get("date") ?? "");
-    if ((status !== 400 && status !== 403) || !(Math.abs(serverMs - usedMs) > SKEW_MS))
+    if ((status !== 400 && status !== 403) || !(Math.abs(serverMs - signedAtMs) > SKEW_MS))
       return false;
-    this.#aheadMs = serverMs - this.#deps.clock.nowMs();
+    this.#clockOffsetMs = serverMs - this.#deps.clock.nowMs();
     return true;
   }
 }

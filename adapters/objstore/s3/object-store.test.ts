@@ -31,8 +31,8 @@ if (minio === undefined) {
 
   test("on MinIO, which checks signatures, both clients agree on generated keys and ranges", async () => {
     const options = optionsFor(minio, await bucketMaker(minio)());
-    const fast = await openS3Options(options, {});
-    const sdk = await openS3Options(options, { LOKITS_S3_CLIENT: "sdk" });
+    const fetchStore = await openS3Options(options, {});
+    const sdkStore = await openS3Options(options, { LOKITS_S3_CLIENT: "sdk" });
     const random = new Random(5);
     const letters = [..."aZ9 +%&=?#:;,@$!'()*<>\"[]{}|^~-_ü日😀"];
     const word = () =>
@@ -41,10 +41,10 @@ if (minio === undefined) {
       const prefix = `p${word()}/`;
       const key = `${prefix}${word()}k`;
       const bytes = random.bytes(random.int(0, 4) * random.int(0, 9000));
-      // Chunks that threads have encoded are in shared memory.
+      // Upload from shared memory too, because that is where worker threads put encoded chunks.
       const shared = new Uint8Array(new SharedArrayBuffer(bytes.length + 3), 3);
       shared.set(bytes);
-      await (round % 2 === 0 ? fast.put(key, shared) : sdk.put(key, bytes));
+      await (round % 2 === 0 ? fetchStore.put(key, shared) : sdkStore.put(key, bytes));
       const range = { offset: random.int(0, 9000), size: random.int(0, 3) * random.int(0, 9000) };
       const read = async (store: ObjectStore) => ({
         whole: await store.get(key),
@@ -52,11 +52,11 @@ if (minio === undefined) {
         absent: await store.get(`${key}x`),
         listed: await Array.fromAsync(store.list(prefix)),
       });
-      const found = await read(fast);
-      assert.deepEqual(found, await read(sdk), key);
+      const found = await read(fetchStore);
+      assert.deepEqual(found, await read(sdkStore), key);
       assert.deepEqual([found.whole, found.listed[0]?.key], [bytes, key]);
     }
-    assert.deepEqual(await fast.folders(""), await sdk.folders(""));
+    assert.deepEqual(await fetchStore.folders(""), await sdkStore.folders(""));
     const unauthorized = await openS3Options({ ...options, secret_access_key: "wrong" }, {});
     await assert.rejects(unauthorized.get("a"), /SignatureDoesNotMatch/);
   });

@@ -1,6 +1,7 @@
 /**
- * S3 with nothing but `fetch`: the fast path on Bun, and the only one in edge workers. Bun's own S3 client does not do,
- * because it has no conditional writes, checksums or object metadata.
+ * The S3 driver that needs only `fetch`. It is faster than the AWS SDK on Bun, and is the only S3
+ * driver in edge workers. Bun's built-in S3 client is unsuitable because it lacks conditional
+ * writes, checksums and object metadata.
  */
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -23,9 +24,9 @@ import { NO_RESPONSE, RemoteFailure } from "../../../core/storage/objstore/failu
 import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
 import type { S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import { elements, elementText, escapeXml } from "../xml.ts";
-import { parseFailure, type Reply, SignedHttp, type SigningDeps } from "./http.ts";
+import { parseFailure, type S3Response, SignedHttp, type SigningDeps } from "./http.ts";
 
-const META = "x-amz-meta-";
+const METADATA_PREFIX = "x-amz-meta-";
 /** The status assigned to a 200 response whose body reports an error. */
 const LATE_FAILURE = 500;
 
@@ -90,8 +91,8 @@ class FetchS3Driver implements StoreDriver {
       ...(startAfter !== undefined && marker === undefined && { "start-after": startAfter }),
       ...(token !== undefined && { "continuation-token": token }),
     };
-    const reply = await this.#http.send("GET", { bucket, key: "" }, attempt, { query });
-    return parseListPage(readCompleteXml(reply, "ListBucketResult"));
+    const response = await this.#http.send("GET", { bucket, key: "" }, attempt, { query });
+    return parseListPage(readCompleteXml(response, "ListBucketResult"));
   }
 
   async createMultipart(
@@ -100,8 +101,10 @@ class FetchS3Driver implements StoreDriver {
     attempt: Attempt,
   ): Promise<string> {
     const request = { query: { uploads: "" }, headers: this.#objectHeaders(options) };
-    const reply = await this.#http.send("POST", location, attempt, request);
-    return elementText(readCompleteXml(reply, "InitiateMultipartUploadResult"), "UploadId") ?? "";
+    const response = await this.#http.send("POST", location, attempt, request);
+    return (
+      elementText(readCompleteXml(response, "InitiateMultipartUploadResult"), "UploadId") ?? ""
+    );
   }
 
   async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
@@ -122,16 +125,16 @@ class FetchS3Driver implements StoreDriver {
     });
     const name = "CompleteMultipartUpload";
     const xml = `<${name} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${parts.join("")}</${name}>`;
-    const reply = await this.#http.send("POST", location, attempt, {
+    const response = await this.#http.send("POST", location, attempt, {
       query: { uploadId: location.uploadId },
       headers: ifAbsent ? { "if-none-match": "*" } : {},
       body: utf8(xml),
     });
-    // S3 answers 200 before it starts, and may fail after that.
-    if (elementText(fromUtf8(reply.bytes), "Code") !== undefined) {
-      throw parseFailure("POST", { ...reply, status: LATE_FAILURE });
+    // S3 sends status 200 before it assembles the parts, so a failure is reported in the body.
+    if (elementText(fromUtf8(response.bytes), "Code") !== undefined) {
+      throw parseFailure("POST", { ...response, status: LATE_FAILURE });
     }
-    readCompleteXml(reply, "CompleteMultipartUploadResult");
+    readCompleteXml(response, "CompleteMultipartUploadResult");
   }
 
   async abortMultipart(location: UploadLocation, attempt: Attempt): Promise<void> {
@@ -142,7 +145,7 @@ class FetchS3Driver implements StoreDriver {
   #objectHeaders({ metadata }: DriverWriteOptions): Record<string, string> {
     const { encryption, storageClass } = this.#settings;
     const headers: Record<string, string> = { "content-type": "application/octet-stream" };
-    for (const [name, value] of Object.entries(metadata)) headers[META + name] = value;
+    for (const [name, value] of Object.entries(metadata)) headers[METADATA_PREFIX + name] = value;
     if (storageClass !== undefined) headers["x-amz-storage-class"] = storageClass;
     if (encryption?.kind === "s3") headers["x-amz-server-side-encryption"] = "AES256";
     if (encryption?.kind === "kms") {
@@ -155,11 +158,11 @@ class FetchS3Driver implements StoreDriver {
   }
 }
 
-function toReadObject({ headers, bytes }: Reply): ReadObject {
+function toReadObject({ headers, bytes }: S3Response): ReadObject {
   const length = headers.get("content-length");
   const metadata: Record<string, string> = {};
   headers.forEach((value, name) => {
-    if (name.startsWith(META)) metadata[name.slice(META.length)] = value;
+    if (name.startsWith(METADATA_PREFIX)) metadata[name.slice(METADATA_PREFIX.length)] = value;
   });
   return {
     bytes,
@@ -170,7 +173,7 @@ function toReadObject({ headers, bytes }: Reply): ReadObject {
   };
 }
 
-function toWriteResult({ headers }: Pick<Reply, "headers">): WriteResult {
+function toWriteResult({ headers }: Pick<S3Response, "headers">): WriteResult {
   const crc = headers.get("x-amz-checksum-crc32c");
   return {
     etag: headers.get("etag")?.replaceAll('"', ""),
@@ -182,7 +185,7 @@ function toWriteResult({ headers }: Pick<Reply, "headers">): WriteResult {
 }
 
 /** A response without a length may be truncated, and would then look like a shorter listing. */
-function readCompleteXml({ bytes }: Reply, name: string): string {
+function readCompleteXml({ bytes }: S3Response, name: string): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith(`</${name}>`)) return xml;
   throw new RemoteFailure(

@@ -1,4 +1,7 @@
-/** AWS's examples: "Authenticating Requests: Using the Authorization Header" of the S3 API reference. */
+/**
+ * Tests request signing against the examples in "Authenticating Requests: Using the Authorization
+ * Header" of the S3 API reference.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableDigests } from "../../../core/storage/objstore/digests.ts";
@@ -8,16 +11,16 @@ const KEYS = {
   accessKeyId: "AKIAIOSFODNN7EXAMPLE",
   secretAccessKey: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
 };
-const EMPTY = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+const EMPTY_SHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
-async function signatureOf(request: Partial<UnsignedRequest> & { path: string }): Promise<string> {
+async function signRequest(request: Partial<UnsignedRequest> & { path: string }): Promise<string> {
   const { path, ...rest } = request;
   const headers = new Signer("s3", portableDigests).sign(
     {
       method: "GET",
       url: new URL(`https://examplebucket.s3.amazonaws.com${path}`),
       headers: {},
-      bodyHash: EMPTY,
+      bodyHash: EMPTY_SHA256,
       ...rest,
     },
     { keys: KEYS, region: "us-east-1", timeMs: Date.UTC(2013, 4, 24) },
@@ -28,7 +31,7 @@ async function signatureOf(request: Partial<UnsignedRequest> & { path: string })
 test("sign() gives the signature of AWS's GET Object example", async () => {
   const headers = { range: "bytes=0-9" };
   assert.equal(
-    await signatureOf({ path: "/test.txt", headers }),
+    await signRequest({ path: "/test.txt", headers }),
     "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request, " +
       "SignedHeaders=host;range;x-amz-content-sha256;x-amz-date, " +
       "Signature=f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41",
@@ -42,18 +45,18 @@ test("sign() gives the signature of AWS's PUT Object example", async () => {
     "x-amz-storage-class": "REDUCED_REDUNDANCY",
   };
   assert.match(
-    await signatureOf({ method: "PUT", path: "/test%24file.text", headers, bodyHash }),
+    await signRequest({ method: "PUT", path: "/test%24file.text", headers, bodyHash }),
     /Signature=98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd$/,
   );
 });
 
 test("sign() gives the signatures of AWS's examples with a query", async () => {
   assert.match(
-    await signatureOf({ path: "/?lifecycle" }),
+    await signRequest({ path: "/?lifecycle" }),
     /Signature=fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543$/,
   );
   assert.match(
-    await signatureOf({ path: "/?max-keys=2&prefix=J" }),
+    await signRequest({ path: "/?max-keys=2&prefix=J" }),
     /Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7$/,
   );
 });

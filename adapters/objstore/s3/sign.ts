@@ -14,7 +14,7 @@ export interface UnsignedRequest {
   readonly method: string;
   /** Path and query escaped as they will be sent. */
   readonly url: URL;
-  /** Names in lower case. All of them are signed. */
+  /** The headers to sign, with lower-case names. */
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body in hex, or UNSIGNED-PAYLOAD. */
   readonly bodyHash: string;
@@ -33,7 +33,7 @@ export const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";
 export class Signer {
   readonly #service: string;
   readonly #digests: Digests;
-  /** Deriving the key takes four HMACs, and it is good for a day. */
+  /** The cached signing key. Deriving a key takes four HMACs, and it stays valid for a day. */
   #derived: { secret: string; scope: string; key: Uint8Array } | undefined;
 
   constructor(service: string, digests: Digests) {
@@ -41,7 +41,10 @@ export class Signer {
     this.#digests = digests;
   }
 
-  /** All headers to send, the signature among them. `host` is signed and left to `fetch` to send. */
+  /**
+   * Returns the request's headers, including Authorization. `host` is signed but omitted, because
+   * `fetch` adds it.
+   */
   sign(
     { method, url, headers: requestHeaders, bodyHash }: UnsignedRequest,
     { keys, region, timeMs }: SigningOptions,

@@ -1,3 +1,4 @@
+/** Tests how S3 URLs are built from the endpoint, region, bucket and key. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readS3Settings, type S3Options } from "../../../core/storage/objstore/s3-settings.ts";
@@ -32,7 +33,7 @@ test("buildUrl() escapes keys and queries as signing requires", () => {
   );
 });
 
-test("an Amazon endpoint follows the bucket's region, unless it is a special one", () => {
+test("an Amazon endpoint follows the bucket's region, except for FIPS, accelerated and VPC endpoints", () => {
   const host = (endpoint: string) => new URL(urlFor({ endpoint }, "a")).host;
   for (const name of ["s3", "s3.us-east-2", "s3-us-west-2", "s3-external-1"])
     assert.equal(host(`${name}.amazonaws.com`), "logs.s3.eu-west-1.amazonaws.com");

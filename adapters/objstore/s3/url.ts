@@ -1,11 +1,11 @@
-/** The URL of a bucket or an object. */
+/** Builds S3 request URLs, in path style or virtual-hosted style. */
 import { RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 import { resolveS3Origin, type S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import { escapePath, escapeText } from "./sign.ts";
 
 export type Query = Readonly<Record<string, string>>;
 
-/** `key` is "" for the bucket itself. */
+/** Returns the URL of an object, or of the bucket itself if `key` is empty. */
 export function buildUrl(
   settings: S3Settings,
   region: string,
@@ -13,7 +13,7 @@ export function buildUrl(
   query: Query,
 ): URL {
   const base = resolveS3Origin(settings, region);
-  // A URL would resolve these and address another object.
+  // URL parsing resolves "." and ".." segments, so such a key would address a different object.
   if (/(^|\/)\.\.?(\/|$)/.test(key))
     throw new RemoteFailure("InvalidKey", 400, 'a key must have no "." or ".." part');
   const root = settings.pathStyle

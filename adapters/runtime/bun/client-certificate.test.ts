@@ -1,3 +1,4 @@
+/** Tests the parsing of subject alternative names in client certificates. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseAltNames } from "./client-certificate.ts";

@@ -1,3 +1,7 @@
+/**
+ * Tests the system clock's cooperative scheduler. `sleep(0, signal)` yields to other jobs, and the
+ * signal identifies the calling job.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "./clock.ts";
@@ -15,7 +19,7 @@ test("a short job is scheduled before the queued steps of a long job", async () 
   assert.equal(longTurns, 32);
 });
 
-test("a time slice runs on through promises, and starts anew after a yield", async () => {
+test("a time slice continues across awaited promises and restarts after a yield", async () => {
   const scheduler = systemClock.scheduler!;
   scheduler.isSliceOver(performance.now());
   await Promise.resolve().then(() => {

@@ -1,12 +1,15 @@
-/** The machine's clock. Nanoseconds are the wall clock at the start and the monotonic one since. */
+/**
+ * The system clock. `Date.now()` has only millisecond resolution, so nanosecond timestamps are
+ * computed as a base wall-clock time plus the monotonic time elapsed since then.
+ */
 import { LoopScheduler, queryJob } from "../../../core/lib/concurrency/scheduler.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 
 /** A larger drift means that the wall clock was adjusted, so the base time is reset. */
 const DRIFT_MS_MAX = 100;
 
-let wallMs = Date.now();
-let ticksMs = performance.now();
+let baseWallMs = Date.now();
+let baseTicksMs = performance.now();
 let lastNs = 0n;
 
 const scheduler = new LoopScheduler({
@@ -27,17 +30,18 @@ export const systemClock: Clock = {
  * order.
  */
 function now(): bigint {
-  const sinceMs = performance.now() - ticksMs;
+  const elapsedMs = performance.now() - baseTicksMs;
   const currentMs = Date.now();
-  if (Math.abs(wallMs + sinceMs - currentMs) > DRIFT_MS_MAX) {
-    wallMs = currentMs;
-    ticksMs = performance.now();
+  if (Math.abs(baseWallMs + elapsedMs - currentMs) > DRIFT_MS_MAX) {
+    baseWallMs = currentMs;
+    baseTicksMs = performance.now();
     lastNs = 0n;
     return now();
   }
-  const wholeMs = Math.floor(sinceMs);
+  const wholeMs = Math.floor(elapsedMs);
   const ns =
-    BigInt(wallMs + wholeMs) * 1_000_000n + BigInt(Math.floor((sinceMs - wholeMs) * 1_000_000));
+    BigInt(baseWallMs + wholeMs) * 1_000_000n +
+    BigInt(Math.floor((elapsedMs - wholeMs) * 1_000_000));
   lastNs = ns > lastNs ? ns : lastNs + 1n;
   return lastNs;
 }

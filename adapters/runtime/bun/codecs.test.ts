@@ -1,4 +1,7 @@
-/** The runtime's codecs, put to the contract of their port, and against the portable ones both ways. */
+/**
+ * Runs the shared codec contract tests on the native codecs, and checks that they interoperate with
+ * the portable ones.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, utf8 } from "../../../core/lib/bytes/text.ts";

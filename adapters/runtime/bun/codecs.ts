@@ -1,7 +1,7 @@
 /**
- * Codecs with the runtime's own zlib and zstd, synchronous: a block is small, and what a thread
- * pool costs to reach is more than what it would save. `node:zlib` is what Bun, Node and Deno share
- * (Bun's own gzip calls were measured and are no faster), so this serves all three.
+ * Compression codecs backed by the runtime's native zlib and zstd. Most calls are synchronous,
+ * because blocks are too small to be worth handing to a thread pool. They use `node:zlib`, which
+ * works on Bun, Node and Deno; Bun's own gzip functions measured no faster.
  */
 
 import { promisify } from "node:util";
@@ -22,9 +22,15 @@ const IS_BUN = "Bun" in globalThis;
 /** Node before 22.15 has no zstd and falls back to the portable decoder. */
 const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
 
-/** On benchmark blocks, Loki's level 3 is 1.2 % smaller but over a third slower. */
+/**
+ * The default zstd level. In benchmarks, Loki's level 3 gives 1.2 % smaller blocks but is over a
+ * third slower.
+ */
 const LEVEL = 1;
-/** Shrinks chunk blocks by 12 % at 30 MB/s; level 19 saves 17 % at 2 MB/s. */
+/**
+ * The zstd level for stronger compression. It shrinks chunk blocks by 12 % at 30 MB/s, whereas
+ * level 19 saves 17 % at 2 MB/s.
+ */
 const LEVEL_HIGH = 12;
 const ZSTD = zstdParams(LEVEL);
 const ZSTD_HIGH = zstdParams(LEVEL_HIGH);
@@ -49,18 +55,20 @@ export const bunCodecs: Codecs = createCodecs(
       decompress: decompressor("flate", zlib.inflateRawSync),
     },
     zstd: {
-      compress: (bytes, hard) => {
+      compress: (bytes, useHighLevel) => {
         if (bytes.length === 0) return bytes;
         if (!HAS_ZSTD)
           throw new Unavailable("this runtime cannot write zstd: use Bun, Deno or Node 22.15");
-        return asUint8Array(zlib.zstdCompressSync(bytes, { params: hard ? ZSTD_HIGH : ZSTD }));
+        return asUint8Array(
+          zlib.zstdCompressSync(bytes, { params: useHighLevel ? ZSTD_HIGH : ZSTD }),
+        );
       },
       decompress: (bytes, sizeMax, sizeHint) => {
         if (!HAS_ZSTD) return zstdDecode(bytes, sizeMax);
         // Bun returns partial output for a truncated frame without an error, so check the frames
         // first.
         const frames = readZstdFrames(bytes, sizeMax);
-        const isSized = IS_BUN && frames.length === 1 && isBlock(frames[0]!);
+        const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
         return isSized ? unzstdSized(bytes) : unzstd(bytes, sizeMax, sizeHint);
       },
     },
@@ -74,11 +82,14 @@ const unzstd = decompressor("zstd", zlib.zstdDecompressSync);
 /**
  * Whether the frame declares a block-sized content length, which bounds the decoder's allocation.
  */
-function isBlock({ start, declared = 0 }: ZstdFrame): boolean {
+function declaresSmallSize({ start, declared = 0 }: ZstdFrame): boolean {
   return start === 0 && declared > 0 && declared <= 4 << 20;
 }
 
-/** In one call, a third quicker than a stream, into a buffer of just that size, which its reader may release. */
+/**
+ * Decompresses a frame that declares its size. This is a third faster than streaming, and returns
+ * an exactly sized buffer that the caller may release.
+ */
 function unzstdSized(bytes: Uint8Array): Uint8Array {
   try {
     return asUint8Array(Bun.zstdDecompressSync(bytes));
@@ -119,7 +130,8 @@ export function compressAsync(
 /** Asynchronous, because large files would block the event loop. */
 function createGzipStream(): StreamingCompressor {
   const gzip = zlib.createGzip({ chunkSize: 64 * 1024 });
-  // Kept as they come: a buffer that grows would be copied over and over.
+  // Collect the output pieces and join them once, since a growing buffer would be copied
+  // repeatedly.
   const pieces: Uint8Array[] = [];
   let size = 0;
   const done = new Promise<void>((resolve, reject) => {
@@ -157,12 +169,12 @@ type Decompressor = (
 function decompressor(name: string, decompress: Decompress): Decompressor {
   return (bytes, sizeMax, sizeHint, chunkSize = bufferSize(bytes.length, sizeHint)) => {
     try {
-      // zlib stops at maxOutputLength with an error; a limit of 0 it refuses to take.
+      // zlib throws when the output exceeds maxOutputLength, and does not accept a limit of 0.
       return asUint8Array(decompress(bytes, { maxOutputLength: Math.max(1, sizeMax), chunkSize }));
     } catch (error) {
-      const over = error instanceof Error && "code" in error && error.code === TOO_LARGE;
+      const isTooLarge = error instanceof Error && "code" in error && error.code === TOO_LARGE;
       const what = `${name} data of ${bytes.length} bytes`;
-      if (over) throw new TooLarge(`${what} holds over ${sizeMax} bytes`, { cause: error });
+      if (isTooLarge) throw new TooLarge(`${what} holds over ${sizeMax} bytes`, { cause: error });
       throw new Corrupt(`${what} is damaged`, { cause: error });
     }
   };
@@ -187,11 +199,13 @@ function bufferSizeFromTrailer(bytes: Uint8Array, sizeMax: number): number | und
   if (bytes.length < 20) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const size = view.getUint32(bytes.length - 4, true);
-  const possible = size <= Math.min(sizeMax, DECLARED_SIZE_MAX, INFLATED_MAX * bytes.length);
-  return possible && size > 1 << 16 ? size + 64 : undefined;
+  const isPlausible = size <= Math.min(sizeMax, DECLARED_SIZE_MAX, INFLATED_MAX * bytes.length);
+  return isPlausible && size > 1 << 16 ? size + 64 : undefined;
 }
 
-/** The same bytes without Buffer's own `slice` and `subarray`. */
+/**
+ * Returns a plain Uint8Array view of the bytes, because Buffer overrides `slice` and `subarray`.
+ */
 function asUint8Array(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

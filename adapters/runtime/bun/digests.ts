@@ -1,4 +1,4 @@
-/** Native digests. */
+/** MD5, SHA-256 and HMAC from `node:crypto`, used to checksum and sign object store requests. */
 import { createHash, createHmac } from "node:crypto";
 import type { Digests } from "../../../core/ports/digests.ts";
 

@@ -1,9 +1,10 @@
+/** Tests the garbage collection triggers by measuring the memory use of child processes. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 
-test("watchGarbage() keeps a process that makes much garbage near what it uses", () => {
+test("watchGarbage() bounds the memory growth of a process that allocates heavily", () => {
   // A separate process excludes other tests' garbage. It retains 20 MB, and grows by 100 MB without
   // the watcher.
   const program = join(import.meta.dirname, "testing/gc-growth.ts");

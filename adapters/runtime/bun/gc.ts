@@ -48,7 +48,10 @@ const PAUSE_MS = 30;
 const COOLDOWN_MIN = 10;
 const COOLDOWN_MAX = 200;
 
-/** For a process without the engine variables: collects whenever it has grown much, until the signal is aborted. */
+/**
+ * Collects garbage whenever the resident size has grown significantly, until the signal aborts.
+ * Does nothing if the engine already collects eagerly (see IS_EAGER).
+ */
 export function watchGarbage(
   signal: AbortSignal,
   { grownBytes = GROWN_BYTES, pauseMs = PAUSE_MS } = {},
@@ -76,20 +79,20 @@ export function watchBufferPool(signal: AbortSignal): void {
   every(POOL_POLL_MS, signal, releaseIdleBuffers);
 }
 
-/**
- * Fractions of the memory limit: above the first, growth by the second triggers a blocking
- * collection.
- */
+/** Above this fraction of the memory limit, `watchLimit` starts to run blocking collections. */
 const NEAR_RATIO = 3 / 4;
+/** The growth since the last collection, as a fraction of the limit, that triggers the next one. */
 const NEAR_GROWTH_RATIO = 1 / 32;
 /**
- * The interval below half of the limit. Fast polling would be a fifth of an idle process's CPU use.
+ * The polling interval while memory use is below half of the limit. Fast polling would account for
+ * a fifth of an idle process's CPU use.
  */
 const SLOW_POLL_MS = 400;
 
 /**
- * The engine ignores the memory limit, at which the process is killed. Near it, this runs blocking
- * collections for at most half of the time.
+ * Runs blocking collections when memory use nears `limit`, spending at most half of the time on
+ * them. The engine does not know the limit, so garbage alone could otherwise get the process
+ * killed.
  */
 export function watchLimit(signal: AbortSignal, limit: number): void {
   if (!CAN_COLLECT) return;
@@ -119,7 +122,10 @@ function collectConcurrently(): number {
   return 0;
 }
 
-/** Returns the thread's CPU time in milliseconds; wall time would mislead on a busy machine. */
+/**
+ * Runs a blocking collection and returns its CPU time in milliseconds. Wall time would mislead on a
+ * busy machine.
+ */
 function collectNow(): number {
   const before = process.threadCpuUsage();
   collectGarbage(true);

@@ -1,8 +1,11 @@
-/** Bun's bcrypt and argon2, which work on threads of their own. */
+/**
+ * Hashes and verifies passwords with Bun's built-in bcrypt and argon2, which run off the main
+ * thread.
+ */
 import type { HashOptions, PasswordCheck } from "../../../core/ports/authentication.ts";
 
 export const bunPasswords: PasswordCheck = {
-  // Bun throws for a text that is no hash; such a user cannot sign in.
+  // Bun throws if the stored hash is malformed. Treat that as a failed login.
   verify: (password, hash) => Bun.password.verify(password, hash).catch(() => false),
 };
 

@@ -1,10 +1,11 @@
+/** Tests the CPU and heap profiler. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../../core/model/errors.ts";
 import { systemClock } from "./clock.ts";
 import { bunProfiler, collectStacks } from "./profiler.ts";
 
-const NEVER = new AbortController().signal;
+const NEVER_ABORTED = new AbortController().signal;
 
 /** Burns CPU until `done` resolves. */
 async function burnUntil(done: Promise<unknown>): Promise<number> {
@@ -21,25 +22,25 @@ async function burnUntil(done: Promise<unknown>): Promise<number> {
 }
 
 test("cpu() sees the function that runs, with its file and line", async () => {
-  const taken = bunProfiler(systemClock).cpu(400, NEVER);
-  await burnUntil(taken);
-  const { periodUs, stacks } = await taken;
+  const profiling = bunProfiler(systemClock).cpu(400, NEVER_ABORTED);
+  await burnUntil(profiling);
+  const { periodUs, stacks } = await profiling;
   assert.equal(periodUs, 10_000);
   const frames = stacks.flatMap(({ frames }) => frames);
-  const own = frames.find(({ name }) => name === "burnUntil");
-  assert.ok(own !== undefined, JSON.stringify(frames));
-  assert.match(own.file, /\/adapters\/runtime\/bun\/profiler\.test\.ts$/);
-  assert.ok(own.line > 0 && own.line < 40, String(own.line));
+  const burnFrame = frames.find(({ name }) => name === "burnUntil");
+  assert.ok(burnFrame !== undefined, JSON.stringify(frames));
+  assert.match(burnFrame.file, /\/adapters\/runtime\/bun\/profiler\.test\.ts$/);
+  assert.ok(burnFrame.line > 0 && burnFrame.line < 40, String(burnFrame.line));
 });
 
 test("cpu() stops on abort and rejects concurrent calls", async () => {
   const profiler = bunProfiler(systemClock);
-  const leaving = new AbortController();
-  const first = profiler.cpu(3_600_000, leaving.signal);
-  await assert.rejects(profiler.cpu(1, NEVER), Unavailable);
-  leaving.abort();
+  const controller = new AbortController();
+  const first = profiler.cpu(3_600_000, controller.signal);
+  await assert.rejects(profiler.cpu(1, NEVER_ABORTED), Unavailable);
+  controller.abort();
   await first;
-  await profiler.cpu(1, NEVER);
+  await profiler.cpu(1, NEVER_ABORTED);
 });
 
 test("heap() counts objects by kind", async () => {

@@ -6,7 +6,7 @@ export const systemRandom: Random = {
   bytes,
 };
 
-/** What one call of getRandomValues may fill. */
+/** The maximum number of bytes that one call of getRandomValues can fill. */
 const FILL_SIZE_MAX = 65_536;
 
 function bytes(size: number): Uint8Array {

@@ -21,7 +21,7 @@ test("bunSearch finds what portableSearch finds", () => {
   }
 });
 
-test("systemClock rises and stands near the wall clock", () => {
+test("systemClock.now() strictly increases and stays close to the wall clock", () => {
   let before = 0n;
   for (let turn = 0; turn < 1000; turn++) {
     const now = systemClock.now();
@@ -52,9 +52,9 @@ test("systemRandom stays within its bounds and fills any size", () => {
 });
 
 test("systemClock.sleep(0) gives timers and sockets their turn", async () => {
-  let timer = false;
+  let hasTimerFired = false;
   setTimeout(() => {
-    timer = true;
+    hasTimerFired = true;
   }, 5);
   const server = createServer((socket) => socket.end("hello")).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -64,7 +64,7 @@ test("systemClock.sleep(0) gives timers and sockets their turn", async () => {
     text += part;
   });
   // This loop only ends if sleep(0) yields to the event loop.
-  for (let turns = 0; !timer || text === ""; turns++) {
+  for (let turns = 0; !hasTimerFired || text === ""; turns++) {
     assert.ok(turns < 1_000_000, `${turns} turns`);
     await systemClock.sleep(0);
   }
@@ -72,20 +72,20 @@ test("systemClock.sleep(0) gives timers and sockets their turn", async () => {
 });
 
 test("timers run between the continuations of concurrent sleep(0) calls", async () => {
-  let stretches = 0;
-  let most = 0;
-  const look = setInterval(() => {
-    most = Math.max(most, stretches);
-    stretches = 0;
+  let stepsSinceTick = 0;
+  let maxStepsPerTick = 0;
+  const ticker = setInterval(() => {
+    maxStepsPerTick = Math.max(maxStepsPerTick, stepsSinceTick);
+    stepsSinceTick = 0;
   }, 1);
   const work = async () => {
     for (let count = 0; count < 5; count++) {
       await systemClock.sleep(0);
-      stretches++;
+      stepsSinceTick++;
       for (const start = performance.now(); performance.now() - start < 3; );
     }
   };
   await Promise.all([work(), work(), work(), work()]);
-  clearInterval(look);
-  assert.equal(most, 1);
+  clearInterval(ticker);
+  assert.equal(maxStepsPerTick, 1);
 });

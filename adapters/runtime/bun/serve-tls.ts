@@ -48,8 +48,8 @@ export async function listenTls(
     port: 0,
     fetch: (request, env) => {
       if (proxy !== undefined) proxies.set(env, proxy);
-      const isOurs = proxy !== undefined && findPeer(request, env) !== undefined;
-      return isOurs
+      const isFromProxy = proxy !== undefined && findPeer(request, env) !== undefined;
+      return isFromProxy
         ? rest.fetch(request, env)
         : new Response(DIRECT_ACCESS_MESSAGE, { status: 403 });
     },

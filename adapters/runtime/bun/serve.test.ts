@@ -1,4 +1,4 @@
-/** Bun's listener. */
+/** Tests the HTTP listener that is built on Bun.serve. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { listen } from "./serve.ts";
 
 testListener(listen);
 
-test("a port that another process listens on is refused", async () => {
+test("listen() fails if another process is using the port", async () => {
   const server = listen({
     hostname: "127.0.0.1",
     port: 0,

@@ -1,4 +1,4 @@
-/** Listens with Bun's HTTP server, without TLS, and turns its WebSockets into ours. */
+/** The plain HTTP listener for Bun, including WebSocket upgrades. For HTTPS, see serve-tls.ts. */
 import http from "node:http";
 import type { Server, ServerWebSocket } from "bun";
 import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
@@ -20,7 +20,7 @@ import { systemClock } from "./clock.ts";
 interface SocketState {
   readonly run: SocketHandler;
   readonly gone: AbortController;
-  /** Called when the client has taken what was sent. */
+  /** Called when the socket's send buffer has drained. */
   drained: (() => void) | undefined;
 }
 
@@ -55,7 +55,7 @@ export function listen(options: ListenOptions): HttpListener {
       // A query may run long before its first byte, and a push has its own timeout.
       bunServer.timeout(request, 0);
       const response = await fetch(request, connections);
-      // From then on it is a WebSocket, which has pings.
+      // An upgraded connection needs no timeout, because WebSockets use pings.
       if (request.headers.has("upgrade")) return response;
       if (request.method === "HEAD") {
         // The body of a HEAD response is never read.
@@ -99,7 +99,7 @@ export function listen(options: ListenOptions): HttpListener {
   };
 }
 
-/** Bun counts up to 255 seconds, in steps of four. */
+/** The longest timeout that Bun supports. Its timers have a granularity of four seconds. */
 const SECONDS_MAX = 255;
 
 function toTimeoutSeconds(ms = 0): number {

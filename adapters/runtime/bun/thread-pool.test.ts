@@ -1,18 +1,19 @@
+/** Tests the worker thread pool, using a worker that sums numbers. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { LimitExceeded, Unavailable } from "../../../core/model/errors.ts";
-import type { Sum } from "./testing/adding-thread.ts";
-import { Threads } from "./thread-pool.ts";
+import type { SumTask } from "./testing/adding-thread.ts";
+import { ThreadPool } from "./thread-pool.ts";
 
 const program = join(import.meta.dirname, "testing/adding-thread.ts");
-const threads = new Threads<Sum, number>({ program, width: 2 });
+const threads = new ThreadPool<SumTask, number>({ program, width: 2 });
 after(() => threads.stop());
 
 const shared = new Uint8Array(new SharedArrayBuffer(3));
 shared.set([1, 2, 3]);
 
-test("more tasks than threads are all done, on bytes that are shared", async () => {
+test("all tasks complete when there are more tasks than threads", async () => {
   const sums = Array.from({ length: 9 }, (_, start) =>
     threads.run({ numbers: shared.subarray(start % 3) }),
   );
@@ -39,31 +40,31 @@ test("a cancelled task frees its thread", async () => {
   );
   const after = threads.run({ numbers: shared });
   controller.abort(new Error("enough"));
-  for (const each of waiting) await assert.rejects(each, /enough/);
+  for (const task of waiting) await assert.rejects(task, /enough/);
   assert.equal(await after, 6);
 });
 
 test("a new query's task runs before those of a query that has already used the thread", async () => {
-  const one = new Threads<Sum, number>({ program, width: 1 });
-  after(() => one.stop());
+  const singleThread = new ThreadPool<SumTask, number>({ program, width: 1 });
+  after(() => singleThread.stop());
   const long = new AbortController().signal;
   const short = new AbortController().signal;
-  await one.run({ numbers: shared }, long);
+  await singleThread.run({ numbers: shared }, long);
   let done = 0;
   const all = Array.from({ length: 10 }, () =>
-    one.run({ numbers: shared }, long).then(() => done++),
+    singleThread.run({ numbers: shared }, long).then(() => done++),
   );
-  await one.run({ numbers: shared }, short);
+  await singleThread.run({ numbers: shared }, short);
   assert.ok(done <= 2, `${done} tasks went before it`);
   await Promise.all(all);
 });
 
-test("a task is made ready for sending when a thread is free for it", async () => {
+test("a task is prepared for sending only once a thread is free", async () => {
   let prepared = 0;
-  const sentAs = ({ numbers }: Sum) => ({ numbers: numbers.subarray(prepared++) });
-  const one = new Threads<Sum, number>({ program, width: 1, sentAs });
-  after(() => one.stop());
-  const sums = [1, 2, 3].map(() => one.run({ numbers: shared }));
+  const sentAs = ({ numbers }: SumTask) => ({ numbers: numbers.subarray(prepared++) });
+  const singleThread = new ThreadPool<SumTask, number>({ program, width: 1, sentAs });
+  after(() => singleThread.stop());
+  const sums = [1, 2, 3].map(() => singleThread.run({ numbers: shared }));
   assert.equal(prepared, 1);
   assert.deepEqual(await Promise.all(sums), [6, 5, 3]);
 });

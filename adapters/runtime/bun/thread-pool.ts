@@ -14,6 +14,7 @@ import {
 import type { Job, WorkClass } from "../../../core/ports/clock.ts";
 import type { TaskHandler, Workers } from "../../../core/ports/workers.ts";
 
+/** A message to a worker: either a task to run, or the ID of a cancelled task in `gone`. */
 type Request<Task> = { readonly id: number; readonly task: Task } | { readonly gone: number };
 
 type Reply<Result> =
@@ -31,7 +32,7 @@ interface Call<Task, Result> {
 interface Thread<Task, Result> {
   readonly worker: Worker;
   call: Call<Task, Result> | undefined;
-  /** When it got its call. */
+  /** The time at which the thread started its current task, from performance.now(). */
   sinceMs: number;
 }
 
@@ -40,11 +41,12 @@ interface ThreadData {
   readonly role: WorkClass;
 }
 
-export interface ThreadsOptions<Task = unknown> {
+export interface ThreadPoolOptions<Task = unknown> {
   /** The file that a thread runs: it calls `serveTasks`. */
   readonly program?: string;
   /** Tells the program which tasks the thread serves. */
   readonly role?: WorkClass;
+  /** The maximum number of threads. It defaults to the number of available CPUs. */
   readonly width?: number;
   /**
    * Buffers to transfer with a task instead of copying. The caller must not use them afterwards.
@@ -64,10 +66,14 @@ export function mainFile(): string {
   return "Bun" in globalThis ? Bun.main : (process.argv[1] ?? "");
 }
 
-export class Threads<Task, Result> implements Workers<Task, Result> {
+/**
+ * Runs tasks on worker threads, which are started on demand. Tasks queue while all threads are
+ * busy.
+ */
+export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   readonly width: number;
-  readonly #movesWith: (task: Task) => readonly ArrayBuffer[];
-  readonly #sentAs: (task: Task) => Task;
+  readonly #getTransferList: (task: Task) => readonly ArrayBuffer[];
+  readonly #prepareTask: (task: Task) => Task;
   readonly #program: string;
   readonly #role: WorkClass;
   readonly #niceness: number;
@@ -82,9 +88,9 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     sentAs = (task) => task,
     niceness = 0,
     role = "query",
-  }: ThreadsOptions<Task> = {}) {
-    this.#movesWith = movesWith;
-    this.#sentAs = sentAs;
+  }: ThreadPoolOptions<Task> = {}) {
+    this.#getTransferList = movesWith;
+    this.#prepareTask = sentAs;
     this.#program = program;
     this.#niceness = niceness;
     this.#role = role;
@@ -98,7 +104,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
       const job = this.#role === "query" ? queryJob(signal) : newJob(this.#role);
       const onAbort = () => {
         this.#waiting.remove(job, call);
-        const thread = this.#threads.find((each) => each.call === call);
+        const thread = this.#threads.find((candidate) => candidate.call === call);
         thread?.worker.postMessage({ gone: id } satisfies Request<Task>);
         reject(signal!.reason);
       };
@@ -139,8 +145,8 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
       thread.sinceMs = performance.now();
       // Only busy threads keep the process alive.
       thread.worker.ref();
-      const request: Request<Task> = { id: call.id, task: this.#sentAs(call.task) };
-      thread.worker.postMessage(request, [...this.#movesWith(call.task)]);
+      const request: Request<Task> = { id: call.id, task: this.#prepareTask(call.task) };
+      thread.worker.postMessage(request, [...this.#getTransferList(call.task)]);
     }
   }
 
@@ -178,14 +184,14 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   }
 }
 
-const NICEST = 19;
+const NICENESS_MAX = 19;
 
 /** The worker's main loop, which runs one task at a time. */
 export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): void {
   const { niceness = 0 } = (workerData ?? {}) as Partial<ThreadData>;
   // ID 0 means the calling thread on Linux, but the whole process elsewhere.
   if (niceness > 0 && platform() === "linux")
-    setPriority(0, Math.min(NICEST, getPriority(0) + niceness));
+    setPriority(0, Math.min(NICENESS_MAX, getPriority(0) + niceness));
   let current: { id: number; controller: AbortController } | undefined;
   parentPort!.on("message", async (request: Request<Task>) => {
     if ("gone" in request) {

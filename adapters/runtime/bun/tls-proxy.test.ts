@@ -81,7 +81,7 @@ async function sendTls(
 }
 
 tlsTest(
-  "listenTls() knows which certificate came over which connection, and its address",
+  "each request is given the client certificate and address of its own connection",
   async () => {
     await withServer(tlsConfig(clients(true)), async (_server, port) => {
       const [anna, bert] = await Promise.all([
@@ -112,34 +112,34 @@ tlsTest("listenTls() gives the fingerprint that openssl gives", async () => {
   });
 });
 
+tlsTest("untrusted, expired and missing certificates are rejected, as is plain HTTP", async () => {
+  await withServer(tlsConfig(clients(true)), async (_server, port) => {
+    for (const name of ["mallory", "late"])
+      assert.equal(await sendTls(port, pair(name)), "refused", name);
+    assert.equal(await sendTls(port), "refused");
+    assert.equal(await sendPlain(port), "");
+  });
+});
+
 tlsTest(
-  "a certificate of another authority, one that has expired, none, and no TLS are refused",
+  "an invalid client certificate is rejected even when certificates are optional",
   async () => {
-    await withServer(tlsConfig(clients(true)), async (_server, port) => {
+    await withServer(tlsConfig(clients(false)), async (_server, port) => {
+      assert.match(await sendTls(port, pair("anna")), /"commonNames":\["anna"\]/);
+      assert.match(await sendTls(port), /\{"peer":"127.0.0.1"\}/);
       for (const name of ["mallory", "late"])
         assert.equal(await sendTls(port, pair(name)), "refused", name);
-      assert.equal(await sendTls(port), "refused");
-      assert.equal(await sendPlain(port), "");
     });
   },
 );
 
-tlsTest("where a certificate is not required, a wrong one is refused all the same", async () => {
-  await withServer(tlsConfig(clients(false)), async (_server, port) => {
-    assert.match(await sendTls(port, pair("anna")), /"commonNames":\["anna"\]/);
-    assert.match(await sendTls(port), /\{"peer":"127.0.0.1"\}/);
-    for (const name of ["mallory", "late"])
-      assert.equal(await sendTls(port, pair(name)), "refused", name);
-  });
-});
-
-tlsTest("where nobody is asked for one, a certificate says nothing", async () => {
+tlsTest("a client certificate is ignored when no client CA is configured", async () => {
   await withServer(tlsConfig(), async (_server, port) => {
     assert.match(await sendTls(port, pair("mallory")), /\{"peer":"127.0.0.1"\}/);
   });
 });
 
-tlsTest("a session that is resumed does not come in without its certificate", async () => {
+tlsTest("session resumption does not bypass the client certificate check", async () => {
   await withServer(tlsConfig(clients(true)), async (_server, port) => {
     const socket = connect({ port, host: "127.0.0.1", rejectUnauthorized: false, ...pair("anna") });
     let session: Buffer | undefined;
@@ -167,8 +167,8 @@ async function sendPlain(port: number): Promise<string> {
   });
 }
 
-tlsTest("whoever finds the HTTP server behind the front gets nothing from it", async () => {
-  let inside = 0;
+tlsTest("the backend HTTP server rejects connections that bypass the proxy", async () => {
+  let backendPort = 0;
   const seen: string[] = [];
   const fetch = ({ url }: Request) => {
     seen.push(new URL(url).pathname);
@@ -176,28 +176,28 @@ tlsTest("whoever finds the HTTP server behind the front gets nothing from it", a
   };
   const options = { hostname: "127.0.0.1", port: 0, bodyBytesMax: 1, tls: tlsConfig(), fetch };
   const server = await listenTls(options, (requested) => {
-    const behind = listen(requested);
-    inside = Number(new URL(behind.url).port);
-    return behind;
+    const backend = listen(requested);
+    backendPort = Number(new URL(backend.url).port);
+    return backend;
   });
   await sendTls(Number(new URL(server.url).port));
-  assert.match(await sendPlain(inside), /^HTTP\/1.1 403 /);
+  assert.match(await sendPlain(backendPort), /^HTTP\/1.1 403 /);
   assert.deepEqual(seen, ["/"]);
   await server.stop(0);
 });
 
 tlsTest(
-  "renew() counts for connections to come, and what makes no certificate changes nothing",
+  "renew() applies to new connections, and keeps the old certificate if the new one is invalid",
   async () => {
     await withServer(tlsConfig(), async (server, port) => {
-      const shown = async () => {
+      const servedCommonName = async () => {
         const socket = connect({ port, host: "127.0.0.1", rejectUnauthorized: false });
         await new Promise((resolve) => socket.once("secureConnect", resolve));
         const name = socket.getPeerCertificate().subject.CN;
         socket.destroy();
         return name;
       };
-      assert.equal(await shown(), "server");
+      assert.equal(await servedCommonName(), "server");
       const cut = text("server2.pem").slice(0, -40);
       for (const wrong of [
         { key: text("anna.key") },
@@ -210,15 +210,15 @@ tlsTest(
         { clients: { authority: text("server.key"), areRequired: true } },
       ]) {
         assert.throws(() => server.renew(tlsConfig(wrong)), JSON.stringify(wrong));
-        assert.equal(await shown(), "server");
+        assert.equal(await servedCommonName(), "server");
       }
       server.renew(pair("server2"));
-      assert.equal(await shown(), "server2");
+      assert.equal(await servedCommonName(), "server2");
     });
   },
 );
 
-tlsTest("renew() with another authority refuses those of the former", async () => {
+tlsTest("renew() with a new client CA rejects certificates from the old one", async () => {
   await withServer(tlsConfig(clients(true)), async (server, port) => {
     server.renew(tlsConfig({ clients: { authority: text("foreign.pem"), areRequired: true } }));
     assert.equal(await sendTls(port, pair("anna")), "refused");
@@ -226,67 +226,64 @@ tlsTest("renew() with another authority refuses those of the former", async () =
   });
 });
 
-tlsTest(
-  "TLS 1.1 is refused, and TLS 1.2 where 1.3 is wanted; only the named ciphers are taken",
-  async () => {
-    const old = { minVersion: "TLSv1", maxVersion: "TLSv1.1" } as const;
-    const second = { maxVersion: "TLSv1.2" } as const;
-    await withServer(tlsConfig(), async (_server, port) => {
-      assert.equal(await sendTls(port, old), "refused");
-      assert.match(await sendTls(port, second), /200 OK/);
-    });
-    await withServer(tlsConfig({ versionMin: "TLSv1.3" }), async (_server, port) => {
-      assert.equal(await sendTls(port, second), "refused");
-      assert.match(await sendTls(port), /200 OK/);
-    });
-    const one = "ECDHE-ECDSA-AES256-GCM-SHA384";
-    const other = "ECDHE-ECDSA-AES128-GCM-SHA256";
-    await withServer(tlsConfig({ ciphers: one }), async (_server, port) => {
-      assert.match(await sendTls(port, { ...second, ciphers: one }), /200 OK/);
-      assert.equal(await sendTls(port, { ...second, ciphers: other }), "refused");
-    });
-  },
-);
+tlsTest("the minimum TLS version and the cipher list are enforced", async () => {
+  const tls11 = { minVersion: "TLSv1", maxVersion: "TLSv1.1" } as const;
+  const tls12 = { maxVersion: "TLSv1.2" } as const;
+  await withServer(tlsConfig(), async (_server, port) => {
+    assert.equal(await sendTls(port, tls11), "refused");
+    assert.match(await sendTls(port, tls12), /200 OK/);
+  });
+  await withServer(tlsConfig({ versionMin: "TLSv1.3" }), async (_server, port) => {
+    assert.equal(await sendTls(port, tls12), "refused");
+    assert.match(await sendTls(port), /200 OK/);
+  });
+  const allowedCipher = "ECDHE-ECDSA-AES256-GCM-SHA384";
+  const otherCipher = "ECDHE-ECDSA-AES128-GCM-SHA256";
+  await withServer(tlsConfig({ ciphers: allowedCipher }), async (_server, port) => {
+    assert.match(await sendTls(port, { ...tls12, ciphers: allowedCipher }), /200 OK/);
+    assert.equal(await sendTls(port, { ...tls12, ciphers: otherCipher }), "refused");
+  });
+});
 
-tlsTest("a client that says nothing is let go of", async () => {
-  const front = await startTlsProxy({
+tlsTest("a client that never starts the handshake is disconnected", async () => {
+  const proxy = await startTlsProxy({
     hostname: "127.0.0.1",
     port: 0,
     tls: tlsConfig(),
     backendPort: 1,
     handshakeMs: 50,
   });
-  const socket = connectPlain(front.port, "127.0.0.1");
+  const socket = connectPlain(proxy.port, "127.0.0.1");
   await new Promise((resolve) => socket.once("close", resolve));
-  front.close();
+  proxy.close();
 });
 
 tlsTest(
-  "what is refused is told with its reason, whether a certificate was required or not",
+  "a rejected handshake is reported with its reason, whether or not certificates are required",
   async () => {
     for (const [areRequired, words] of [
       [true, "certificate has expired"],
       [false, "cert has expired"],
     ] as const) {
       const reported: string[] = [];
-      const front = await startTlsProxy({
+      const proxy = await startTlsProxy({
         hostname: "127.0.0.1",
         port: 0,
         tls: tlsConfig(clients(areRequired)),
         backendPort: 1,
         refused: ({ code, why }, address) => reported.push(`${code} ${why} ${address}`),
       });
-      assert.equal(await sendTls(front.port, pair("late")), "refused");
-      await until("the refusal is told", () => reported.length > 0);
+      assert.equal(await sendTls(proxy.port, pair("late")), "refused");
+      await until("the rejection is reported", () => reported.length > 0);
       assert.deepEqual(reported, [`CERT_HAS_EXPIRED ${words} 127.0.0.1`]);
-      await sendPlain(front.port);
+      await sendPlain(proxy.port);
       assert.equal(reported.at(-1), "ERR_SSL_HTTP_REQUEST http request 127.0.0.1");
-      front.close();
+      proxy.close();
     }
   },
 );
 
-tlsTest("an address that is taken is an error", async () => {
+tlsTest("listenTls() fails if the port is in use", async () => {
   await withServer(tlsConfig(), async (_server, port) => {
     const again = {
       hostname: "127.0.0.1",
@@ -299,7 +296,7 @@ tlsTest("an address that is taken is an error", async () => {
   });
 });
 
-tlsTest("large bodies go through both ways unharmed", async () => {
+tlsTest("large request and response bodies pass through unchanged", async () => {
   const body = new Uint8Array(8 << 20).map((_byte, index) => (index * 31 + (index >> 8)) & 0xff);
   await withServer(
     tlsConfig(),
@@ -312,7 +309,7 @@ tlsTest("large bodies go through both ways unharmed", async () => {
   );
 });
 
-tlsTest("a client that takes nothing holds the answer back", async () => {
+tlsTest("a client that stops reading applies backpressure to the response", async () => {
   let pulled = 0;
   const piece = new Uint8Array(1 << 16);
   const endless = () =>
@@ -327,8 +324,8 @@ tlsTest("a client that takes nothing holds the answer back", async () => {
   await withServer(
     tlsConfig(),
     async (_server, port) => {
-      const socket = connectPlainlyPaused(port);
-      await until("no more is asked of it", async () => {
+      const socket = requestWithoutReading(port);
+      await until("the response body is no longer pulled", async () => {
         const before = pulled;
         await Bun.sleep(100);
         return before > 0 && pulled === before;
@@ -340,7 +337,7 @@ tlsTest("a client that takes nothing holds the answer back", async () => {
   );
 });
 
-function connectPlainlyPaused(port: number): TLSSocket {
+function requestWithoutReading(port: number): TLSSocket {
   const socket = connect({ port, host: "127.0.0.1", rejectUnauthorized: false });
   socket.on("error", () => {});
   socket.once("secureConnect", () => {
@@ -350,7 +347,7 @@ function connectPlainlyPaused(port: number): TLSSocket {
   return socket;
 }
 
-tlsTest("a request is told that its client has gone", async () => {
+tlsTest("the request's signal aborts when the client disconnects", async () => {
   let gone = false;
   let requested = false;
   await withServer(
@@ -359,7 +356,7 @@ tlsTest("a request is told that its client has gone", async () => {
       const socket = connect({ port, host: "127.0.0.1", rejectUnauthorized: false });
       socket.on("error", () => {});
       socket.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
-      await until("it was asked", () => requested);
+      await until("the request arrives", () => requested);
       socket.destroy();
       await until("the client has gone", () => gone);
     },
@@ -389,17 +386,17 @@ tlsTest("WebSockets go through, with the certificate of their client", async () 
     async ({ url }) => {
       const tls = { ca: text("ca.pem"), ...pair("anna") };
       const socket = new WebSocket(url.replace("https", "wss"), { tls } as unknown as string[]);
-      const heard = await new Promise((resolve) => {
+      const message = await new Promise((resolve) => {
         socket.onmessage = ({ data }) => resolve(data);
         socket.onclose = () => resolve("closed");
       });
-      assert.equal(heard, "anna");
+      assert.equal(message, "anna");
     },
     send,
   );
 });
 
-tlsTest("stop() lets an answer that is under way end, and takes nobody new", async () => {
+tlsTest("stop() completes in-flight responses and rejects new connections", async () => {
   let finish = () => {};
   const waits = new Promise<void>((resolve) => {
     finish = resolve;
@@ -418,42 +415,39 @@ tlsTest("stop() lets an answer that is under way end, and takes nobody new", asy
   });
   const port = Number(new URL(server.url).port);
   const answer = sendTls(port);
-  await until("it was asked", () => requested);
+  await until("the request arrives", () => requested);
   const stopped = server.stop(10_000);
-  await until("nobody is let in", async () => (await sendTls(port)) === "refused");
+  await until("new connections are rejected", async () => (await sendTls(port)) === "refused");
   finish();
   assert.match(await answer, /the end/);
   await stopped;
 });
 
-tlsTest(
-  "stop() does not wait for clients that keep a connection for later, and loses no byte",
-  async () => {
-    const size = 4 << 20;
-    const server = await listenTls({
-      hostname: "127.0.0.1",
-      port: 0,
-      bodyBytesMax: 1,
-      tls: tlsConfig(),
-      fetch: () => new Response(new Uint8Array(size)),
-    });
-    const port = Number(new URL(server.url).port);
-    const idle = connect({ port, host: "127.0.0.1", rejectUnauthorized: false });
-    const ended = new Promise((resolve) => idle.once("close", resolve));
-    idle.on("error", () => {});
-    await new Promise((resolve) => idle.once("secureConnect", resolve));
-    const answer = fetch(server.url, { tls: { ca: text("ca.pem") } });
-    const { body } = await answer;
-    const reader = body!.getReader();
-    let got = (await reader.read()).value?.length ?? 0;
-    const stopped = server.stop(10_000);
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) break;
-      got += value.length;
-    }
-    assert.equal(got, size);
-    await stopped;
-    await ended;
-  },
-);
+tlsTest("stop() closes idle connections without truncating an active response", async () => {
+  const size = 4 << 20;
+  const server = await listenTls({
+    hostname: "127.0.0.1",
+    port: 0,
+    bodyBytesMax: 1,
+    tls: tlsConfig(),
+    fetch: () => new Response(new Uint8Array(size)),
+  });
+  const port = Number(new URL(server.url).port);
+  const idle = connect({ port, host: "127.0.0.1", rejectUnauthorized: false });
+  const ended = new Promise((resolve) => idle.once("close", resolve));
+  idle.on("error", () => {});
+  await new Promise((resolve) => idle.once("secureConnect", resolve));
+  const answer = fetch(server.url, { tls: { ca: text("ca.pem") } });
+  const { body } = await answer;
+  const reader = body!.getReader();
+  let got = (await reader.read()).value?.length ?? 0;
+  const stopped = server.stop(10_000);
+  for (;;) {
+    const { done, value } = await reader.read();
+    if (done) break;
+    got += value.length;
+  }
+  assert.equal(got, size);
+  await stopped;
+  await ended;
+});

@@ -20,7 +20,7 @@ export interface TlsProxyConfig {
   /** The CA that client certificates must come from. */
   readonly clients?: { readonly authority: string; readonly areRequired: boolean } | undefined;
   readonly versionMin?: "TLSv1.2" | "TLSv1.3";
-  /** OpenSSL's names with colons between; those of TLS 1.3 are always the same. */
+  /** Colon-separated OpenSSL cipher names. They do not affect TLS 1.3. */
   readonly ciphers?: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface TlsProxy {
    * invalid.
    */
   renew(tls: TlsProxyConfig): void;
-  /** Takes no more connections. */
+  /** Stops accepting new connections. */
   close(): void;
   /** Destroys remaining connections once they are idle, or after `waitMs`. */
   drain(waitMs: number): Promise<void>;
@@ -66,7 +66,7 @@ const LOOPBACK = "127.0.0.1";
 const HANDSHAKE_MS = 10_000;
 
 /** At shutdown, connections count as drained after being idle this long. */
-const STILL_MS = 20;
+const DRAIN_IDLE_MS = 20;
 
 /** How long a client may take to read its last response. */
 const LAST_BYTES_MS = 30_000;
@@ -95,16 +95,17 @@ export async function startTlsProxy({
     socket.destroy();
   });
   server.on("secureConnection", (socket) => {
-    const shown = socket.getPeerCertificate();
+    const peerCertificate = socket.getPeerCertificate();
     // The handshake does not enforce optional certificates, so they are checked here.
-    const isShown = current.clients !== undefined && Object.keys(shown ?? {}).length > 0;
-    if (isShown ? !socket.authorized : current.clients?.areRequired) {
-      const why = isShown ? socket.authorizationError : "PEER_DID_NOT_RETURN_A_CERTIFICATE";
+    const hasCertificate =
+      current.clients !== undefined && Object.keys(peerCertificate ?? {}).length > 0;
+    if (hasCertificate ? !socket.authorized : current.clients?.areRequired) {
+      const why = hasCertificate ? socket.authorizationError : "PEER_DID_NOT_RETURN_A_CERTIFICATE";
       refused(describeFailure(why), socket.remoteAddress ?? "");
       socket.destroy();
       return;
     }
-    const certificate = isShown ? toClientCertificate(shown) : undefined;
+    const certificate = hasCertificate ? toClientCertificate(peerCertificate) : undefined;
     forward(socket, { address: socket.remoteAddress ?? "", certificate });
   });
 
@@ -120,7 +121,7 @@ export async function startTlsProxy({
       backend.pipe(client);
     });
     backend.once("close", () => {
-      // The port may be another connection's by now.
+      // Another connection may already have reused the source port.
       if (peers.get(sourcePort) === peer) peers.delete(sourcePort);
       client.setTimeout(LAST_BYTES_MS, () => client.destroy());
       client.destroySoon();
@@ -157,14 +158,17 @@ export async function startTlsProxy({
         now = countBytesSent(open)
       ) {
         before = now;
-        await sleep(STILL_MS);
+        await sleep(DRAIN_IDLE_MS);
       }
       for (const socket of open) socket.destroy();
     },
   };
 }
 
-/** `authorizationError` is a code and no error, whatever its types say. */
+/**
+ * Accepts a string too, because `socket.authorizationError` is an error code at run time, although
+ * it is typed as Error.
+ */
 function describeFailure(error: Error | string): { code: string; why: string } {
   if (typeof error === "string") return { code: error, why: describeCode(error) };
   const { code = "" } = error as NodeJS.ErrnoException;
@@ -223,7 +227,10 @@ function toTlsOptions({ cert, key, clients, versionMin, ciphers }: TlsProxyConfi
 
 const PEM = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
 
-/** Throws unless the text has certificates: a file may be read while it is being written. */
+/**
+ * Throws unless the text holds at least one PEM block and all are certificates. This catches a file
+ * that was read while being written.
+ */
 function assertCertificates(text: string, what: string): void {
   const blocks = text.match(PEM) ?? [];
   if (blocks.length === 0) throw new Error(`${what} has no complete PEM block`);

@@ -10,7 +10,7 @@ type Variant = "argon2d" | "argon2i" | "argon2id";
 interface Argon2Params {
   readonly message: string;
   readonly nonce: Uint8Array;
-  /** KiB. */
+  /** The memory cost in KiB. */
   readonly memory: number;
   readonly passes: number;
   readonly parallelism: number;
@@ -30,7 +30,7 @@ export async function hashArgon2(password: string, passes: number): Promise<stri
   return `$argon2id$v=19$${costs}$${text(nonce)}$${text(tag)}`;
 }
 
-/** Also returns false for a malformed hash. */
+/** Whether the password matches the hash. Returns false for a malformed hash. */
 export async function verifyArgon2(password: string, hash: string): Promise<boolean> {
   const [, variant, memory, passes, lanes, salt = "", tag = ""] = HASH.exec(hash) ?? [];
   if (variant === undefined) return false;

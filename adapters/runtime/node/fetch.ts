@@ -13,7 +13,7 @@ import { toHeaders } from "./messages.ts";
 import { connectionOptions } from "./transport.ts";
 
 export interface FetchOptions extends RequestInit, Transport {
-  /** False leaves a body as it was sent. */
+  /** Whether a gzipped response is decompressed. The default is true. */
   readonly decompress?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * `npm run test:runtimes` runs these tests on Node and Deno. Bun's `node:http` is a different
- * implementation.
+ * Tests the HTTP listener that is built on `node:http`. `npm run test:runtimes` runs this file on
+ * Node and Deno. It is skipped on Bun, whose `node:http` is a different implementation.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

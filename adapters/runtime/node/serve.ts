@@ -18,6 +18,7 @@ interface Exchange {
   readonly incoming: IncomingMessage;
   /** Whether the server has handed over the socket, as it does for an upgrade request. */
   readonly mayUpgrade: boolean;
+  /** The WebSocket handler, set if the application accepted the upgrade. */
   run?: SocketHandler;
 }
 
@@ -33,7 +34,8 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
     // A push has its own time-out.
     requestTimeout: 0,
     keepAliveTimeout: idleMs,
-    // Java's client offers HTTP/2 by an upgrade with each push, whose body would not be read.
+    // Upgrade only WebSocket requests. Java's HTTP client offers an HTTP/2 upgrade with each push,
+    // and Node does not read the body of an upgraded request.
     shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
   });
   server.timeout = idleMs;

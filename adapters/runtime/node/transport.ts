@@ -16,12 +16,15 @@ export async function connectionOptions(
   };
 }
 
-/** Node's own agent knows proxies in its latest releases only; these two are what npm itself uses. */
+/**
+ * Creates an agent with the proxy packages that npm itself uses, because only the latest Node
+ * releases have built-in proxy support.
+ */
 async function createProxyAgent(
   { protocol }: URL,
   proxy: string,
 ): Promise<RequestOptions["agent"]> {
-  // A plain request is handed to the proxy, everything else goes through a tunnel.
+  // Plain HTTP requests are sent to the proxy directly. All others use a CONNECT tunnel.
   if (protocol === "http:") return new (await import("http-proxy-agent")).HttpProxyAgent(proxy);
   return new (await import("https-proxy-agent")).HttpsProxyAgent(proxy);
 }

@@ -23,7 +23,7 @@ export interface SocketOptions extends Transport {
 export async function nodeWebSocket(url: string, options: SocketOptions): Promise<WebSocket> {
   const connection = await connectionOptions(new URL(url), options);
   const socket = new Ws(url, { ...connection, headers: options.headers });
-  // It closes after every error, and that is what callers wait for.
+  // Errors can be ignored, because each is followed by the close event that callers wait for.
   socket.on("error", () => {});
   return socket as unknown as WebSocket;
 }
@@ -32,7 +32,7 @@ export async function nodeWebSocket(url: string, options: SocketOptions): Promis
 export class ServedSockets {
   readonly #server = new WebSocketServer({ noServer: true, maxPayload: FRAME_BYTES_MAX });
 
-  /** Takes the request's connection over; a handshake that is wrong is answered with 400. */
+  /** Upgrades the request's connection to a WebSocket. An invalid handshake gets status 400. */
   accept(request: IncomingMessage, run: SocketHandler): void {
     this.#server.handleUpgrade(
       request,
@@ -47,6 +47,7 @@ export class ServedSockets {
   }
 }
 
+/** The WebSocket protocol's limit on the length of a close reason. */
 const REASON_BYTES_MAX = 123;
 
 function wrapSocket(socket: Ws): ServerSocket {

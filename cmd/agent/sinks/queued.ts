@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
+import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
 import { CommittedPositions } from "../../../core/agent/committed-positions.ts";
 import { asMillis } from "../../../core/agent/config/values.ts";
 import { DeferredBatches } from "../../../core/agent/deferred-batches.ts";
@@ -237,7 +237,7 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
     [...state.positions].flatMap(([name, { mark }]) => (mark ? [name] : [])),
   );
   const options = {
-    disk: new DiskLogDisk(location.folder),
+    disk: new LocalWalDisk(location.folder),
     clock: runtime.clock,
     logger,
     sizeMax: getQueueSizeLimit(deps),
@@ -282,7 +282,7 @@ async function openDeferred(
   sizeMax: number,
 ): Promise<DeferredBatches[]> {
   const root = join(getPositionsLocation(config.settings).folder, "deferred");
-  const disk = new DiskLogDisk(root);
+  const disk = new LocalWalDisk(root);
   const folders = config.clients.map(({ name }) => xxhash64(utf8(name)).toString(16));
   const existing = await disk.list("");
   const newFolders = folders.filter(
@@ -299,7 +299,7 @@ async function openDeferred(
   }
   return await Promise.all(
     folders.map((folder) =>
-      DeferredBatches.open({ disk: new DiskLogDisk(join(root, folder)), logger, sizeMax }),
+      DeferredBatches.open({ disk: new LocalWalDisk(join(root, folder)), logger, sizeMax }),
     ),
   );
 }

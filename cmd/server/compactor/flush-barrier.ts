@@ -3,7 +3,7 @@
  * only from stored chunks, so a flush barrier holds back each delete request until the ingesters
  * have flushed the lines that it matches.
  */
-import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
+import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
 import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -92,7 +92,7 @@ export function commandBarrier(settings: CheckedSettings, logger: Logger): Flush
   });
   if (sharesRings(loaded.config) || !ingester.wal.enabled) return delayBarrier;
   return async (requests) => {
-    const disk = new DiskLogDisk(walDir);
+    const disk = new LocalWalDisk(walDir);
     const isLocal = schema.at(-1)?.objectStore === "filesystem" || (await disk.list("")).length > 0;
     if (!isLocal) return await delayBarrier(requests);
     const waiting = await findRequestsMatchingWal(requests, disk, runtime.codecs);

@@ -1,7 +1,7 @@
 /** Wires the ingester module: start, shutdown with or without a flush, and admin actions. */
 
 import { hostname } from "node:os";
-import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
+import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
 import type { PatternStore } from "../../../core/analysis/patterns/pattern-store.ts";
 import type { Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
 import { checkRingReady, type RingCheck } from "../../../core/cluster/ring/readiness.ts";
@@ -107,7 +107,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
       return { ingesters: count, replicationFactor: Math.min(count, replicationFactor) };
     },
   });
-  const disk = ingesterSettings.wal.enabled ? new DiskLogDisk(settings.walDir) : undefined;
+  const disk = ingesterSettings.wal.enabled ? new LocalWalDisk(settings.walDir) : undefined;
   const uploaded = new UploadedChunks(buckets, { clock, schema });
   const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
   const folder = loaded.config.text("ingester.shutdown_marker_path");

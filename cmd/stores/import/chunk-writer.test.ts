@@ -12,7 +12,7 @@ import { openTestBucket, queryAllLines } from "../../../fixtures/repair/small-bu
 import { ChunkWriter } from "./chunk-writer.ts";
 import { entriesToBlock } from "./rows.ts";
 
-/** Writes two streams, of which the second fails, and salvages. */
+/** Writes one stream, injects faults so that writing a second fails, and then calls `salvage`. */
 async function failAndSalvage(fail: (objects: MemoryObjectStore) => void) {
   const objects = new MemoryObjectStore();
   const sink = openTestBucket(objects, { schema: NEW_SCHEMA });

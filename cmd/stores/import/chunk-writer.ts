@@ -45,7 +45,7 @@ export class ChunkWriter {
   #openBytes = 0;
   #failure: unknown;
   #unindexed = 0;
-  /** Chunks that are in the bucket and in no index yet. */
+  /** The number of chunks that were uploaded but are not indexed yet. */
   #stored = 0;
 
   constructor(deps: ChunkWriterDeps) {
@@ -75,7 +75,10 @@ export class ChunkWriter {
     this.#throwIfFailed();
   }
 
-  /** An interrupted run leaves whole chunks that no index names; running it again is safe. */
+  /**
+   * Uploads the remaining chunks and then the index. An import that is interrupted before this
+   * leaves unindexed chunks, and can safely be repeated.
+   */
   async close(): Promise<void> {
     await this.flush();
     await this.#uploadIndex();

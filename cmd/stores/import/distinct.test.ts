@@ -1,3 +1,7 @@
+/**
+ * Tests that repeated log lines get distinct timestamps on import, so that storage does not
+ * deduplicate them.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -21,7 +25,7 @@ const inputs = fc.record({
   partRows: fc.constantFrom(70, 1000),
 });
 
-test("every line becomes an entry of its own, in any order and however little is in memory", () =>
+test("no line is lost as a duplicate, whatever the input order and memory limit", () =>
   fc.assert(
     fc.asyncProperty(inputs, async ({ rows, precision, pageKeys, partRows, ...options }) => {
       const stored = new Map<string, string>();

@@ -18,16 +18,22 @@ import type { Labels } from "../../../core/model/labels.ts";
 import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 
 const PAGE_KEYS = 8192;
-// The following limits are in full pages.
-/** Keys of all streams that are not in a page yet. */
+// The following limits are multiples of the number of keys in a page.
+/** The limit on keys, across all streams, that have not been sealed into a page yet. */
 const OPEN_PAGES_MAX = 32;
-/** Further pages go to a temporary file. */
+/** The limit on pages in memory. Further pages are written to a temporary file. */
 const MEMORY_PAGES_MAX = 128;
-/** Entries with one timestamp before it advances anyway. This bounds the pages that a lookup searches. */
+/**
+ * The limit on entries with the same timestamp, after which the timestamp is advanced even without
+ * a duplicate. This bounds the number of pages that a lookup searches.
+ */
 const TIED_PAGES_MAX = 8;
 
 export interface DistinctOptions {
-  /** Whether metadata distinguishes entries. It must not where the destination may drop it. */
+  /**
+   * Whether entries that differ only in metadata count as distinct. Must be false if the
+   * destination may drop metadata.
+   */
   readonly comparesMetadata: boolean;
   readonly pageKeys?: number;
 }
@@ -83,6 +89,7 @@ interface Page {
   loaded?: Float64Array | undefined;
 }
 
+/** The keys of all entries seen so far in one stream. A pass is a run of entries in time order. */
 class StreamHistory {
   readonly #store: KeyStore;
   readonly #pageKeys: number;
@@ -111,8 +118,8 @@ class StreamHistory {
     if (this.#lastInput === undefined || input < this.#lastInput) this.#beginPass(input);
     else if (input <= this.#lastPlaced)
       time = this.#lastPlaced + (this.#ties < TIED_PAGES_MAX * this.#pageKeys ? 0n : 1n);
-    let key = keyOf(time, hash);
-    while (this.#has(time, key)) key = keyOf(++time, hash);
+    let key = computeKey(time, hash);
+    while (this.#has(time, key)) key = computeKey(++time, hash);
     this.#ties = time === this.#lastPlaced ? this.#ties + 1 : 1;
     this.#lastInput = input;
     this.#lastPlaced = time;
@@ -164,8 +171,11 @@ class StreamHistory {
 const TIME = new BigInt64Array(1);
 const TIME_HALVES = toLanes(TIME);
 
-/** The timestamp modulo 2^53 (104 days), masked with bits of the hash. */
-function keyOf(time: bigint, hash: number): number {
+/**
+ * Computes an entry's 53-bit key: the timestamp modulo 2^53 (104 days), XORed with bits of the
+ * hash.
+ */
+function computeKey(time: bigint, hash: number): number {
   TIME[0] = time;
   const high = (TIME_HALVES[1]! ^ (Math.imul(hash, 0x9e3779b1) >>> 11)) & 0x1fffff;
   return high * 2 ** 32 + ((TIME_HALVES[0]! ^ hash) >>> 0);
@@ -216,7 +226,10 @@ class KeyStore {
   }
 }
 
-/** Without a name, the file cannot outlive a killed process. */
+/**
+ * Opens a temporary file and unlinks it immediately, so that it is freed even if the process is
+ * killed.
+ */
 function openUnnamedFile(): number {
   const directory = mkdtempSync(join(tmpdir(), "lokits-keys-"));
   const descriptor = openSync(join(directory, "keys"), "a+");

@@ -1,4 +1,7 @@
-/** Converts log lines to entries, assigning each a timestamp and a stream. */
+/**
+ * Reads a log in batches for import, and converts its lines to entries by assigning each a
+ * timestamp and a stream.
+ */
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
@@ -22,12 +25,12 @@ export interface Batch {
   readonly streams: readonly { readonly labels: Labels; readonly entries: readonly Entry[] }[];
 }
 
-/** Lines with the times that the log has for them. */
+/** Log lines with the timestamps that were detected in them. */
 interface TimedLines {
   readonly lines: readonly string[];
-  /** Nanoseconds. A line without a time has that of the line before. */
+  /** Unix nanoseconds. A line without a timestamp inherits that of the previous line. */
   readonly times: BigInt64Array;
-  /** 1 for a line with a time of its own. */
+  /** For each line, 1 if it contains a timestamp and 0 if it inherited one. */
   readonly own: Uint8Array;
   /** Labels from each line's wrapper, such as job, step or container. */
   readonly metadata: readonly Labels[];
@@ -35,9 +38,9 @@ interface TimedLines {
 
 export interface LineReaderOptions {
   readonly labels: Labels;
-  /** For JSON lines that bring no stream labels. */
+  /** The labels for JSON lines that have no stream labels. */
   readonly defaultLabels?: Labels;
-  /** Lines are JSON objects that bring labels and time themselves. */
+  /** Whether each line is a JSON object with `line`, `labels` and a timestamp. */
   readonly fromJson: boolean;
   /** The file's modification time, used for lines without a timestamp. */
   readonly modifiedMs: number;
@@ -65,7 +68,7 @@ export class LineReader {
   readonly #duplicates = new DuplicateSeparator();
   #last: bigint;
   #isFirst = true;
-  /** Lines whose time could not be read, and the first of them. */
+  /** The number of lines whose timestamp could not be parsed. */
   untimed = 0;
   firstUntimed = "";
   /** The number of untimed lines before the first timestamp. */
@@ -78,13 +81,13 @@ export class LineReader {
     this.#last = msToNs(Math.floor(options.modifiedMs));
   }
 
-  read({ lines, times, own, metadata }: TimedLines): Batch {
+  read({ lines, times, own: hasOwnTime, metadata }: TimedLines): Batch {
     const streams = new Map<string, { labels: Labels; entries: Entry[] }>();
     for (const [row, line] of lines.entries()) {
       if (line === "" && this.#options.fromJson) continue;
       const { labels, entry } = this.#options.fromJson
         ? this.#parseJsonLine(line)
-        : this.#parsePlainLine(line, times[row]!, own[row] === 1, metadata[row]!);
+        : this.#parsePlainLine(line, times[row]!, hasOwnTime[row] === 1, metadata[row]!);
       const key = printLabels(labels);
       let stream = streams.get(key);
       if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
@@ -183,7 +186,10 @@ function labelMap(object: unknown, line: string): Map<string, string> {
 /** Exported timestamps include their zone. */
 const PARSE_CONTEXT = { zone: UTC, now: 0n, isPast: false };
 
-/** Blank, or indented as a stack trace is. */
+/**
+ * Matches a line that continues the previous one: blank, indented like a stack trace, or starting
+ * with `}`.
+ */
 const CONTINUATION = /^(\s|\}|$)/;
 /** The time reserved for header lines before the first timestamp. */
 const HEADER_OFFSET_NS = 1_000_000n;
@@ -239,8 +245,8 @@ export async function* readLineBatches(
     if (isMultiline) joinEvents(text, bounds, reader.clock);
     const { count, starts, ends } = bounds;
     const times = new BigInt64Array(count);
-    const own = new Uint8Array(count);
-    reader.clock.fill(text, bounds, times, own);
+    const hasOwnTime = new Uint8Array(count);
+    reader.clock.fill(text, bounds, times, hasOwnTime);
     const lines = Array.from({ length: count }, (_, row) =>
       fromUtf8(text, starts[row]!, ends[row]!),
     );
@@ -249,14 +255,17 @@ export async function* readLineBatches(
       const level = detectsLevel ? messageLevel(message) : "";
       metadata.push(level === "" ? labels : [...labels, [DETECTED_LEVEL, level]]);
     });
-    yield { lines, times, own, metadata, bytes: text.length };
+    yield { lines, times, own: hasOwnTime, metadata, bytes: text.length };
   }
 }
 
 /** Time spent waiting for a pipe, in total, after which the lines read so far are delivered. */
 const LIVE_WAIT_MS = 1000;
 
-/** Calls `deliver` whenever the input has kept us waiting: `tail -f` is sent as it comes, `cat` is sorted whole. */
+/**
+ * Passes batches through, and calls `deliver` after each second spent waiting for input. Slow input
+ * such as `tail -f` is therefore delivered as it arrives, while fast input is sorted as a whole.
+ */
 export async function* deliverWhileWaiting(
   batches: AsyncIterator<LineBatch>,
   deliver: () => Promise<void> | undefined,
@@ -266,9 +275,9 @@ export async function* deliverWhileWaiting(
     const next = batches.next();
     const beganMs = performance.now();
     const ms = Math.max(1, LIVE_WAIT_MS - waitedMs);
-    const early = await waitAtMost({ clock: systemClock, ms }, next);
+    const readyInTime = await waitAtMost({ clock: systemClock, ms }, next);
     waitedMs += performance.now() - beganMs;
-    if (early === undefined) {
+    if (readyInTime === undefined) {
       await deliver();
       waitedMs = 0;
     }

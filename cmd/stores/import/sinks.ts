@@ -1,4 +1,7 @@
-/** The destination interface of `ingest`, and the sink that writes chunks directly to a bucket. */
+/**
+ * Sinks are the destinations of `lokits ingest`. This file has their interface, and the sink that
+ * writes chunks directly to a bucket.
+ */
 
 import { createLabels, labelsKey } from "../../../core/lib/labels/labels.ts";
 import type { Block, Entry } from "../../../core/model/block.ts";
@@ -24,30 +27,36 @@ export interface Sink {
   abandon(): Promise<string>;
 }
 
-/** For a destination without structured metadata: warns once, and drops it or keeps it as stream labels. */
+/**
+ * Handles destinations that cannot store structured metadata. It warns once, and either drops the
+ * metadata or turns it into stream labels.
+ */
 export class MetadataFallback {
   isUsed = false;
-  readonly #keeps: boolean;
+  readonly #keepsAsLabels: boolean;
 
-  /** Only an export's metadata is kept; derived metadata is still in the line text. */
+  /**
+   * Metadata is kept only for exported entries. Other metadata was derived from the line's text, so
+   * dropping it loses nothing.
+   */
   constructor({ isExport }: { isExport: boolean }) {
-    this.#keeps = isExport;
+    this.#keepsAsLabels = isExport;
   }
 
   apply({ streams }: Batch, isNeeded: (entry: Entry) => boolean = () => true): Batch {
-    const moves = (entry: Entry) => entry.metadata.length > 0 && isNeeded(entry);
-    if (!streams.some(({ entries }) => entries.some(moves))) return { streams };
+    const needsFallback = (entry: Entry) => entry.metadata.length > 0 && isNeeded(entry);
+    if (!streams.some(({ entries }) => entries.some(needsFallback))) return { streams };
     if (!this.isUsed)
       console.error(
-        `warning: the destination does not store structured metadata, so ${this.#keeps ? "it becomes stream labels" : "labels found in the lines are left out"}`,
+        `warning: the destination does not store structured metadata, so ${this.#keepsAsLabels ? "it becomes stream labels" : "labels found in the lines are left out"}`,
       );
     this.isUsed = true;
     const regrouped = new Map<string, { labels: Labels; entries: Entry[] }>();
     for (const stream of streams) {
       for (const entry of stream.entries) {
-        const isMoved = moves(entry);
+        const isMoved = needsFallback(entry);
         const labels =
-          isMoved && this.#keeps
+          isMoved && this.#keepsAsLabels
             ? createLabels(new Map([...entry.metadata, ...stream.labels]))
             : stream.labels;
         const key = labelsKey(labels);

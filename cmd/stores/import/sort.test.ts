@@ -61,10 +61,10 @@ async function importLines(
     },
   }));
   for (let at = 0; at < entries.length; at += batch) {
-    const own = entries.slice(at, at + batch);
+    const batchEntries = entries.slice(at, at + batch);
     const streams = ["a", "b"].map((name) => ({
       labels: createLabels({ app: name }),
-      entries: own.filter(({ stream }) => stream === name).map(({ entry }) => entry),
+      entries: batchEntries.filter(({ stream }) => stream === name).map(({ entry }) => entry),
     }));
     await sorter.send({ streams: streams.filter((stream) => stream.entries.length > 0) });
   }
@@ -94,7 +94,7 @@ const lines = fc.array(fc.record({ stream: fc.constantFrom("a", "b"), hour: fc.n
   maxLength: 120,
 });
 
-test("all lines are in chunks, sorted, each within one day, however little is held", () =>
+test("every line ends up in a sorted, single-day chunk, whatever the buffer size", () =>
   fc.assert(
     fc.asyncProperty(
       lines,
@@ -105,17 +105,17 @@ test("all lines are in chunks, sorted, each within one day, however little is he
         const chunks = await importLines(all, { heldBytes, batch });
         const found: string[] = [];
         for (const chunk of chunks) {
-          const own = await readChunkLines(chunk);
-          assert.equal(own.length, chunk.ref.entries);
-          const times = own.map(({ time }) => time);
+          const chunkLines = await readChunkLines(chunk);
+          assert.equal(chunkLines.length, chunk.ref.entries);
+          const times = chunkLines.map(({ time }) => time);
           assert.deepEqual(
             times,
             times.toSorted((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
           );
           const days = new Set(times.map((time) => time / (24n * HOUR_NS)));
           assert.equal(days.size, 1);
-          assert.ok(own.every(({ line }) => line.startsWith(`${chunk.labels[0]![1]} `)));
-          found.push(...own.map(({ line }) => line));
+          assert.ok(chunkLines.every(({ line }) => line.startsWith(`${chunk.labels[0]![1]} `)));
+          found.push(...chunkLines.map(({ line }) => line));
         }
         const want = all.map(({ stream, hour }, index) => `${stream} ${hour} ${index}`);
         assert.deepEqual(found.sort(), want.sort());
@@ -125,14 +125,14 @@ test("all lines are in chunks, sorted, each within one day, however little is he
     { seed: 7, numRuns: 60 },
   ));
 
-test("a log in order makes one chunk a day and stream, and no file", async () => {
+test("sorted input produces one chunk per day and stream", async () => {
   const all = Array.from({ length: 240 }, (_, index) => ({ stream: "a", hour: index }));
   const chunks = await importLines(all, { heldBytes: 400, batch: 7 });
   assert.equal(chunks.length, 10);
 });
 
-test("lines without any order make at most two chunks a day and stream", async () => {
-  // Every hour of ten days, far apart from one to the next.
+test("shuffled input produces at most two chunks per day and stream", async () => {
+  // Multiplying by 97 modulo 240 shuffles the hours of ten days.
   const all = Array.from({ length: 240 }, (_, index) => ({
     stream: "a",
     hour: (index * 97) % 240,
@@ -153,7 +153,7 @@ test("a failing bucket aborts the import and leaves no temporary files", async (
   assert.equal(countTempDirs(), before);
 });
 
-test("late rows come back from their file with their structured metadata", async () => {
+test("rows that are spilled to disk keep their structured metadata", async () => {
   const rows = entriesToBlock(
     [1n, 2n, 3n].map((time) => ({ time, line: "x".repeat(60_000), metadata: [] })),
   );

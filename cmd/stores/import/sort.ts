@@ -33,8 +33,12 @@ interface StreamBuffer {
 export type SortedWriter = Pick<ChunkWriter, "write" | "flush" | "close">;
 
 export interface SorterOptions {
+  /** The buffer size limit in bytes. It defaults to BUFFER_BYTES. */
   readonly heldBytes?: number;
-  /** Nothing is written before `close`, and then each stream strictly in order: a server rejects late lines. */
+  /**
+   * If true, nothing is written until `close`, which writes each stream fully in order. This is for
+   * servers, which reject late lines.
+   */
   readonly isStrict?: boolean;
   /** Keeps repeated entries. Without it they are deduplicated. */
   readonly distinct?: DistinctEntries | undefined;
@@ -61,7 +65,7 @@ export class LineSorter {
     for (const { labels, entries } of streams) await this.add(labels, entriesToBlock(entries));
   }
 
-  /** Rows in any order. */
+  /** Adds rows to a stream. They may be in any order. */
   async add(labels: Labels, rows: Block): Promise<void> {
     const key = printLabels(labels);
     let buffer = this.#streams.get(key);
@@ -79,7 +83,7 @@ export class LineSorter {
   async close(): Promise<void> {
     try {
       await this.#writeOldest(1);
-      // Late lines come before those that are in open chunks.
+      // Flush the open chunks first, because the late lines are older than their content.
       await this.#chunks.flush();
       if (this.#runs === undefined) await this.#writeLate();
       else await this.#writeRuns(this.#runs);

@@ -1,9 +1,10 @@
 /**
- * A temporary file of rows that came late, for an external merge sort: sorted runs, each a run of pages of one
- * stream after another. Merging reads a page of each run at a time.
+ * The temporary file of an external merge sort, for rows that arrive out of order. It holds sorted
+ * runs. A run has a list of pages for each stream, and merging reads one page of each run at a
+ * time.
  *
- *   page: rows × (time i64, length u32), then the lines one after the other; all little-endian
- *         then, where rows have structured metadata, its column as JSON
+ * A page starts with each row's timestamp (i64) and line length (u32), little-endian. The lines
+ * follow, and then any structured metadata as JSON.
  */
 import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,7 +14,7 @@ import type { Block } from "../../../core/model/block.ts";
 import { rowsWithin } from "../../../core/storage/chunk/merge.ts";
 import { copyRowRange, sortRows } from "./rows.ts";
 
-/** Lines of one page, bytes. A longer line has a page for itself. */
+/** The maximum total size of the lines in a page. A longer line gets its own page. */
 const PAGE_BYTES = 128 << 10;
 const ROW_BYTES = 12;
 
@@ -35,7 +36,7 @@ export class RunFile {
   static async open(): Promise<RunFile> {
     const folder = await mkdtemp(join(tmpdir(), "lokits-ingest-"));
     const file = await open(join(folder, "runs"), "w+");
-    // Where the system allows it the file has no name from here on, so a kill leaves nothing behind.
+    // Unlink the open file if the system allows it, so that a killed process leaves nothing behind.
     await rm(folder, { recursive: true }).catch(() => undefined);
     return new RunFile(folder, file);
   }
@@ -70,7 +71,7 @@ export class RunFile {
     return new Set(this.#runs.flatMap((run) => [...run.keys()]));
   }
 
-  /** All rows of a stream in the order of time, a page of each run or so at a time. */
+  /** Yields all rows of a stream in time order, holding about one page per run in memory. */
   async *merged(stream: number): AsyncGenerator<Block> {
     const cursors = this.#runs.flatMap((run) => {
       const pages = run.get(stream);

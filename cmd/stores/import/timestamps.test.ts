@@ -49,7 +49,7 @@ test("timeFormat() returns undefined for text that does not match", () => {
   check(undefined, "yesterday");
 });
 
-test("a layout without a year means the last such day before the text was changed", () => {
+test("a layout without a year resolves to the latest such date up to the file's modification time", () => {
   const check = (text: string, want: string | undefined) =>
     assert.equal(parseToIso("Jan _2 15:04:05", text)?.slice(0, 10), want, text);
   check("Jan  9 10:00:00", "2024-01-09");
@@ -59,14 +59,14 @@ test("a layout without a year means the last such day before the text was change
   check("Feb 29 00:00:00", "2020-02-29");
 });
 
-test("without a format the digits of a number tell its unit", () => {
+test("without a format, the unit of a Unix timestamp is inferred from its number of digits", () => {
   for (const text of ["1136214245", "1136214245000", "1136214245000000", "1136214245000000000"]) {
     assert.equal(parseToIso(undefined, text), "2006-01-02T15:04:05.000Z");
   }
   assert.equal(parseToIso(undefined, "2006-01-02 15:04:05Z"), "2006-01-02T15:04:05.000Z");
 });
 
-test("fieldOf() finds the field in JSON, by a path too, and in logfmt", () => {
+test("readLineField() finds top-level and nested JSON fields, and logfmt fields", () => {
   const check = (line: string, field: string, want: string | undefined) =>
     assert.equal(readLineField(line, field), want, line);
   check('{"ts":"x"}', "ts", "x");

@@ -17,7 +17,10 @@ import { UsageError } from "../../terminal/flags.ts";
 /** Parses a timestamp to Unix nanoseconds, or returns undefined. */
 export type ReadTime = (text: string) => bigint | undefined;
 
-/** Without a format: RFC 3339, or a number whose digits tell the unit. */
+/**
+ * Returns the parser for a format name or Go layout. The default accepts RFC 3339, or a Unix time
+ * whose unit is inferred from its number of digits. `nearMs` is used to infer a missing year.
+ */
 export function timeFormat(name: string | undefined, nearMs: number, zone = UTC): ReadTime {
   if (name === undefined) return guessTime;
   const read = createTimeParser(name, { zone, nearMs });

@@ -1,3 +1,4 @@
+/** Tests the fleet benchmark's workload generator and its report. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { drawQueries } from "./queries.ts";

@@ -1,4 +1,7 @@
-/** `npm run bench`: the fleet benchmark. */
+/**
+ * The entry point of `npm run bench`. This benchmark ingests and queries the generated logs of a
+ * fleet of services, and compares lokits with VictoriaLogs or another checkout.
+ */
 import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,8 +1,11 @@
-/** Measures one subject: it ingests the load, is restarted, and answers each query once. */
+/**
+ * Benchmarks one server (the subject): ingests the workload, restarts the server, and runs each
+ * query once.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { post } from "../load.ts";
-import { cpuMs, idle, peakBytes } from "../processes.ts";
+import { cpuMs, peakBytes, waitUntilIdle } from "../processes.ts";
 import { geometricMean, quantile } from "../statistics.ts";
 import type { Query } from "./queries.ts";
 import { type Column, digestResponse, type QueryMeasurement, type Rows } from "./report.ts";
@@ -17,9 +20,15 @@ import {
 } from "./subjects.ts";
 
 const S3_LATENCY_MS = 20;
-/** Lets a restarted server finish its start-up requests, which are not the query's. */
+/**
+ * The wait after a restart, so that S3 requests made during start-up are not attributed to the
+ * query.
+ */
 const START_UP_MS = 1500;
-/** A flush after every two hours of lines gives the chunks that `max_chunk_age` gives in real time. */
+/**
+ * Flushing after every two hours of log time produces the chunks that `max_chunk_age` would produce
+ * in production.
+ */
 const FLUSHES_PER_DAY = 12;
 const READY_INTERVAL_MS = 10;
 
@@ -48,7 +57,10 @@ export class Measurement {
     this.#storage = { folder: join(folder, name), s3Url: this.#bucket?.url };
   }
 
-  /** Yields a column for each way of reading. */
+  /**
+   * Yields one report column per configuration: as ingested and, if requested, compacted and
+   * clustered.
+   */
   async *run(): AsyncGenerator<Column> {
     const subject = this.#subject;
     const { compaction, cluster, ready } = this.#plan;
@@ -79,7 +91,7 @@ export class Measurement {
     const startMs = performance.now();
     await this.#ingest(server);
     const rows: Rows = { "ingest ms": performance.now() - startMs };
-    await idle(pid);
+    await waitUntilIdle(pid);
     rows["CPU ms until idle"] = cpuMs(pid);
     rows["peak MB, writing"] = peakBytes(pid) / 2 ** 20;
     rows["CPU ms with shutdown"] = await stopServer(server);
@@ -96,7 +108,8 @@ export class Measurement {
   async #ingest({ pushUrl, flushUrl }: Server): Promise<void> {
     const { pushes, days } = this.#plan;
     const flushes = days * FLUSHES_PER_DAY;
-    // Two senders can reorder pushes. That is only accepted while a push spans well under an hour.
+    // Concurrent senders can reorder pushes, which the server tolerates only if each push covers
+    // much less than an hour.
     const senders = pushes.length >= 8 * flushes ? 2 : 1;
     for (let flush = 0; flush < flushes; flush++) {
       const queue = pushes.slice(
@@ -111,7 +124,7 @@ export class Measurement {
     }
   }
 
-  /** A second ingest, into an empty folder, while the queries run in a loop. */
+  /** Measures the latency of `/ready` while a fresh server ingests and is queried. */
   async #readiness(): Promise<Rows> {
     console.error(`${this.#name}: probing readiness under ingest and queries`);
     const { queries } = this.#plan;
@@ -141,7 +154,7 @@ export class Measurement {
     const answers: QueryMeasurement[] = [];
     let server = await start();
     const pids = [...server.processes.values()].map(({ pid }) => pid);
-    await Promise.all(pids.map(idle));
+    await Promise.all(pids.map(waitUntilIdle));
     rows["restart CPU ms"] = pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
     if (bucket) bucket.latencyMs = S3_LATENCY_MS;
     for (const [index, query] of queries.entries()) {

@@ -1,18 +1,25 @@
-/** The results of a run: a Markdown table, and the answers that failed or differ. */
+/**
+ * Formats benchmark results as a Markdown table, and finds queries that failed or returned
+ * different results.
+ */
 import { createHash } from "node:crypto";
 import type { Query } from "./queries.ts";
 
+/** Measured values by row title. */
 export type Rows = Record<string, number>;
 
 export interface QueryMeasurement {
   readonly query: Query;
   readonly ms: number;
   readonly requests: number;
-  /** Absent for the peer, whose queries are only similar. */
+  /**
+   * A hash of the result. It is absent for VictoriaLogs, whose queries are not exactly equivalent.
+   */
   readonly digest?: string;
   readonly error?: string;
 }
 
+/** The measurements of one server configuration. */
 export interface Column {
   readonly name: string;
   readonly rows: Rows;
@@ -25,7 +32,10 @@ interface Series {
   readonly values?: [number | string, string][];
 }
 
-/** Ignores order, digits after the sixth, and the labels of a vector, since `topk` breaks ties freely. */
+/**
+ * Hashes a query response for comparison. The hash ignores order and rounds to six significant
+ * digits. It also ignores a vector's labels, because `topk` breaks ties arbitrarily.
+ */
 export function digestResponse(body: string): string {
   const result: Series[] = JSON.parse(body).data.result;
   const round = (value: string) => Number(value).toPrecision(6);
@@ -39,7 +49,10 @@ export function digestResponse(body: string): string {
   return `${rows.length} rows ${hash.slice(0, 8)}`;
 }
 
-/** Later columns show in parentheses how many times their figure the first column's is. */
+/**
+ * Formats the table. The ratio in parentheses is the first column's value divided by the cell's
+ * value.
+ */
 export function formatTable(columns: readonly Column[]): string {
   const titles = new Set(columns.flatMap(({ rows }) => Object.keys(rows)));
   const cells = (title: string) =>

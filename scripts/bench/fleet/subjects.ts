@@ -1,4 +1,4 @@
-/** The servers under measurement: a checkout of lokits, and VictoriaLogs. */
+/** Starts and stops the servers that the benchmark compares: lokits checkouts and VictoriaLogs. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
@@ -18,7 +18,7 @@ export interface Storage {
 }
 
 export interface Server {
-  /** By role. */
+  /** The server's processes by role. A single-process server has the role "all". */
   readonly processes: ReadonlyMap<string, Child>;
   readonly readyUrl: string;
   readonly pushUrl: string;
@@ -31,7 +31,7 @@ export interface Compaction {
   readonly pack: boolean;
 }
 
-/** Returns the CPU milliseconds of all its processes, shutdown included. */
+/** Stops the server and returns the total CPU milliseconds of its processes, including shutdown. */
 export async function stopServer({ processes }: Server): Promise<number> {
   const used = await Promise.all([...processes.values()].map((child) => child.stop()));
   return used.reduce((sum, ms) => sum + ms);
@@ -99,7 +99,7 @@ export class Lokits {
     return lokitsServer(port, new Map([["all", child]]));
   }
 
-  /** A frontend and a querier over what `start` has stored. */
+  /** Starts a cluster of READ_ROLES that queries the data already in the storage. */
   async startCluster(storage: Storage): Promise<Server> {
     const firstPort = await freePorts(3 * READ_ROLES.length);
     const processes = new Map<string, Child>();
@@ -174,7 +174,7 @@ function lokitsServer(port: number, processes: Server["processes"]): Server {
   };
 }
 
-/** Defaults, except that limits are lifted and results are not cached. */
+/** Returns a mostly default configuration, with limits lifted and the results cache disabled. */
 function baseSettings({ folder, s3Url }: Storage, port: number): Settings {
   const s3 = {
     endpoint: s3Url,

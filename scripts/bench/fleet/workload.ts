@@ -5,7 +5,7 @@
 import { CorpusRandom } from "../corpus-random.ts";
 
 export const START_SECONDS = Date.UTC(2024, 0, 1) / 1000;
-/** Queries in each family. */
+/** The number of queries that are generated of each kind. */
 export const DRAWS = 5;
 
 const FORMATS = ["json", "logfmt", "nested", "access", "text"] as const;
@@ -32,7 +32,10 @@ export interface Service {
   readonly hasOtel: boolean;
   readonly replicas: number;
   readonly podSeconds: number;
-  /** The names of fields with few values, numbers, many values, rare values and a nested object. */
+  /**
+   * The service's field names. `few` has low cardinality, `many` has high cardinality, `number` is
+   * numeric, `rare` appears in only some lines, and `outer` holds a nested object.
+   */
   readonly fields: Readonly<Record<"few" | "number" | "many" | "rare" | "outer", string>>;
   readonly message: () => string;
   readonly kind: () => string;
@@ -44,11 +47,14 @@ interface Pod {
 }
 
 export class Workload {
-  readonly chance: CorpusRandom;
+  readonly random: CorpusRandom;
   readonly spanSeconds: number;
   readonly namespaces: readonly string[];
   readonly services: readonly Service[];
-  /** These three are filled while `entries` runs, so that queries ask for what exists. */
+  /**
+   * `entries()` fills `wordCounts`, `requestIds` and `traceIds`, so that queries can search for
+   * values that exist.
+   */
   readonly wordCounts = new Map<string, number>();
   readonly requestIds: string[] = [];
   readonly traceIds: string[] = [];
@@ -56,7 +62,7 @@ export class Workload {
   readonly #vocabulary: readonly string[];
 
   constructor({ seed, lines, days }: WorkloadOptions) {
-    this.chance = new CorpusRandom(seed);
+    this.random = new CorpusRandom(seed);
     this.#lines = lines;
     this.spanSeconds = days * 86_400;
     this.#vocabulary = times(600, () => this.#word());
@@ -126,7 +132,7 @@ export class Workload {
       case "access":
         return [
           `${this.#ip()} - - [${time}]`,
-          `"${this.chance.pick(["GET", "GET", "POST"])} /${kind()}/${this.#zipf(9000)} HTTP/1.1"`,
+          `"${this.random.pick(["GET", "GET", "POST"])} /${kind()}/${this.#zipf(9000)} HTTP/1.1"`,
           [200, 200, 200, 204, 304, 404, 499, 502][this.#zipf(8)],
           `${this.#zipf(90_000)} "-" "${kind()}/1.${this.#zipf(9)} (X11; Linux x86_64)"`,
           `${this.#millis()} ${id ?? "-"}`,
@@ -166,7 +172,7 @@ export class Workload {
 
   #template(): () => string {
     const words = times(3 + this.#int(6), () => this.#vocabulary[this.#zipf(600)]!);
-    const variable = this.chance.pick([
+    const variable = this.random.pick([
       () => "",
       () => "",
       () => ` ${this.#int(1e4)}`,
@@ -193,7 +199,7 @@ export class Workload {
   }
 
   #level(): string {
-    const draw = this.chance.next();
+    const draw = this.random.next();
     if (draw < 0.75) return "info";
     if (draw < 0.9) return "debug";
     return draw < 0.97 ? "warn" : "error";
@@ -222,19 +228,19 @@ export class Workload {
   }
 
   #millis(): string {
-    return (Math.exp(this.chance.next() * 8) / 3).toFixed(2);
+    return (Math.exp(this.random.next() * 8) / 3).toFixed(2);
   }
 
   #happens(probability: number): boolean {
-    return this.chance.next() < probability;
+    return this.random.next() < probability;
   }
 
   #int(bound: number): number {
-    return this.chance.int(0, bound - 1);
+    return this.random.int(0, bound - 1);
   }
 
   #zipf(bound: number): number {
-    return Math.floor((bound + 1) ** this.chance.next()) - 1;
+    return Math.floor((bound + 1) ** this.random.next()) - 1;
   }
 }
 

@@ -1,4 +1,7 @@
-/** The folder that an image is built from: the executable beside the files of `container/`. */
+/**
+ * Assembles the Docker build context from the executable, the licence notices and the files in
+ * `container/`.
+ */
 import { cp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Executable } from "./executable.ts";

@@ -1,4 +1,7 @@
-/** The Debian package: the executable with its manual page and completions, and the files of `debian/`. */
+/**
+ * Builds the Debian package from the executable, its man page, shell completions and the templates
+ * in `debian/`.
+ */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";

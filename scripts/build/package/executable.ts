@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-// Few machines have a program that writes zip files.
+// Zip files are written with a library, because few machines have a zip tool.
 import { zipSync } from "fflate";
 import { VERSION } from "../../../cmd/platform/version.ts";
 import { compile } from "../bundles.ts";
@@ -40,15 +40,16 @@ export interface Executable extends Disposable {
 }
 
 export async function buildExecutable(platform: Platform): Promise<Executable> {
-  using fetched = new StagingDir();
-  const foreign = platform !== HOST && {
+  using downloadDir = new StagingDir();
+  const crossCompileOptions = platform !== HOST && {
     target: `bun-${platform}` as const,
-    executablePath: downloadBun(platform, fetched),
+    executablePath: downloadBun(platform, downloadDir),
   };
   const stage = new StagingDir();
-  // By this name the program knows that it can start threads of itself (cmd/platform/workers.ts); it may be renamed later.
+  // The build-time name must be "lokits": cmd/platform/workers.ts checks it before starting worker
+  // threads. The file may be renamed afterwards.
   const path = join(stage.path, `lokits${getExecutableSuffix(platform)}`);
-  await compile({ outfile: path, ...foreign });
+  await compile({ outfile: path, ...crossCompileOptions });
   return { platform, path, [Symbol.dispose]: () => stage[Symbol.dispose]() };
 }
 

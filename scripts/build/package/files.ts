@@ -25,7 +25,9 @@ export class StagingDir implements Disposable {
     writeFileSync(path, content, { mode });
   }
 
-  /** `source` may be named from the repository's root. */
+  /**
+   * Copies a file into the directory. A relative `source` is resolved against the repository root.
+   */
   copy(source: string, name: string, mode?: number): void {
     this.write(name, readFileSync(resolve(ROOT, source)), mode);
   }
@@ -57,7 +59,7 @@ export function npmPack(args: readonly string[], cwd: string): string {
     .at(-1)!;
 }
 
-/** As `sha256sum --check` reads them. */
+/** Writes SHA256SUMS for the packages in a folder, in the format of `sha256sum --check`. */
 export async function writeChecksums(folder: string): Promise<void> {
   const names = (await readdir(folder)).filter((name) => /^lokits.*\.(tgz|gz|zip|deb)$/.test(name));
   const sum = (name: string) =>

@@ -15,7 +15,7 @@ test("the values name this release's image", () => {
     assert.equal(parse(read(`helm/${chart}.yaml`)).loki.image.tag, VERSION);
 });
 
-test("their variables give Loki 3's defaults and open the route of the chart's hook", async () => {
+test("the environment variables enable Loki 3's defaults and the admin route that the chart's hook calls", async () => {
   const variables: { name: string; value: string }[] = parse(read("helm/loki.yaml")).write.extraEnv;
   const { config } = await loadConfig({
     args: ["-config.file=../../fixtures/config/newer-chart.yaml", "-target=write"],

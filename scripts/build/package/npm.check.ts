@@ -1,6 +1,7 @@
 /**
- * Installations by npm, run on the oldest Node that package.json promises. `npm run test:packages` runs this; it needs npm's
- * registry. What is cloned is the last commit.
+ * Tests each way of installing with npm, on the oldest supported Node version. Run it with `npm run
+ * test:packages`; it needs an npm registry. Tests that clone the repository see only committed
+ * changes.
  */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
@@ -21,14 +22,14 @@ const withoutGit = skip || (!existsSync(join(ROOT, ".git")) && "this is no clone
 const NPM = ["npm", "--no-audit", "--no-fund", "--prefer-offline", "--no-update-notifier"];
 const INSTALLED_MB_MAX = 220;
 
-const oldest = new StagingDir();
-const OLDEST_BIN = join(oldest.path, "node_modules/.bin");
+const oldestNodeDir = new StagingDir();
+const OLDEST_BIN = join(oldestNodeDir.path, "node_modules/.bin");
 before(() => {
-  // With the npm that it came with.
+  // Install the oldest supported Node and the npm version that shipped with it.
   const names = [`node-linux-${process.arch}@${manifest.engines.node.slice(2)}.0`, "npm@9.8.1"];
-  if (!skip) runTool([...NPM, "install", "--prefix", oldest.path, ...names]);
+  if (!skip) runTool([...NPM, "install", "--prefix", oldestNodeDir.path, ...names]);
 });
-after(() => oldest[Symbol.dispose]());
+after(() => oldestNodeDir[Symbol.dispose]());
 
 test("a clone installs within the size limit, and it and its npm pack pass the smoke test", {
   skip: withoutGit,
@@ -47,7 +48,7 @@ test("a clone installs within the size limit, and it and its npm pack pass the s
     ],
     clone,
   );
-  // Bytes of the files: the blocks that they take depend on the file system.
+  // Measure file sizes rather than disk blocks, which vary between file systems.
   const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", "node_modules", "dist"], clone))!;
   const sizeMb = Math.ceil(Number(bytes) / 1e6);
   console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
@@ -138,7 +139,10 @@ test("the npm package depends only on Bun, passes the smoke test, and is a typed
  * Installs as root in an empty project, runs as the user `nobody`, and checks that uninstalling is
  * clean.
  */
-async function whileInstalled(source: string, more?: (project: StagingDir) => void): Promise<void> {
+async function whileInstalled(
+  source: string,
+  extraChecks?: (project: StagingDir) => void,
+): Promise<void> {
   using project = new StagingDir();
   const modules = join(project.path, "node_modules");
   project.write("package.json", "{}");
@@ -148,7 +152,7 @@ async function whileInstalled(source: string, more?: (project: StagingDir) => vo
   project.write("data/bunfig.toml", 'preload = ["./absent.js"]\n');
   project.write("data/.env", "LOKITS_TARGET=absent\n");
   await runSmokeTest({ lokits: [...asNobody(OLDEST_BIN), join(modules, ".bin/lokits")], cwd });
-  more?.(project);
+  extraChecks?.(project);
   runTool([...NPM, "uninstall", "lokits"], project.path);
   assert.deepEqual(
     listFiles(modules).filter((name) => name !== ".package-lock.json"),

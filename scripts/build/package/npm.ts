@@ -1,4 +1,7 @@
-/** The npm package. Its bundles have every library inside, so unlike that of `npm pack` it installs nothing but Bun. */
+/**
+ * Builds the npm package for release. All libraries are bundled, so its only dependency is Bun. A
+ * plain `npm pack` would keep every dependency.
+ */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
@@ -12,7 +15,7 @@ const DOCS = "docs";
 export async function buildNpmPackage(out: string): Promise<string> {
   using stage = new StagingDir();
   const { name, version, description, license, type, engines, bin, exports, files } = manifest;
-  // Another release of Bun would ignore the bytecode.
+  // Pin Bun exactly, because any other version would ignore the precompiled bytecode.
   const dependencies = { bun: Bun.version };
   const packageJson = {
     name,

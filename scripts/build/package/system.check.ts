@@ -1,4 +1,7 @@
-/** The executable's packages, each installed in a clean folder or root. `npm run test:packages` runs this. */
+/**
+ * Tests the archive, the Debian package and the container files by installing each in an empty
+ * directory. Run it with `npm run test:packages`.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -46,7 +49,7 @@ test("the Debian unit's command passes the smoke test, and a purge keeps the dat
   using root = new StagingDir();
   const file = join(out.path, listFiles(out.path).find((name) => name.endsWith(".deb"))!);
   root.write("var/lib/dpkg/status", "");
-  // The C library and the shell of its scripts are this machine's.
+  // The empty root has no libc or shell, so use the host's.
   const dpkg = [
     "dpkg",
     `--root=${root.path}`,
@@ -78,7 +81,7 @@ test("the Debian unit's command passes the smoke test, and a purge keeps the dat
 
   const data = listFiles(root.path).filter((name) => name.startsWith("var/lib/lokits/"));
   assert.ok(data.length > 0);
-  // What `systemctl enable` leaves.
+  // Simulate the link that `systemctl enable` creates.
   root.write(`etc/systemd/system/${setting("WantedBy")}.wants/lokits.service`, "");
   runTool([...dpkg, "--purge", "lokits"]);
   assert.deepEqual(
@@ -98,7 +101,8 @@ test("the image's files are all that the Dockerfile's commands need", { skip }, 
     assert.ok(existsSync(join(folder, name)), name);
   runTool(["sh", join(folder, "make-root.sh"), root.path]);
 
-  // What a container engine adds; the mounts end with the process.
+  // Mount /proc and /dev/urandom as a container engine would. The mounts disappear when the process
+  // exits.
   root.write("dev/urandom", "");
   const mounts =
     'mount -t proc proc "$0/proc" && mount --bind /dev/urandom "$0/dev/urandom" && exec "$@"';

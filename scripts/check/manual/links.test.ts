@@ -4,7 +4,10 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { FENCE, markdownFiles, ROOT, readPage } from "./pages.ts";
 
-/** Links and images within the repository. External ones are not fetched. */
+/**
+ * Checks that relative links and images in Markdown files have existing targets. External URLs are
+ * not checked.
+ */
 function links(page: string): { target: string; anchor: string | undefined }[] {
   const prose = readPage(page)
     .replaceAll(FENCE, "")
@@ -15,7 +18,7 @@ function links(page: string): { target: string; anchor: string | undefined }[] {
   });
 }
 
-/** As GitHub derives them from headings. */
+/** Returns the anchors that GitHub generates for a page's headings. */
 function anchors(page: string): string[] {
   const headings =
     readPage(page)

@@ -1,3 +1,7 @@
+/**
+ * Checks that the committed WebAssembly modules (kernels) are up to date with their sources in this
+ * folder.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -1,4 +1,8 @@
-/** `npm run wasm` assembles the kernels. The result is committed, so an install needs no assembler. */
+/**
+ * Assembles the WebAssembly modules (kernels) for CRC-32C, snappy and line counting into
+ * kernels.gen.ts. Run it with `npm run wasm`. The output is committed, so that installing needs no
+ * assembler.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import loadWabt from "wabt";

@@ -1,15 +1,18 @@
 /**
- * Makes long bytes short without changing their CRC-32C, by exclusive or alone. Castagnoli's polynomial divides
+ * Speeds up CRC-32C by folding a long input into a short one with the same checksum, using only
+ * XOR.
  *
- *     x^209 + x^144 + x^54 + x^39 + x^14 + 1
- *
- * and so it divides its 32nd power, which has the same terms with a word of four bytes for each bit. To add a multiple changes
- * no remainder: a word may be set to zero if it is added to those 65, 155, 170, 195 and 209 words later. What is left in the
- * end are zeros, which do not count, and a little over 209 words.
+ * Adding a multiple of the CRC polynomial to the input does not change the checksum. One multiple
+ * is x^209 + x^144 + x^54 + x^39 + x^14 + 1. So is its 32nd power, which has the same terms spaced
+ * in 32-bit words instead of bits. A word can therefore be cleared by XORing it into the words 65,
+ * 155, 170, 195 and 209 positions later. Repeating this leaves leading zeros, which can be skipped,
+ * and a little over 209 words for the table-driven loop.
  */
 
 const WORD = 4;
-/** In bytes. The nearest comes last: it was written a moment ago. */
+/**
+ * The folding distances in bytes. The shortest is last, because its data was stored most recently.
+ */
 const DISTANCES = [209, 195, 170, 155, 65].map((words) => WORD * words);
 
 /**
@@ -18,7 +21,10 @@ const DISTANCES = [209, 195, 170, 155, 65].map((words) => WORD * words);
  */
 export const FOLD_REACH = DISTANCES[0]!;
 
-/** Sixteen bytes at `$at`, which goes `FOLD_REACH` behind those that they are added to. */
+/**
+ * Emits a load of the 16 bytes that lie `distance` before the current position, which is `$at +
+ * FOLD_REACH`.
+ */
 const earlier = (distance: number) => `(v128.load offset=${FOLD_REACH - distance} (local.get $at))`;
 
 /** XORs the folded bytes `distance` earlier into the bytes from `$rest` on. */

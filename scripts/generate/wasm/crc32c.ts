@@ -1,4 +1,7 @@
-/** The table-driven loop of core/lib/bytes/crc32c.ts. */
+/**
+ * The WebAssembly source of the table-driven CRC-32C (slicing-by-16) that core/lib/bytes/crc32c.ts
+ * uses.
+ */
 
 /** `crc32c(at, end, crc)` in WebAssembly text, for any module with the tables at the start of its memory. */
 export const CRC32C_FUNCTION = `
@@ -9,7 +12,7 @@ export const CRC32C_FUNCTION = `
   (block $tail (loop $sixteen
     (br_if $tail (i32.ge_s (local.get $at) (local.get $last)))
     (local.set $crc (i32.xor (local.get $crc) (i32.load (local.get $at))))
-    (local.set $crc ${xorOf(Array.from({ length: 16 }, (_, index) => lookUp(index)))})
+    (local.set $crc ${xorAll(Array.from({ length: 16 }, (_, index) => lookUp(index)))})
     (local.set $at (i32.add (local.get $at) (i32.const 16)))
     (br $sixteen)))
   (block $done (loop $one
@@ -23,7 +26,10 @@ export const CRC32C_FUNCTION = `
     (br $one)))
   (i32.xor (local.get $crc) (i32.const -1)))`;
 
-/** The table entry of byte `index` of sixteen. The first four bytes are in $crc already. */
+/**
+ * Emits the table lookup for one byte of a 16-byte group. The first four bytes have already been
+ * XORed into $crc.
+ */
 function lookUp(index: number): string {
   const byte =
     index < 4
@@ -32,9 +38,9 @@ function lookUp(index: number): string {
   return `(i32.load offset=${(15 - index) * 1024} (i32.shl ${byte} (i32.const 2)))`;
 }
 
-/** A balanced tree, so that no exclusive or waits for the one before. */
-function xorOf(terms: string[]): string {
+/** XORs the terms as a balanced tree, so that the CPU can evaluate them in parallel. */
+function xorAll(terms: string[]): string {
   if (terms.length === 1) return terms[0]!;
   const half = terms.length / 2;
-  return `(i32.xor ${xorOf(terms.slice(0, half))} ${xorOf(terms.slice(half))})`;
+  return `(i32.xor ${xorAll(terms.slice(0, half))} ${xorAll(terms.slice(half))})`;
 }

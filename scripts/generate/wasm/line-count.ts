@@ -1,4 +1,8 @@
-/** The loop of core/analysis/logfile/line-counter.ts. */
+/**
+ * The WebAssembly source that core/analysis/logfile/line-counter.ts uses to count the lines
+ * containing a literal. SIMD compares three bytes of the literal at 16 positions at once. Each
+ * candidate is then verified byte by byte, and a match skips the rest of its line.
+ */
 import { FLAG, LITERAL_MAX, NEWLINE } from "../../../core/analysis/logfile/line-counter.ts";
 
 /** Offsets of the first, middle and last byte of the literal. */
@@ -13,6 +17,10 @@ const [first, middle, last] = PROBES.map(
     `(i8x16.eq (local.get $byte${index}) (v128.or (local.get $case${index}) (v128.load (i32.add (local.get $at) ${offset}))))`,
 );
 
+/**
+ * `count(at, end, length)` in WebAssembly text. The literal is at address 0, and its case-folding
+ * masks are at LITERAL_MAX. The byte at FLAG is set if the scan saw non-ASCII text.
+ */
 export const LINE_COUNT = `
     (func $count (export "count") (param $at i32) (param $end i32) (param $length i32) (result i32)
       (local $count i32) (local $hits i32) (local $hit i32) (local $index i32) (local $seen v128)

@@ -1,7 +1,10 @@
 /** The snappy decoder in WebAssembly text. snappy-kernel.ts documents the element format. */
 import { TAGS } from "../../../core/lib/compress/snappy-kernel.ts";
 
-/** Copies $from.. to $out.. up to $copyEnd, 16 bytes a turn; leaves $out anywhere past the end. */
+/**
+ * Copies from $from to $out in 16-byte steps until $out reaches $copyEnd. It may write past
+ * $copyEnd.
+ */
 export const COPY_16 = `
   (loop $copy
     (v128.store (local.get $out) (v128.load (local.get $from)))
@@ -9,7 +12,10 @@ export const COPY_16 = `
     (local.set $from (i32.add (local.get $from) (i32.const 16)))
     (br_if $copy (i32.lt_u (local.get $out) (local.get $copyEnd))))`;
 
-/** A source closer than 16 bytes repeats itself. Widen it to 8 or more, then copy 8 bytes a turn. */
+/**
+ * Handles a copy whose offset is below 16, and which may overlap its output. The pattern is doubled
+ * until it has at least 8 bytes, and then copied in 8-byte steps.
+ */
 const COPY_REPEATED = `
   (block $wide (loop $widen
     (br_if $wide (i32.ge_u (local.get $offset) (i32.const 8)))
@@ -58,7 +64,10 @@ const FAST_PATH = `
     (local.set $out (i32.add (local.get $out) (local.get $size)))
     (br $usual)))`;
 
-/** Gives the end of the output, or 0 on damage. Every length is checked before a byte moves. */
+/**
+ * `decode(at, end, out, outEnd)` returns the end of the output, or 0 if the input is corrupt.
+ * Lengths are checked before each copy.
+ */
 export const DECODE = `
 (func $decode (export "decode")
   (param $at i32) (param $end i32) (param $out i32) (param $outEnd i32) (result i32)

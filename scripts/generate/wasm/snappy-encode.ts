@@ -22,7 +22,10 @@ const LITERAL = `
   ${COPY_16}
   (local.get $copyEnd))`;
 
-/** Writes a match of any length: pieces of 64, the last two so that none is shorter than 4. */
+/**
+ * Emits a match as copy elements of at most 64 bytes. The second to last is shortened if the last
+ * would otherwise have fewer than 4.
+ */
 const MATCH = `
 (func $match (param $size i32) (param $offset i32) (param $out i32) (result i32)
   (local $piece i32)

@@ -32,28 +32,28 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     await cluster.ready(name);
   };
   const createTimedFault = (
-    what: string,
+    description: string,
     seconds: number,
     set: (isOn: boolean) => unknown,
   ): Fault => [
-    `${what} for ${seconds} s`,
+    `${description} for ${seconds} s`,
     async () => {
       await set(true);
       await sleep(1000 * seconds);
       await set(false);
     },
   ];
-  const killed = (...names: string[]): Fault => [
+  const killFault = (...names: string[]): Fault => [
     `${names.join(" and ")} killed`,
     () => Promise.all(names.map((name) => restart(name, "SIGKILL"))),
   ];
-  const paused = (name: string) =>
+  const pauseFault = (name: string) =>
     createTimedFault(`${name} paused`, 20, (isOn) =>
       cluster.members.get(name)!.child.kill(isOn ? "SIGSTOP" : "SIGCONT"),
     );
-  const cut = (name: string, seconds: number) =>
+  const partitionFault = (name: string, seconds: number) =>
     createTimedFault(`${name} cut off`, seconds, (isOn) => network.cut(name, isOn));
-  const rolling = async () => {
+  const rollingRestart = async () => {
     for (const name of INGESTERS) {
       await restart(name, "SIGTERM", () => {});
       // This replaces min_ready_duration: the other members need time to see the restart.
@@ -65,20 +65,20 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     // This runs first, while every line has three replicas. With only two, a lost disk would leave
     // less than a quorum.
     ["ingester-2 loses its disk", () => restart("ingester-2", "SIGKILL", wipe)],
-    ...[killed("ingester-0"), paused("ingester-1"), killed("ingester-0", "ingester-1")],
+    ...[killFault("ingester-0"), pauseFault("ingester-1"), killFault("ingester-0", "ingester-1")],
     ["all ingesters flush", () => flush(topology)],
     createTimedFault("memcached gone", 10, async (isOn) => {
       if (isOn) await topology.memcached.stop();
       else topology.memcached = await startMemcached(topology.memcached.address);
     }),
     ...[
-      cut("ingester-2", cutSeconds),
-      killed("distributor"),
-      killed("querier"),
-      killed("query-frontend"),
+      partitionFault("ingester-2", cutSeconds),
+      killFault("distributor"),
+      killFault("querier"),
+      killFault("query-frontend"),
     ],
-    ...(cluster.members.has("query-scheduler") ? [killed("query-scheduler")] : []),
-    ...[paused("index-gateway"), killed("compactor"), cut("querier", 20)],
-    ["rolling restart", rolling],
+    ...(cluster.members.has("query-scheduler") ? [killFault("query-scheduler")] : []),
+    ...[pauseFault("index-gateway"), killFault("compactor"), partitionFault("querier", 20)],
+    ["rolling restart", rollingRestart],
   ];
 }

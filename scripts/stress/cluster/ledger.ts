@@ -33,7 +33,10 @@ export class Ledger {
     this.#url = `${url}/loki/api/v1`;
   }
 
-  /** Ends when the signal is aborted and the last push is taken. */
+  /**
+   * Pushes lines until the signal aborts. Every push, including the last, is retried until it is
+   * acknowledged.
+   */
   async write(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const entry = () => [`${now() + BigInt(this.#sent)}`, `${this.#sent++}`.padEnd(LINE_BYTES)];
@@ -49,7 +52,10 @@ export class Ledger {
     }
   }
 
-  /** Counts the lines again and again: no fewer than were acknowledged before, no more than were sent. */
+  /**
+   * Repeatedly queries the line count, which must lie between the number acknowledged before the
+   * query and the number sent.
+   */
   async read(signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await sleep(READ_PAUSE_MS)) {
       const least = this.acknowledged;
@@ -61,7 +67,7 @@ export class Ledger {
     }
   }
 
-  /** Reads every line. */
+  /** Reads all lines back, and counts those that are missing or duplicated. */
   async audit(): Promise<{ readonly lost: number; readonly twice: number }> {
     const counts = new Uint8Array(this.acknowledged);
     for (let start = this.#begin, size = PAGE; size === PAGE; ) {

@@ -6,21 +6,27 @@
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
-const INSIDE = "HAS_OWN_NETWORK";
+const IN_NAMESPACE_VARIABLE = "HAS_OWN_NETWORK";
 /** The address of this process and of the servers that it starts. */
 export const HUB = "10.77.0.1";
 
 export class Network {
-  /** By member: a process that keeps its namespace while it restarts. */
+  /**
+   * For each member, the PID of a placeholder process that keeps the member's namespace alive
+   * across restarts.
+   */
   readonly #keepers = new Map<string, number>();
 
   private constructor() {}
 
-  /** Starts this program again in a new namespace, and returns only there. */
+  /**
+   * Re-executes this program in a new network namespace. The call returns only in that child; the
+   * parent exits with the child's status.
+   */
   static async open(names: readonly string[]): Promise<Network> {
-    if (process.env[INSIDE] === undefined) {
+    if (process.env[IN_NAMESPACE_VARIABLE] === undefined) {
       const asRoot = process.getuid?.() === 0 ? [] : ["--map-root-user"];
-      const env = { ...process.env, [INSIDE]: "1", NO_PROXY: "*", no_proxy: "*" };
+      const env = { ...process.env, [IN_NAMESPACE_VARIABLE]: "1", NO_PROXY: "*", no_proxy: "*" };
       const { status, error } = spawnSync("unshare", ["--net", ...asRoot, ...process.argv], {
         stdio: "inherit",
         env,
@@ -29,7 +35,8 @@ export class Network {
       process.exit(status ?? 1);
     }
     ip([], "link set lo up", "link add name hub type bridge", `addr add ${HUB}/24 dev hub`);
-    // A bridge would take the address of one of its links, and lose it with that.
+    // Give the bridge a fixed MAC address. By default it borrows that of a link, and changes it
+    // when the link is detached.
     ip([], "link set hub address 02:00:00:00:00:01 up");
     const network = new Network();
     for (const name of names) await network.#add(name);
@@ -70,7 +77,7 @@ export class Network {
   }
 }
 
-function ip(before: readonly string[], ...commands: readonly string[]): void {
-  const [program, ...args] = [...before, "ip", "-batch", "-"];
+function ip(commandPrefix: readonly string[], ...commands: readonly string[]): void {
+  const [program, ...args] = [...commandPrefix, "ip", "-batch", "-"];
   execFileSync(program!, args, { input: commands.join("\n") });
 }

@@ -1,4 +1,8 @@
-/** The counting routes against the lines of the query, where a metric query would see other lines. */
+/**
+ * Checks that the `line_counts` and `top_values` routes agree with the lines that the same log
+ * query returns. The inputs are edge cases, such as parse errors and duplicate keys, in which
+ * metric and log queries can differ.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
@@ -48,12 +52,12 @@ const STAGES = [
 const ENDINGS = ["| distinct a", "| sort by b", "| sort by a | first 3", "| last 4 | sort by a"];
 
 test("counts equal the lines of generated pipelines", async () => {
-  const served = await new InMemoryServer().start();
-  await served.push(
+  const server = await new InMemoryServer().start();
+  await server.push(
     { app: "x" },
     LINES.map((line, second) => [second, line]),
   );
-  await served.push(
+  await server.push(
     { app: "y" },
     LINES.map((line, second) => [
       second,
@@ -61,7 +65,7 @@ test("counts equal the lines of generated pipelines", async () => {
       second % 2 ? { a: "m" } : { detected_level: "info" },
     ]),
   );
-  const get = served.get.bind(served);
+  const get = server.get.bind(server);
   const random = new Random(1);
   for (let round = 0; round < rounds(300); round++) {
     const stages = Array.from({ length: random.int(0, 5) }, () => random.pick(STAGES));

@@ -1,4 +1,8 @@
-/** The answers of the counting routes as rows, and the same rows computed from the lines of the query. */
+/**
+ * Support for testing the counting routes (`line_counts`, `top_values` and `field_counts`).
+ * `queryCounts` calls a route, and `countLines` computes the expected result from the query's log
+ * lines.
+ */
 import { LEVEL_LABELS, lineLevel } from "../../../core/model/line-level.ts";
 import type { Pairs } from "./data.ts";
 
@@ -37,7 +41,10 @@ interface JsonLine {
   readonly error?: string;
 }
 
-/** The most that `top_values` returns. Beyond it, the choice among equal counts is open. */
+/**
+ * The maximum number of values that `top_values` returns. Larger sets are not compared by value,
+ * because ties are broken arbitrarily.
+ */
 const VALUES_MAX = 10_000;
 
 export function httpGet(url: string): Get {

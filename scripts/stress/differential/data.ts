@@ -1,4 +1,7 @@
-/** Seeded logs for the differential test: regular enough to be indexed, with the irregularities that break an index. */
+/**
+ * Generates seeded logs for the differential test. Most lines are regular enough to be indexed.
+ * Some have quirks, such as odd escapes or duplicate keys, that are likely to expose index bugs.
+ */
 import { Random } from "../../../core/sim/random.ts";
 
 export type Pairs = Readonly<Record<string, string>>;
@@ -10,7 +13,10 @@ export interface Entry {
   readonly line: string;
   readonly metadata: Pairs;
   readonly format: Format;
-  /** What the line was made of. It guides the query generator and is not an expected result. */
+  /**
+   * The fields from which the line was generated. They guide the query generator and are not
+   * expected results.
+   */
   readonly fields: Pairs;
 }
 
@@ -21,7 +27,7 @@ export interface Stream {
 
 export interface Deletion {
   readonly pod: string;
-  /** Empty for all lines. */
+  /** Only lines that contain this text are deleted. An empty string matches every line. */
   readonly contains: string;
   readonly start: bigint;
   readonly end: bigint;
@@ -129,7 +135,8 @@ export function generateData(seed: number, maxLines = Infinity): Dataset {
     add(format, { formats, lines: 2500, quirks: [] });
     add(format, { formats, lines: 600, quirks: ["empty", "missing"] });
     add(format, { formats, lines: 600, quirks: ["backslash"] });
-    // Few quirks in each stream: with all at once an index would give up, and nothing would be tested.
+    // Give each stream only a few quirks. With many, queries would fall back to scanning and leave
+    // the index untested.
     for (const quirk of QUIRKS)
       add(`odd-${format}`, {
         formats,
@@ -169,9 +176,9 @@ export function generateData(seed: number, maxLines = Infinity): Dataset {
 /** The same data as if the deleted lines had never been written. */
 export function applyDeletions({ streams, deletions }: Dataset): Stream[] {
   return streams.map(({ labels, entries }) => {
-    const own = deletions.filter(({ pod }) => pod === labels["pod"]);
+    const streamDeletions = deletions.filter(({ pod }) => pod === labels["pod"]);
     const isDeleted = ({ time, line }: Entry) =>
-      own.some(
+      streamDeletions.some(
         ({ start, end, contains }) => time >= start && time <= end && line.includes(contains),
       );
     return { labels, entries: entries.filter((entry) => !isDeleted(entry)) };
@@ -225,14 +232,18 @@ function generateEntries(random: Random, profile: Profile): Entry[] {
         ])]: `${random.int(1, 4)}`,
       }),
     };
-    // Entries with the same time and line count as copies of each other, and either may be the one that stays.
+    // Skip entries with the same timestamp and line, because storage deduplicates them and may keep
+    // either one.
     if (seen.has(`${time} ${line}`)) return [];
     seen.add(`${time} ${line}`);
     return [{ time, line, metadata, format, fields: Object.fromEntries(pairs) }];
   });
 }
 
-/** Ascending. Some are equal, and some lie on or next to the whole minutes at which windows end. */
+/**
+ * Generates sorted timestamps. Some are equal, and some lie on or next to minute boundaries, where
+ * query windows end.
+ */
 function generateTimes(random: Random, count: number): bigint[] {
   const first = count < 50 ? random.int(60, SPAN_SECONDS - 600) : 60;
   const unit = random.pick([1n, 1_000_000n, SECOND]);

@@ -76,7 +76,10 @@ const PATTERNS = {
   ],
 };
 
-/** Depends on nothing but its arguments, so queries can run in any order. */
+/**
+ * Generates one query deterministically from the seed and index, so that queries can run in any
+ * order.
+ */
 export function generateQuery(data: Dataset, seed: number, index: number): GeneratedQuery {
   const generator = new QueryGenerator(data, new Random((index + 1) * 2 ** 32 + seed));
   if (index % 8 === 1) return generator.countRequest();
@@ -118,6 +121,7 @@ class QueryGenerator {
   readonly #selector: Tree;
   /** The labels that the entry probably has at the end of the stages generated so far. */
   #labels: Pairs = {};
+  /** The label name that most generated stages refer to. */
   #focus = "";
 
   constructor({ streams }: Dataset, random: Random) {
@@ -140,7 +144,7 @@ class QueryGenerator {
     const tree = isLog ? this.#logQuery() : this.#metricQuery();
     const query = print(tree);
     const { time } = this.#entry;
-    const seconds = (most: number) => BigInt(random.int(0, most)) * SECOND;
+    const seconds = (max: number) => BigInt(random.int(0, max)) * SECOND;
     const minute = time - (time % (60n * SECOND));
     const [start, end] = this.#choose<[bigint, bigint]>(
       [4, () => [START, START + BigInt(SPAN_SECONDS) * SECOND]],
@@ -177,7 +181,7 @@ class QueryGenerator {
     const random = this.#random;
     const tree = this.#logQuery();
     const { time } = this.#entry;
-    // Bounds within a millisecond make the route scan the lines.
+    // Time bounds that are not whole milliseconds force the route to scan the lines.
     const center = time - (time % random.pick([600n * SECOND, SECOND, SECOND, SECOND / 1000n, 1n]));
     const route = random.chance(0.15)
       ? "field_counts"
@@ -260,11 +264,11 @@ class QueryGenerator {
     return { parts: [text], simpler: text === single ? [] : [single] };
   }
 
-  #name(among: (name: string) => boolean = () => true): string {
+  #name(isAllowed: (name: string) => boolean = () => true): string {
     const random = this.#random;
-    if (random.chance(0.45) && among(this.#focus)) return this.#focus;
+    if (random.chance(0.45) && isAllowed(this.#focus)) return this.#focus;
     if (random.chance(0.07)) return random.pick(RARE_NAMES);
-    return random.pick(this.#names().filter(among));
+    return random.pick(this.#names().filter(isAllowed));
   }
 
   #names(): string[] {
@@ -280,7 +284,7 @@ class QueryGenerator {
     );
   }
 
-  /** A text to search for, mostly one that the entry has. */
+  /** Returns a search string, usually one that occurs in the entry. */
   #literal(entry = this.#entry): string {
     const random = this.#random;
     const characters = [...entry.line.slice(0, 400).toWellFormed()];
@@ -492,7 +496,10 @@ class QueryGenerator {
     );
   }
 
-  /** Mostly short: every stage is another reason to leave a fast path. */
+  /**
+   * Generates a pipeline. Most are short, because long pipelines rarely qualify for the fast paths
+   * under test.
+   */
   #pipeline(purpose: "lines" | "count" | "unwrap"): Tree {
     const random = this.#random;
     const { fields, metadata, format, line } = this.#entry;
@@ -566,7 +573,8 @@ class QueryGenerator {
 
   #grouping(): Tree {
     const random = this.#random;
-    const name = () => this.#name((each) => !MANY_VALUES.includes(each) || random.chance(0.03));
+    const name = () =>
+      this.#name((candidate) => !MANY_VALUES.includes(candidate) || random.chance(0.03));
     if (random.chance(0.92)) return sequence(" by (", optional(this.#list(name)), ")");
     return sequence(
       ` without (${MANY_VALUES.join(", ")}, addr, msg, user, path, body, shard, `,
@@ -658,12 +666,12 @@ class QueryGenerator {
     );
   }
 
-  #aggregate({ tree, precision }: Metric, given?: string): Metric {
+  #aggregate({ tree, precision }: Metric, fixedOp?: string): Metric {
     const sensitive =
       precision === "rounded"
         ? []
         : ["stddev", "stdvar", "count_distinct", "approx_count_distinct"];
-    const op = given ?? this.#random.pick(["sum", "min", "max", "count", "avg", ...sensitive]);
+    const op = fixedOp ?? this.#random.pick(["sum", "min", "max", "count", "avg", ...sensitive]);
     const grouping = this.#maybe(0.75, () => this.#grouping());
     const parts = this.#random.chance(0.8)
       ? [op, grouping, " (", tree, ")"]

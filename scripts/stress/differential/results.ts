@@ -15,7 +15,7 @@ export interface Request {
   readonly step?: number;
   readonly limit?: number;
   readonly direction?: "forward" | "backward";
-  /** Asks for stream labels, metadata and parsed labels apart. */
+  /** Requests stream labels, structured metadata and parsed labels as separate groups. */
   readonly categorize?: boolean;
   /** Counts the lines of the log query with this route. */
   readonly route?: CountRoute;
@@ -85,7 +85,7 @@ export async function queryServer(
     return { rows: [{ labels: "", time: "", value: Number(data.result[1]) }] };
   const rows = data.result.flatMap(({ stream, metric, values, value: single }) => {
     const labels = printLabels(stream ?? metric);
-    return (values ?? [single!]).map(([time, value, own]): Row => {
+    return (values ?? [single!]).map(([time, value, entryLabels]): Row => {
       if (stream === undefined)
         return {
           labels,
@@ -93,7 +93,7 @@ export async function queryServer(
           value: Number(value.replace("Inf", "Infinity")),
         };
       const categories = categorize
-        ? ` ${printLabels(own?.structuredMetadata)} ${printLabels(own?.parsed)}`
+        ? ` ${printLabels(entryLabels?.structuredMetadata)} ${printLabels(entryLabels?.parsed)}`
         : "";
       return { labels, time: `${time}`, value: value + categories };
     });
@@ -155,7 +155,10 @@ export function findDifference(
   );
 }
 
-/** An error names the first bad line or series that was met, which depends on the order of reading. */
+/**
+ * Compares only the status and the start of the message. The rest names the first bad line or
+ * series, which depends on the read order.
+ */
 function isSameError({ error: expected }: QueryOutcome, { error: actual }: QueryOutcome): boolean {
   if (expected === undefined || actual === undefined) return false;
   return (
@@ -170,7 +173,10 @@ function summary({ error, rows }: QueryOutcome): string {
     : `error ${error.status ?? ""} ${error.message.slice(0, 400)}`;
 }
 
-/** Sorted. Where the limit falls among lines with one timestamp any of them may be returned, so only their number counts. */
+/**
+ * Sorts the rows for comparison. If the limit was reached, rows at the cut-off timestamp become
+ * placeholders, because any of the tied lines may be returned.
+ */
 function canonicalize({ limit, direction, query }: Request, { rows }: QueryOutcome): Row[] {
   const sorted = rows.toSorted(
     (a, b) => compare(a.time, b.time) || compare(a.labels, b.labels) || compare(a.value, b.value),

@@ -1,4 +1,8 @@
-/** Runs generated queries on one dataset against the reference and the setups, and shrinks those whose answers differ. */
+/**
+ * Runs the differential test on one dataset. Each generated query goes to a reference server, which
+ * does a plain scan, and to the setups in setups.ts. A query whose results differ is shrunk to a
+ * simpler one that still fails.
+ */
 
 import { generateData } from "./data.ts";
 import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
@@ -15,7 +19,10 @@ export interface RunOptions {
   readonly fanout?: number | undefined;
   /** A setup that gets every query, beside those in rotation. */
   readonly always?: string | undefined;
-  /** Lines per stream at most. Such a dataset may be too small for some paths, so there are no probes. */
+  /**
+   * The maximum number of lines per stream. Setting it disables the probe queries, because a small
+   * dataset may not trigger every read path.
+   */
   readonly lines?: number | undefined;
   /** Another checkout to run as the reference. */
   readonly reference?: string | undefined;
@@ -62,7 +69,8 @@ export async function runDifferential(options: RunOptions): Promise<Report> {
       const observed = { pruned: 0, aggregated: 0, split: 0, sharded: 0 };
       return { name, subject: await SETUPS[name]!(testbed), observed, compared: 0, ms: 0 };
     });
-    // If one fails, the others must not start processes after the cleanup.
+    // Wait for every setup, so that none starts a process after another's failure has triggered the
+    // cleanup.
     await Promise.allSettled([reference, ...starting]);
     return await compareAll(testbed, (await reference).url, await Promise.all(starting), options);
   } finally {
@@ -111,7 +119,7 @@ async function compareAll(
     const shrunk = await shrink(generated, found, async (request) =>
       check(setup, request, await queryReference(reference, request)),
     );
-    const names = differing.map((each) => each.setup.name).join(", ");
+    const names = differing.map((item) => item.setup.name).join(", ");
     fail(
       `query ${index} differs in ${names}\n${shrunk.request.query}\n${shrunk.found}\n${formatReproCommand(options, setup.name, shrunk.request)}`,
     );
@@ -139,7 +147,10 @@ async function compareAll(
   return report;
 }
 
-/** Waits until a setup takes the paths that it tests: a server may still be indexing. Describes what is wrong otherwise. */
+/**
+ * Repeats the probe queries until the setup shows that it uses the read paths under test, since it
+ * may still be indexing. Returns a description of any failure.
+ */
 async function probe(
   setup: RunningSetup,
   probes: readonly { request: Request; expected: QueryOutcome }[],
@@ -167,7 +178,7 @@ async function check(
   expected: QueryOutcome,
 ): Promise<string | undefined> {
   const started = performance.now();
-  const results = await setup.subject.ask(request).catch((cause) => {
+  const results = await setup.subject.query(request).catch((cause) => {
     throw new Error(`${setup.name} did not answer ${JSON.stringify(request)}`, { cause });
   });
   setup.ms += performance.now() - started;
@@ -194,11 +205,11 @@ async function shrink(
 ): Promise<{ request: Request; found: string }> {
   for (const simpler of simplifications(tree)) {
     const candidate = { ...request, query: print(simpler) };
-    // A constant is left when both operands of an operator are gone; it reads nothing.
+    // Skip candidates that are unchanged, or that have no stream selector and so read no data.
     if (candidate.query === request.query || !candidate.query.includes("{")) continue;
-    const still = await test(candidate);
-    if (still !== undefined)
-      return await shrink({ tree: simpler, request: candidate }, still, test);
+    const difference = await test(candidate);
+    if (difference !== undefined)
+      return await shrink({ tree: simpler, request: candidate }, difference, test);
   }
   return { request, found };
 }

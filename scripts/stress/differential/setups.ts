@@ -1,4 +1,7 @@
-/** The ways of storing and reading the same lines that must all give the same answers. To add one, add a row to `SETUPS`. */
+/**
+ * The setups of the differential test. Each stores and reads the same lines in a different way, and
+ * all must return the same results. To add one, extend `SETUPS`.
+ */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
@@ -18,19 +21,20 @@ import { applyDeletions, SECOND, type Stream, timeSlice } from "./data.ts";
 import { type QueryOutcome, queryLibrary, queryServer, type Request } from "./results.ts";
 import { post, push, readMetric, type Server, type Testbed } from "./testbed.ts";
 
-/** Numbers of queries, by what their statistics showed. */
+/** Counts of the queries whose statistics showed that an optimisation was used. */
 export interface Observed {
   /** Log queries that read under half of the reference's bytes. */
   pruned: number;
-  /** The same for metric queries with a result. */
+  /** Metric queries with a result that read under half of the reference's bytes. */
   aggregated: number;
   split: number;
   sharded: number;
 }
 
+/** A running setup that can be queried. */
 export interface Subject {
   /** Every result is compared with the reference. An unsupported request returns none. */
-  ask(request: Request): Promise<QueryOutcome[]>;
+  query(request: Request): Promise<QueryOutcome[]>;
   /** Counts that show that the paths under test were taken. A zero fails the run. */
   evidence?(observed: Observed): Promise<Record<string, number>>;
 }
@@ -41,13 +45,13 @@ const indexWasUsed = async ({ pruned, aggregated }: Observed) => ({ pruned, aggr
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subject>>> = {
   /** Stored lines, all indexed. */
   async indexed(testbed) {
-    return { ask: queryOnce(await testbed.share(indexedServer)), evidence: indexWasUsed };
+    return { query: queryOnce(await testbed.share(indexedServer)), evidence: indexWasUsed };
   },
 
   /** Stored lines without an index, scanned by worker threads. */
   async threads(testbed) {
     const server = await testbed.serve(copy(testbed, await testbed.share(plainBucket)), NO_INDEX);
-    return { ask: queryOnce(server), evidence: async () => workerThreads(server) };
+    return { query: queryOnce(server), evidence: async () => workerThreads(server) };
   },
 
   /** Lines in memory, pushed out of order. The first query may leave state behind for the second. */
@@ -61,24 +65,29 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       await push(url, timeSlice(testbed.data.streams, from, to));
     await testbed.requestDeletions(url);
     return {
-      ask: async (request) => [await queryServer(url, request), await queryServer(url, request)],
+      query: async (request) => [await queryServer(url, request), await queryServer(url, request)],
       evidence: async () => ({
         "chunks in memory": await readMetric(url, "loki_ingester_memory_chunks"),
       }),
     };
   },
 
-  /** A server that flushed and indexed most lines itself, and has the rest, and some of the same, in memory. */
+  /**
+   * Most lines are flushed and indexed. The rest are in memory, and the two sets overlap slightly.
+   */
   async live(testbed) {
     const server = await testbed.serve(testbed.folder());
     await push(server.url, timeSlice(testbed.data.streams, 0, 0.7));
     await flush(server.url);
     await push(server.url, timeSlice(testbed.data.streams, 0.68, 1));
     await testbed.requestDeletions(server.url);
-    return { ask: queryOnce(server), evidence: indexWasUsed };
+    return { query: queryOnce(server), evidence: indexWasUsed };
   },
 
-  /** Two replicas cut their chunks at different places, and each missed some time of half the streams. */
+  /**
+   * Two replicas with different chunk boundaries. Each is missing a different time range in half of
+   * the streams.
+   */
   async replicas(testbed) {
     const { streams } = testbed.data;
     const bucket = testbed.folder();
@@ -90,9 +99,10 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       ingester: { chunk_block_size: 10_000, chunk_target_size: 40_000, chunk_encoding: "gzip" },
     });
     await buildIndex(testbed, bucket);
-    // With two copies in small chunks, the counting probe reads too much text to show the index.
+    // Check only pruning. With duplicated small chunks, the metric probe reads too many bytes to
+    // prove that it used the index.
     return {
-      ask: queryOnce(await testbed.serve(bucket)),
+      query: queryOnce(await testbed.serve(bucket)),
       evidence: async ({ pruned }) => ({ pruned }),
     };
   },
@@ -103,7 +113,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await store(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
     await buildIndex(testbed, bucket);
     await store(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
-    return { ask: queryOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
+    return { query: queryOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
   },
 
   /** The segments of three flushes, merged by the compactor. */
@@ -113,12 +123,12 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await testbed.command("compact", "--store", merged);
     const server = await testbed.serve(merged);
     await testbed.requestDeletions(server.url);
-    const fewer = Math.max(0, countSegments(bucket) - countSegments(merged));
+    const segmentsRemoved = Math.max(0, countSegments(bucket) - countSegments(merged));
     return {
-      ask: queryOnce(server),
+      query: queryOnce(server),
       evidence: async (observed) => ({
         ...(await indexWasUsed(observed)),
-        "merged segments": fewer,
+        "merged segments": segmentsRemoved,
       }),
     };
   },
@@ -126,16 +136,17 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   /** The compactor has processed the delete requests, and so rewritten chunks and segments. */
   async deleted(testbed) {
     const { bucket, configFile } = await testbed.share(flushedBucket);
-    const own = copy(testbed, bucket);
-    const requests = await addDueDeletions(testbed, own);
-    const ownConfig = join(testbed.folder(), "config.yaml");
-    writeFileSync(ownConfig, readFileSync(configFile, "utf8").replaceAll(bucket, own));
-    await testbed.command("compact", "--config.file", ownConfig);
+    const bucketCopy = copy(testbed, bucket);
+    const requests = await addDueDeletions(testbed, bucketCopy);
+    const configCopy = join(testbed.folder(), "config.yaml");
+    writeFileSync(configCopy, readFileSync(configFile, "utf8").replaceAll(bucket, bucketCopy));
+    await testbed.command("compact", "--config.file", configCopy);
     const isDone = (await requests.list()).every(({ status }) => status === "processed");
-    // Without the requests nothing hides a line that a segment has kept.
-    rmSync(join(own, DELETES_PREFIX), { recursive: true });
+    // Remove the delete requests, so that query-time filtering cannot hide a line that wrongly
+    // survived.
+    rmSync(join(bucketCopy, DELETES_PREFIX), { recursive: true });
     return {
-      ask: queryOnce(await testbed.serve(own)),
+      query: queryOnce(await testbed.serve(bucketCopy)),
       evidence: async (observed) => ({
         ...(await indexWasUsed(observed)),
         processed: Number(isDone),
@@ -163,7 +174,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       );
     }
     return {
-      ask: queryOnce(await testbed.serve(bucket)),
+      query: queryOnce(await testbed.serve(bucket)),
       evidence: async () => ({ "damaged files": files.length }),
     };
   },
@@ -182,7 +193,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await flush(writer);
     await push(writer, timeSlice(testbed.data.streams, 0.3, 1));
     return {
-      ask: queryOnce({ url }),
+      query: queryOnce({ url }),
       evidence: async () => ({
         "chunks in memory": await readMetric(cluster.url("write-1"), "loki_ingester_memory_chunks"),
       }),
@@ -202,7 +213,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       limits_config: { tsdb_max_bytes_per_shard: "200KB", max_entries_limit_per_query: 1000 },
     });
     return {
-      async ask(request) {
+      async query(request) {
         const { start, end, query } = request;
         if (start === undefined || end === undefined) return [await queryServer(url, request)];
         if (query.length % 2 === 0)
@@ -227,15 +238,16 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   async library(testbed) {
     const logs = await openBucket(await testbed.share(indexedBucket));
     return {
-      ask: async (request) =>
+      query: async (request) =>
         request.categorize || request.route ? [] : [await queryLibrary(logs, request)],
     };
   },
 };
 
 /**
- * A plain scan: no index, no copies, and one core, which leaves no use for worker threads. It never gets the deleted
- * lines, so it does not share the code that hides them. `checkout` names another version to run.
+ * Starts the reference server, which does a plain scan: it has no index or replicas, and is pinned
+ * to one core to avoid worker threads. Deleted lines are never pushed to it, so it does not depend
+ * on the deletion code. `checkout` selects another version of lokits.
  */
 export async function startReference(testbed: Testbed, checkout?: string): Promise<Server> {
   const command =
@@ -256,7 +268,7 @@ export async function startReference(testbed: Testbed, checkout?: string): Promi
   return server;
 }
 
-function queryOnce({ url }: { readonly url: string }): Subject["ask"] {
+function queryOnce({ url }: { readonly url: string }): Subject["query"] {
   return async (request) => [await queryServer(url, request)];
 }
 
@@ -307,7 +319,7 @@ async function indexedBucket(testbed: Testbed): Promise<string> {
   return bucket;
 }
 
-/** As a server leaves it after three flushes, without delete requests. */
+/** Creates a bucket by flushing a server three times. It has no delete requests. */
 async function flushedBucket(testbed: Testbed): Promise<{ bucket: string; configFile: string }> {
   const bucket = testbed.folder();
   // A delete request is processed only once the replaced chunks are swept.
@@ -326,7 +338,10 @@ function countSegments(bucket: string): number {
   return names.filter((name) => name.endsWith(".seg")).length;
 }
 
-/** Stored directly and backdated: a request made over HTTP is not processed within its first minute. */
+/**
+ * Writes backdated delete requests straight to the bucket, because requests made over HTTP wait at
+ * least a minute before being processed.
+ */
 async function addDueDeletions({ data }: Testbed, bucket: string): Promise<BucketDeleteRequests> {
   const requests = new BucketDeleteRequests({
     objects: new DiskObjectStore(bucket),
@@ -354,7 +369,10 @@ async function indexedServer(testbed: Testbed): Promise<Server> {
   return await testbed.serve(copy(testbed, await testbed.share(indexedBucket)));
 }
 
-/** Threads start with their first task. Only Linux shows them, and one core has none. */
+/**
+ * Counts the server's worker threads, which exist only if they were given a task. Returns no count
+ * without /proc or on a single core.
+ */
 function workerThreads({ pid }: Server): Record<string, number> {
   const tasks = `/proc/${pid}/task`;
   if (!existsSync(tasks) || availableParallelism() === 1) return {};

@@ -17,12 +17,12 @@ export interface Server {
   readonly url: string;
   readonly pid: number;
   readonly configFile: string;
-  /** Flushes and ends it. */
+  /** Shuts the server down gracefully, which flushes its chunks. */
   stop(): Promise<void>;
 }
 
 /** Small blocks and chunks, no flush unless asked for, and no limit that a generated query could reach. */
-const SHARED: Settings = {
+const SHARED_SETTINGS: Settings = {
   auth_enabled: false,
   analytics: { reporting_enabled: false },
   ingester: {
@@ -94,7 +94,7 @@ export class Testbed {
       schema: "v13",
       index: { prefix: "index_", period: "24h" },
     };
-    const own = {
+    const serverSettings = {
       server: {
         http_listen_address: "127.0.0.1",
         http_listen_port: 0,
@@ -112,7 +112,7 @@ export class Testbed {
     };
     writeFileSync(
       join(cwd, "config.yaml"),
-      stringify([SHARED, own, settings].reduce(mergeSettings)),
+      stringify([SHARED_SETTINGS, serverSettings, settings].reduce(mergeSettings)),
     );
     const child = spawn(command!, [...args, "serve", "-config.file=config.yaml"], {
       cwd,
@@ -144,7 +144,7 @@ export class Testbed {
     const cluster = new TestCluster({
       folder: this.folder(),
       roles,
-      settings: mergeSettings(SHARED, settings),
+      settings: mergeSettings(SHARED_SETTINGS, settings),
       ...(port !== undefined && { port }),
     });
     this.#clusters.push(cluster);
@@ -159,7 +159,10 @@ export class Testbed {
     await running;
   }
 
-  /** They stay pending for the default cancel period of a day. */
+  /**
+   * Submits the dataset's delete requests. They stay pending for the default cancellation period of
+   * one day.
+   */
   async requestDeletions(url: string): Promise<void> {
     for (const { pod, contains, start, end } of this.data.deletions) {
       const query = `{pod="${pod}"}${contains && ` |= "${contains}"`}`;
@@ -193,7 +196,7 @@ export async function readMetric(url: string, name: string): Promise<number> {
 
 const ENTRIES_PER_PUSH = 150;
 
-/** As protobuf, which can carry invalid UTF-8. */
+/** Pushes the streams as protobuf, which unlike JSON can carry invalid UTF-8. */
 export async function push(url: string, streams: readonly Stream[]): Promise<void> {
   for (
     let first = 0;

@@ -1,4 +1,7 @@
-/** The servers and commands of a simulation, put together from production parts as cmd/server does it. */
+/**
+ * Builds the servers and the `compact` command for the storage simulation, by wiring production
+ * components together as cmd/server does.
+ */
 import { listIndexLocations } from "../../../cmd/server/compactor/compactor.ts";
 import {
   findRequestsMatchingWal,
@@ -84,8 +87,11 @@ export const TOPOLOGIES = {
 
 export interface Setup {
   readonly topology: keyof typeof TOPOLOGIES;
+  /** Whether the compactor merges small chunks. */
   readonly joins: boolean;
+  /** Whether the compactor recompresses chunks. */
   readonly packs: boolean;
+  /** Whether index segments are enabled. */
   readonly segments: boolean;
 }
 
@@ -93,10 +99,10 @@ export interface Server {
   readonly name: string;
   readonly roles: readonly Role[];
   readonly disk: SimDisk;
-  /** `active_index_directory`. */
+  /** Local copies of uploaded index files, standing in for `active_index_directory`. */
   readonly indexCopies: MemoryObjectStore;
   walWrittenMs: number;
-  /** Undefined until it is ready. */
+  /** The server's components, or undefined while it is down or starting. */
   running?: Running | undefined;
 }
 
@@ -110,11 +116,11 @@ interface Running {
 
 type Context = ReturnType<typeof openContext>;
 
-/** What every process has. */
+/** Creates the dependencies that every simulated process needs. */
 function openContext(process: SimProcess, setup: Setup, server?: Server) {
   const { clock, logger, name } = process;
   const id = `${name}-${clock.now()}`;
-  const common = {
+  const sharedDeps = {
     clock,
     logger,
     search,
@@ -130,7 +136,7 @@ function openContext(process: SimProcess, setup: Setup, server?: Server) {
     await keepCopy(server.indexCopies, `multitenant/${table}/${file}`, bytes, clock);
   };
   const bucket = new Bucket({
-    ...common,
+    ...sharedDeps,
     form: "plain",
     indexPrefix: INDEX_PREFIX,
     uploader: id,
@@ -142,10 +148,10 @@ function openContext(process: SimProcess, setup: Setup, server?: Server) {
     },
   });
   return {
-    ...common,
+    ...sharedDeps,
     id,
     buckets: new Buckets([bucket]),
-    requests: new BucketDeleteRequests(common),
+    requests: new BucketDeleteRequests(sharedDeps),
   };
 }
 
@@ -195,7 +201,7 @@ export class Deployment {
     return this.servers.filter(({ roles }) => roles.includes(role));
   }
 
-  /** One `lokits compact`. Never resolves if it is killed. */
+  /** Simulates one run of `lokits compact`. The promise never resolves if the process is killed. */
   async compact(): Promise<void> {
     const process = new SimProcess(this.#env, "compact");
     const context = openContext(process, this.#setup);
@@ -336,7 +342,7 @@ export class Deployment {
       tenantLimits: context.limits,
       choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
       retention: { enabled: true, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
-      // Just above the least that the manual allows.
+      // The delete delay is just above the documented minimum.
       sweeping: { delayMs: (this.#isClustered ? 21 : 3) * MINUTE_MS, workers: 4 },
       joining: { afterMs: joins ? MINUTE_MS : 0, blockSize: 512, targetSize: 4096 },
       packing: { afterMs: packs ? MINUTE_MS : 0, codecs },

@@ -24,7 +24,10 @@ export const INDEX_PREFIX = "index/";
 const START_MS = Date.UTC(2024, 0, 10, 23, 45);
 const SLOW_REQUEST_MS = 4000;
 
-/** Text stays searchable in the stored bytes. Blocks are padded unless compressed hard, so packing pays off. */
+/**
+ * Fake codecs that only add padding, so that the test can search stored bytes for a line's text.
+ * Strong compression adds less padding, so that recompressing a chunk shrinks it.
+ */
 export const CODECS: Codecs = {
   compress: (_, bytes, options) => padded(bytes, options?.hard ? 1 : 64),
   decompress: (_, bytes) => bytes.slice(bytes[0]),
@@ -50,7 +53,7 @@ export interface FaultRates {
   /** The shares of requests that fail and that are slow. */
   readonly failure: number;
   readonly slow: number;
-  /** Listings show a put or a delete below the prefix up to this much later. */
+  /** The maximum delay before listings reflect a put or delete of a key under `lagPrefix`. */
   readonly lagMs: number;
   readonly lagPrefix: string;
 }
@@ -81,7 +84,7 @@ interface ListingEntry {
   untilMs: number;
 }
 
-/** Reads and writes are consistent. Each key enters and leaves the listings with a lag of its own. */
+/** A bucket with consistent reads and writes, but eventually consistent listings. */
 class LaggingBucket {
   readonly objects = new Map<string, Uint8Array>();
   onPut: (key: string) => void = () => {};
@@ -94,11 +97,11 @@ class LaggingBucket {
 
   put(key: string, bytes: Uint8Array): void {
     const modifiedMs = this.#env.clock.nowMs();
-    const known = this.objects.has(key) ? this.#entries.get(key) : undefined;
+    const existing = this.objects.has(key) ? this.#entries.get(key) : undefined;
     const info = { key, size: bytes.length, modifiedMs };
     this.#entries.set(key, {
       info,
-      fromMs: known?.fromMs ?? this.#visibleMs(key),
+      fromMs: existing?.fromMs ?? this.#visibleMs(key),
       untilMs: Infinity,
     });
     this.objects.set(key, bytes.slice());
@@ -208,10 +211,10 @@ export class SimProcess {
     };
   }
 
-  /** The same disk with a possible kill before each change. */
+  /** Wraps a disk so that the process may be killed before each modification. */
   disk(disk: WalDisk, onWrite: () => void): WalDisk {
     const change = async <T>(apply: () => Promise<T>): Promise<T> => {
-      // Disk writes far outnumber those to the bucket.
+      // Use a lower kill rate, because disk writes far outnumber bucket writes.
       if (this.#env.random.chance(this.#env.faults.kill / 8)) this.kill();
       return this.#isAlive ? await apply() : await never();
     };
@@ -233,7 +236,10 @@ export class SimProcess {
     };
   }
 
-  /** A request that was sent takes effect even if the process dies meanwhile, and a failed one may have. */
+  /**
+   * Simulates one object store request. It can take effect even if the process is killed meanwhile
+   * or the request reports a failure.
+   */
   async #request<T>(
     method: "GET" | "LIST" | "PUT" | "DELETE",
     key: string,
@@ -242,9 +248,9 @@ export class SimProcess {
   ): Promise<T> {
     const { random, faults, clock, counts, trace } = this.#env;
     const isWrite = method === "PUT" || method === "DELETE";
-    // Most is at stake while the index changes.
+    // Kill more often during index writes, where a crash is most dangerous.
     const killRate = faults.kill * (key.startsWith(INDEX_PREFIX) ? 3 : 1);
-    const travel = () => {
+    const simulateTransit = () => {
       if (isWrite && random.chance(killRate)) this.kill();
       if (random.chance(faults.slow)) return clock.sleep(random.int(1, SLOW_REQUEST_MS));
       return undefined;
@@ -255,12 +261,12 @@ export class SimProcess {
     const fails = random.chance(faults.failure);
     const arrives = !fails || random.chance(0.5);
     // Puts always take time. Other requests rarely do, which keeps a run cheap.
-    await (travel() ?? (method === "PUT" ? clock.sleep(random.int(1, 20)) : undefined));
+    await (simulateTransit() ?? (method === "PUT" ? clock.sleep(random.int(1, 20)) : undefined));
     trace?.(
       `${this.name} ${method} ${key}${fails ? ` (${arrives ? "response" : "request"} lost)` : ""}`,
     );
     const result = arrives ? apply() : undefined;
-    await travel();
+    await simulateTransit();
     if (!this.#isAlive) return await never();
     options?.signal?.throwIfAborted();
     if (!fails) return result as T;

@@ -10,9 +10,12 @@ import { type Invariant, type Report, runStorage } from "./run.ts";
 export interface InjectedBug {
   readonly name: string;
   readonly violates: Invariant;
-  /** Conditions under which it shows within a few seeds. Ordinary runs draw them too. */
+  /**
+   * Simulation settings that expose the bug within a few seeds. Ordinary runs can also choose these
+   * settings.
+   */
   readonly setup: Partial<Report["setup"]>;
-  /** Returns the functions that undo it. */
+  /** Injects the bug, and returns the functions that remove it. */
   install(): (() => void)[];
 }
 
@@ -23,7 +26,8 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     setup: { topology: "cron", joins: true, packs: true, lagMs: 30_000 },
     install() {
       const { guard } = Lease.prototype;
-      // The store below ListedWrites. Only one process at a time holds the lease.
+      // The store underneath ConsistentListingStore. One variable suffices, because only one
+      // process holds the lease at a time.
       let leased: ObjectStore;
       return [
         patch(Lease.prototype, {

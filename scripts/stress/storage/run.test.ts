@@ -1,4 +1,7 @@
-/** A few seeds of the storage simulation; scripts/stress/storage-seeds.ts runs many. */
+/**
+ * Runs the storage fault simulation with a few seeds. Use scripts/stress/storage-seeds.ts to run
+ * many.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runStorage } from "./run.ts";

@@ -1,4 +1,7 @@
-/** One seed: 40 minutes of pushes, queries, deletes and passes under faults, then recovery and an audit of the bucket. */
+/**
+ * Runs the storage simulation for one seed. It simulates 40 minutes of pushes, queries, deletes and
+ * compaction with injected faults, lets the system recover, and then audits the bucket.
+ */
 
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
@@ -19,7 +22,10 @@ import {
 const FAULTY_MS = 40 * MINUTE_MS;
 const RECOVERY_MAX_MS = 6 * HOUR_MS;
 const TENANTS = ["ann", "bob"].map(literalTenant);
-/** How late the lines of each stream arrive. Those of the last expire during the run. */
+/**
+ * `ageMs` is the age of a stream's lines when they are pushed. Lines of the last stream pass the
+ * retention period during the run.
+ */
 const STREAMS = [
   { app: "live", ageMs: 0 },
   { app: "cold", ageMs: 36 * HOUR_MS },
@@ -28,6 +34,10 @@ const STREAMS = [
 const SELECTOR = '{app=~".+"}';
 const LINE_TEXT = /line\d+ user\d+;/g;
 
+/**
+ * The kinds of violation. "short answer" means that a query silently omitted an acknowledged line,
+ * and "surviving text" that a deleted line is still stored or returned.
+ */
 export type Invariant =
   | "lost line"
   | "doubled line"
@@ -43,11 +53,14 @@ export interface Violation {
 export interface Report {
   readonly setup: Setup & FaultRates;
   readonly counts: Readonly<Record<string, number>>;
-  /** The first of each invariant. */
+  /** The first violation of each invariant. */
   readonly violations: readonly Violation[];
 }
 
-/** A delete request takes all lines of one user, who writes no more afterwards. */
+/**
+ * A user who is named in log lines. Each delete request removes all lines of one user, who then
+ * gets no new lines.
+ */
 interface User {
   readonly name: string;
   readonly tenant: Tenant;
@@ -189,7 +202,7 @@ class StorageRun {
       createdMs: clock.nowMs(),
       status: "received",
     } as const;
-    // Whether it was stored shows in the bucket, also when the response is lost.
+    // Ignore errors: #observePut sees whether the request was stored, even if the response is lost.
     await running.requests.add([request]).catch(() => {});
   }
 
@@ -240,7 +253,10 @@ class StorageRun {
     });
   }
 
-  /** Checks the answer to a strict query. Returns the reason if there is none: an error or a warning. */
+  /**
+   * Runs a query and checks its result against the acknowledged lines. If the query fails or has
+   * warnings, returns their text instead.
+   */
   async #query(
     querier: Querier,
     {
@@ -301,7 +317,10 @@ class StorageRun {
     );
   }
 
-  /** Without faults, and without an operator, all pending work must come to an end. */
+  /**
+   * Stops injecting faults, and checks that pending deletes and retention finish without
+   * intervention.
+   */
   async #recover(): Promise<void> {
     const { clock, trace } = this.#env;
     this.#env.faults = NO_FAULTS;
@@ -320,13 +339,16 @@ class StorageRun {
     const user = this.#users.find(({ state }) => state === "delete stored");
     if (user !== undefined) return `the delete request for ${user.name} is not processed`;
     for (const key of this.#env.bucket.objects.keys()) {
-      const line = this.#linesIn(key).find((each) => this.#isExpired(each));
+      const line = this.#linesIn(key).find((candidate) => this.#isExpired(candidate));
       if (line !== undefined) return `retention left "${line.text}" in ${key}`;
     }
     return undefined;
   }
 
-  /** The bucket alone has every line, and every server answers. */
+  /**
+   * Checks that the bucket holds every line that must be retained, and that every querier returns
+   * those lines.
+   */
   async #audit(): Promise<void> {
     const lines = [...this.#lines.values()].filter(({ isAcknowledged }) => isAcknowledged);
     this.#counts.acknowledged = lines.length;
@@ -360,7 +382,7 @@ class StorageRun {
 
   #violate(invariant: Invariant, detail: string): void {
     this.#env.trace?.(`VIOLATION ${invariant}: ${detail}`);
-    if (this.#violations.some((known) => known.invariant === invariant)) return;
+    if (this.#violations.some((violation) => violation.invariant === invariant)) return;
     this.#violations.push({ invariant, detail: `at ${this.#env.time} ${detail}` });
   }
 }

@@ -1,10 +1,13 @@
-/** A thread for thread-pool.test.ts: adds numbers, and fails as told. */
+/**
+ * The worker program for thread-pool.test.ts. It sums a task's numbers. The task's `how` field
+ * makes it throw, exit or wait for cancellation first.
+ */
 import { LimitExceeded } from "../../../../core/model/errors.ts";
 import { serveTasks } from "../thread-pool.ts";
 
-export type Sum = { readonly numbers: Uint8Array; readonly how?: "fail" | "exit" | "wait" };
+export type SumTask = { readonly numbers: Uint8Array; readonly how?: "fail" | "exit" | "wait" };
 
-serveTasks(async ({ numbers, how }: Sum, signal): Promise<number> => {
+serveTasks(async ({ numbers, how }: SumTask, signal): Promise<number> => {
   if (how === "fail") throw new LimitExceeded("max_sum", "too much");
   if (how === "exit") process.exit(3);
   if (how === "wait") await new Promise((done) => signal.addEventListener("abort", done));

@@ -1,19 +1,19 @@
-/** Real certificates for tests, made by openssl in a folder of the test's. */
+/** Generates TLS certificates for tests by running openssl in a given directory. */
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 export const hasOpenssl = spawnSync("openssl", ["version"]).status === 0;
 
-/** Why a test is skipped; false when it is not. */
+/** The value for a test's `skip` option: a reason if openssl is missing, and false otherwise. */
 export const WITHOUT_OPENSSL = hasOpenssl ? false : "there is no openssl";
 
-const KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
+const NEW_KEY_ARGS = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
 
-export interface Issued {
-  /** As openssl writes it: `/O=acme/CN=anna` */
+export interface CertificateOptions {
+  /** The subject in openssl's syntax, such as `/O=acme/CN=anna`. */
   readonly subject?: string;
-  /** Below 0 it has expired. */
+  /** The validity period. A negative value creates an expired certificate. */
   readonly days?: number;
 }
 
@@ -24,26 +24,33 @@ export class TestCertificates {
     this.#folder = folder;
   }
 
-  /** What openssl prints. */
+  /** Runs openssl and returns its standard output. */
   openssl(...args: string[]): string {
     const { status, stdout, stderr } = spawnSync("openssl", args, { cwd: this.#folder });
     if (status !== 0) throw new Error(`openssl ${args.join(" ")}: ${stderr}`);
     return String(stdout);
   }
 
-  /** Writes `name.pem` and `name.key`. */
+  /** Creates a self-signed CA in `<name>.pem` and `<name>.key`. */
   authority(name: string): void {
     const out = ["-keyout", `${name}.key`, "-out", `${name}.pem`, "-days", "2"];
-    this.openssl("req", "-x509", ...KEY, ...out, "-subj", `/CN=${name}`);
+    this.openssl("req", "-x509", ...NEW_KEY_ARGS, ...out, "-subj", `/CN=${name}`);
   }
 
-  /** Writes `name.pem` and `name.key`; it is for 127.0.0.1, localhost and `spiffe://x/name`. */
-  issue(name: string, by: string, { subject = `/CN=${name}`, days = 2 }: Issued = {}): void {
+  /**
+   * Issues a certificate for 127.0.0.1, localhost and `spiffe://x/<name>`, in `<name>.pem` and
+   * `<name>.key`.
+   */
+  issue(
+    name: string,
+    caName: string,
+    { subject = `/CN=${name}`, days = 2 }: CertificateOptions = {},
+  ): void {
     const names = `subjectAltName=DNS:localhost,IP:127.0.0.1,URI:spiffe://x/${name}`;
     writeFileSync(join(this.#folder, `${name}.names`), names);
     const request = ["-keyout", `${name}.key`, "-out", `${name}.csr`, "-subj", subject];
-    this.openssl("req", ...KEY, ...request);
-    const signer = ["-CA", `${by}.pem`, "-CAkey", `${by}.key`, "-CAcreateserial"];
+    this.openssl("req", ...NEW_KEY_ARGS, ...request);
+    const signer = ["-CA", `${caName}.pem`, "-CAkey", `${caName}.key`, "-CAcreateserial"];
     const out = ["-days", String(days), "-extfile", `${name}.names`, "-out", `${name}.pem`];
     this.openssl("x509", "-req", "-in", `${name}.csr`, ...signer, ...out);
   }

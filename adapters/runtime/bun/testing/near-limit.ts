@@ -1,16 +1,19 @@
-/** Holds 200 MB and makes garbage beside it, under a limit if one is given; prints how many MB the process had at most. */
+/**
+ * A child program for gc.test.ts. It keeps 200 MB live while producing garbage, and prints its peak
+ * resident size in MB. The optional argument is the limit for `watchLimit`, in MB.
+ */
 import { watchLimit } from "../gc.ts";
 
 const MB = 1 << 20;
 const limit = Number(process.argv[2] ?? 0);
 const held = Array.from({ length: 200 }, () => new Uint8Array(MB).fill(1));
 if (limit > 0) watchLimit(new AbortController().signal, limit * MB);
-let most = 0;
+let peakBytes = 0;
 for (let round = 0; round < 120; round++) {
   for (let index = 0; index < 2; index++) held.push(new Uint8Array(MB).fill(1));
   held.splice(0, 2);
   await new Promise((done) => setTimeout(done, 10));
-  most = Math.max(most, process.memoryUsage.rss());
+  peakBytes = Math.max(peakBytes, process.memoryUsage.rss());
 }
-console.log(Math.round(most / MB));
+console.log(Math.round(peakBytes / MB));
 process.exit(0);
