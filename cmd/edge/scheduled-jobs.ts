@@ -43,7 +43,7 @@ export class ScheduledJobs {
     const holder = `worker-${clock.now()}`;
     const options = { ...this.#buildPassOptions(bucket), holder };
     const otherLease = await withLease(options, async (guarded) => {
-      const [site] = guarded.sites as [IndexLocation];
+      const [site] = guarded.locations as [IndexLocation];
       const schema = bucket.schema!;
       const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, logger, meter };
       const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });
@@ -67,7 +67,7 @@ export class ScheduledJobs {
       meter,
       tenantLimits,
       search: bunSearch,
-      sites: [{ store, prefix, objects, chunks, segments }],
+      locations: [{ store, prefix, objects, chunks, segments }],
       schema: bucket.schema!,
       ...(rest.retention.enabled && {
         deletes: { requests, settings, barrier: inboxBarrier(objects, logger) },

@@ -87,7 +87,7 @@ async function runScenario(kind: string, folder: string): Promise<void> {
   const store = new DiskObjectStore(folder);
   const nowMs = Date.now();
   const options: PassOptions = {
-    sites: [
+    locations: [
       {
         store,
         prefix: "index/",
@@ -102,9 +102,9 @@ async function runScenario(kind: string, folder: string): Promise<void> {
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
     tenantLimits: { of: () => ({ ...DEFAULT_LIMITS, retentionPeriodMs: (DAYS / 2) * DAY_MS }) },
-    choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
+    tableSelection: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
     retention: { enabled: true, sizeBytes: 0, confirmed: true, tableTimeoutMs: 0 },
-    sweeping: { delayMs: 0, workers: 150 },
+    sweepSettings: { delayMs: 0, workers: 150 },
   };
   const before = readMemory();
   const { live, watch } = sampleHeap();

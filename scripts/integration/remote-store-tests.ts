@@ -36,7 +36,7 @@ export interface OpenStoreOptions {
 }
 
 const MIB = 1024 * 1024;
-const NO_LIMIT = { timeoutMs: Number.POSITIVE_INFINITY, silenceMs: 30_000 };
+const NO_LIMIT = { timeoutMs: Number.POSITIVE_INFINITY, stallTimeoutMs: 30_000 };
 const FAST_RETRIES: RetrySettings = {
   http: NO_LIMIT,
   backoff: { minMs: 5, maxMs: 50, triesMax: 3 },
@@ -131,7 +131,7 @@ export function remoteStoreTests(service: RemoteService): void {
       const store = open(bucket, {
         endpoint: proxy.endpoint,
         patience: {
-          http: { ...NO_LIMIT, silenceMs: 8000 },
+          http: { ...NO_LIMIT, stallTimeoutMs: 8000 },
           backoff: { minMs: 100, maxMs: 3000, triesMax: 20 },
         },
         around: { ...systemDeps, clock, requestsMax: 16 },

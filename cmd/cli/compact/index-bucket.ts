@@ -97,7 +97,7 @@ async function buildSegments(
   const { codecs, clock } = runtime;
   const sites = listIndexLocations(new Buckets([bucket]));
   const options = {
-    sites,
+    locations: sites,
     schema: bucket.schema ?? [],
     codecs,
     clock,

@@ -51,7 +51,7 @@ export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise
 }
 
 async function migrateAll(
-  { sites, codecs, schema, signal }: PassOptions,
+  { locations, codecs, schema, signal }: PassOptions,
   { flags, config }: { readonly flags: Flags; readonly config: Config | undefined },
 ): Promise<number> {
   const dryRun = flags.on("dry-run");
@@ -59,7 +59,7 @@ async function migrateAll(
   const emit = createReportWriter(flags, progress);
   const sum = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
   let complete = true;
-  for (const [index, { store, prefix, chunks }] of sites.entries()) {
+  for (const [index, { store, prefix, chunks }] of locations.entries()) {
     const report = await migrateIndex({
       store,
       chunks,

@@ -114,18 +114,18 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const showsProgress = !quiet && process.stderr.isTTY === true;
   const logger = stderrLogger(quiet ? "error" : showsProgress ? "warn" : "info");
   const base = await loadPassOptions(flags, logger);
-  const { joining = DEFAULT_CHUNK_MERGE } = base;
+  const { chunkMerge = DEFAULT_CHUNK_MERGE } = base;
   const options: LeasedOptions = {
     ...base,
-    joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
+    chunkMerge: { ...chunkMerge, afterMs: joinAfterMs ?? chunkMerge.afterMs },
     dryRun: flags.on("dry-run"),
-    provesAll: true,
+    verifyAllIndexes: true,
     buildsSegments: ["index-segments", "skip-files"].every(
       (name) => !flags.given(name) || flags.on(name),
     ),
     signal,
-    ...(showsProgress && { onTable: drawTable, onJoined: drawJoined }),
-    ...(packAfterMs !== undefined && { packing: recompressionAfter(packAfterMs) }),
+    ...(showsProgress && { onTable: drawTable, onChunksMerged: drawJoined }),
+    ...(packAfterMs !== undefined && { recompression: recompressionAfter(packAfterMs) }),
   };
   const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
   if (showsProgress) process.stderr.write("\r\x1b[K");
@@ -137,11 +137,11 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const { sizeBytes } = options.retention;
   await print([formatReport(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
   if (tableFailures(report).length > 0) return 1;
-  return (report.retention?.shrinkages.length ?? 0) > 0 ? UNCONFIRMED : 0;
+  return (report.retention?.unconfirmedReductions.length ?? 0) > 0 ? UNCONFIRMED : 0;
 }
 
 /** Adds how long an unreadable lease counts as held, if a configuration determines it. */
-export type LeasedOptions = PassOptions & { readonly unreadMs?: number };
+export type LeasedOptions = PassOptions & { readonly unreadableTermMs?: number };
 
 /** Returns undefined if another compactor holds the lease. */
 export async function runWithLease<T>(
@@ -174,15 +174,15 @@ export async function loadPassOptions(flags: Flags, logger: Logger): Promise<Lea
   const { buckets, schema } = await openWritableBuckets({ store, config, logger });
   return {
     ...runtime,
-    sites: listIndexLocations(buckets),
+    locations: listIndexLocations(buckets),
     schema,
     logger,
     meter: NOOP_METER,
     tenantLimits: COMMAND_LIMITS,
     ignoresOrphans: true,
-    choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
+    tableSelection: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
     retention: { enabled: false, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
-    sweeping: { delayMs: 2 * 3_600_000, workers: 16 },
+    sweepSettings: { delayMs: 2 * 3_600_000, workers: 16 },
   };
 }
 
@@ -216,13 +216,13 @@ async function loadConfiguredOptions(
   return {
     ...runtime,
     ...rest,
-    sites: listIndexLocations(buckets),
+    locations: listIndexLocations(buckets),
     schema,
     logger,
     meter: NOOP_METER,
     tenantLimits: limits,
     appliedDeletes: () => appliedDeletes(app, logger),
-    unreadMs: 2 * loaded.config.ms("compactor.compaction_interval"),
+    unreadableTermMs: 2 * loaded.config.ms("compactor.compaction_interval"),
     retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
     ...(requests && {
       deletes: { requests, settings: deletes, barrier: commandBarrier(settings, logger) },

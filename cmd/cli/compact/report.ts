@@ -28,7 +28,7 @@ export function isUneventful(report: PassReport): boolean {
     retention?.losses.total.chunks,
     retention?.losses.total.lines,
     retention?.finished.length,
-    retention?.shrinkages.length,
+    retention?.unconfirmedReductions.length,
     sweep?.chunksDeleted,
     segments.written + segments.removed,
     joined?.chunksBefore,
@@ -56,8 +56,8 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
         oldest: Object.fromEntries(
           [...retention.oldestMs].map(([tenant, ms]) => [tenant, formatDate(ms)]),
         ),
-        unconfirmed: retention.shrinkages,
-        ...(retention.shrinkages.length > 0 && {
+        unconfirmed: retention.unconfirmedReductions,
+        ...(retention.unconfirmedReductions.length > 0 && {
           withheld: retention.withheld.report({ streams }),
         }),
         deletes: retention.finished.map(({ request: { tenant, id, part, query }, receipt }) => ({
@@ -130,7 +130,7 @@ function formatRetention(
   retention: NonNullable<PassReport["retention"]>,
   { dryRun, streams, sizeBytes }: ReportOptions,
 ): string[] {
-  const { losses, withheld, shrinkages, oldestMs, finished } = retention;
+  const { losses, withheld, unconfirmedReductions, oldestMs, finished } = retention;
   const lines = formatLosses(dryRun ? "would go" : "went", losses.report({ streams }));
   if (retention.isFirst) {
     const would = dryRun ? "would be" : "was";
@@ -146,9 +146,9 @@ function formatRetention(
     );
   }
   for (const [tenant, ms] of oldestMs) lines.push(`oldest line of ${tenant}: ${formatDate(ms)}`);
-  if (shrinkages.length === 0) return lines;
+  if (unconfirmedReductions.length === 0) return lines;
   lines.push("not confirmed, since less would be kept than before:");
-  lines.push(...shrinkages.map((change) => `  ${change}`));
+  lines.push(...unconfirmedReductions.map((change) => `  ${change}`));
   lines.push(...formatLosses("would go with --confirm", withheld.report({ streams })));
   return lines;
 }

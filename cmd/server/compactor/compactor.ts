@@ -33,8 +33,8 @@ export const DEFAULT_CHUNK_MERGE: ChunkMergeSettings = {
  * old chunks on background threads.
  */
 export function compactorSettings(config: Config): CompactorSettings & {
-  readonly joining: ChunkMergeSettings;
-  readonly packing: RecompressSettings;
+  readonly chunkMerge: ChunkMergeSettings;
+  readonly recompression: RecompressSettings;
 } {
   const recompression = recompressionAfter(config.ms("compactor.pack_after"));
   const chunkMerge = {
@@ -42,7 +42,7 @@ export function compactorSettings(config: Config): CompactorSettings & {
     blockSize: config.number("ingester.chunk_block_size"),
     targetSize: config.number("ingester.chunk_target_size") || DEFAULT_CHUNK_MERGE.targetSize,
   };
-  return { ...settingsOf(config), joining: chunkMerge, packing: recompression };
+  return { ...settingsOf(config), chunkMerge, recompression };
 }
 
 export function recompressionAfter(afterMs: number): RecompressSettings {
@@ -89,13 +89,13 @@ export function startCompactor(settings: AppSettings, deps: StartCompactorDeps):
     ...rest,
     logger,
     meter,
-    sites: listIndexLocations(buckets),
+    locations: listIndexLocations(buckets),
     schema: settings.schema,
     tenantLimits: settings.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
     appliedDeletes: () => appliedDeletes(settings, logger),
     holder: leaseHolder(settings.instanceId),
-    isChosen: () => isLeader(deps.rings),
+    isLeader: () => isLeader(deps.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),
     retentionIntervalMs: config.ms("compactor.apply_retention_interval"),
   });

@@ -17,7 +17,7 @@ export function wireRetentionRoutes(
   const forecast = createRetentionForecast({
     ...runtime,
     ...compactionSettings,
-    sites: listIndexLocations(buckets),
+    locations: listIndexLocations(buckets),
     schema,
     tenantLimits: limits,
   });

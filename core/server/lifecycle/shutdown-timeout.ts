@@ -35,8 +35,8 @@ export async function withShutdownTimeout(
   const done = new AbortController();
   void calls.bound(
     canRelyOnWal
-      ? { silenceMs: Math.min(STORE_STALL_MS, waitMs), totalMs: waitMs }
-      : { silenceMs: waitMs, totalMs: Number.POSITIVE_INFINITY },
+      ? { stallTimeoutMs: Math.min(STORE_STALL_MS, waitMs), totalMs: waitMs }
+      : { stallTimeoutMs: waitMs, totalMs: Number.POSITIVE_INFINITY },
     done.signal,
   );
   try {

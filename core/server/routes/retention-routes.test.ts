@@ -34,7 +34,7 @@ async function setup(authEnabled = true) {
     await app.request(`/loki/api/v1/retention?${query}`, { headers: { "X-Scope-OrgID": "shop" } });
   const keys = async () => {
     const all: string[] = [];
-    for await (const { key } of options.sites[0]!.objects.list("")) all.push(key);
+    for await (const { key } of options.locations[0]!.objects.list("")) all.push(key);
     return all;
   };
   return { world, send, keys, getJson: async (query: string) => await (await send(query)).json() };

@@ -5,7 +5,7 @@ import type { PassOptions } from "../../storage/compactor/pass.ts";
 
 export type CompactorSettings = Pick<
   PassOptions,
-  "choice" | "retention" | "sweeping" | "ignoresOrphans"
+  "tableSelection" | "retention" | "sweepSettings" | "ignoresOrphans"
 > & {
   readonly deletes: { readonly cancelPeriodMs: number; readonly batchSize: number };
 };
@@ -15,7 +15,7 @@ export function compactorSettings(config: Config): CompactorSettings {
   const ms = (key: string) => config.ms(`compactor.${key}`);
   return {
     ignoresOrphans: !config.bool("compactor.recover_orphans"),
-    choice: {
+    tableSelection: {
       skipLatestTables: number("skip_latest_n_tables"),
       tablesMax: number("tables_to_compact"),
       parallelism: number("max_compaction_parallelism"),
@@ -26,7 +26,7 @@ export function compactorSettings(config: Config): CompactorSettings {
       confirmed: config.bool("compactor.retention_confirm"),
       tableTimeoutMs: ms("retention_table_timeout"),
     },
-    sweeping: {
+    sweepSettings: {
       delayMs: ms("retention_delete_delay"),
       workers: Math.max(1, number("retention_delete_worker_count")),
     },

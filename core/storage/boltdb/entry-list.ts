@@ -1,7 +1,9 @@
 /**
- * Collects the keys and values of a bolt file in one buffer, and sorts them. Index keys start with
- * one of few row keys, so they are sorted by the row's rank and the next bytes; whole keys are
- * compared only on a tie.
+ * Collects the keys and values of a BoltDB file in one buffer, and sorts them by key.
+ *
+ * An index key has the form `<row key>\0<range key>`, and many keys share a row key. To save time,
+ * the sort compares the rank of the row key and the next four bytes, and compares whole keys only
+ * on a tie.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { compareText } from "../../lib/bytes/text.ts";
@@ -11,7 +13,10 @@ export class EntryList {
   readonly #bytes = new ByteWriter(64 * 1024);
   /** Where each key and each value starts; the next key starts where a value ends. */
   #starts = new Uint32Array(2049);
-  /** The row number of each key, and the length of its row prefix. */
+  /**
+   * For each entry: the number assigned to its row key (0 if it has none), and the size of that
+   * prefix.
+   */
   #rows = new Uint32Array(1024);
   #rowSizes = new Uint32Array(1024);
   readonly #rowNumbers = new Map<string, number>();
@@ -24,15 +29,19 @@ export class EntryList {
   }
 
   /** Adds an entry whose key is the row, a zero byte, and the output of `rangeKey`. */
-  addTo(row: string, rangeKey: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
+  addToRow(
+    row: string,
+    rangeKey: (out: ByteWriter) => void,
+    value: (out: ByteWriter) => void,
+  ): void {
     let number = this.#rowNumbers.get(row);
     if (number === undefined) this.#rowNumbers.set(row, (number = this.#rowNumbers.size + 1));
     this.#add(number, row, rangeKey, value);
   }
 
   /**
-   * Adds an entry without a row; the callbacks append to `out`. Do not mix it with `addTo` in one
-   * list.
+   * Adds an entry without a row key; the callbacks append to `out`. A list must not mix entries
+   * with and without row keys.
    */
   add(key: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
     this.#add(0, "", key, value);
@@ -63,7 +72,7 @@ export class EntryList {
     this.#starts[at + 2] = this.#bytes.size;
   }
 
-  /** Sorts the keys bytewise. Of duplicate keys the first is kept, since their values are equal. */
+  /** Sorts the keys bytewise and drops duplicates, whose values are assumed to be equal. */
   sort(): void {
     const bytes = this.#bytes.view();
     const starts = this.#starts;
@@ -106,6 +115,7 @@ export class EntryList {
     return prefixes;
   }
 
+  /** Returns the size in bytes of the key at sorted position `at`. */
   keySize(at: number): number {
     const entry = 2 * this.#order[at]!;
     return this.#starts[entry + 1]! - this.#starts[entry]!;

@@ -1,6 +1,7 @@
 /**
- * The constants of the bolt file format, and its two meta pages. Either page is sufficient; the one
- * with the later transaction wins. FORMAT.md shows the page layout.
+ * Constants of the BoltDB file format, and encoding of the two meta pages at the start of a file.
+ * One valid meta page is enough to read the file; if both are valid, the one with the later
+ * transaction is used. FORMAT.md shows the page layout.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -37,7 +38,10 @@ export interface Meta {
   readonly transaction: bigint;
 }
 
-/** `head` is the first `HEAD_BYTES` of the file, or all of a shorter one. Throws Corrupt. */
+/**
+ * Returns the newest valid meta page, or throws Corrupt. `head` is the first `HEAD_BYTES` of the
+ * file, or the whole file if it is shorter.
+ */
 export function readMeta(head: Uint8Array): Meta {
   const first = parseMetaPage(head, 0);
   // If the first page is damaged, the page size is unknown, so try each.
@@ -110,13 +114,13 @@ export function writePageHeader(
   out.u32le(page.overflow);
 }
 
-/** `value` is an integer below 2^53. */
+/** Writes an integer below 2^53 as 64 bits, little-endian. */
 export function writeU64le(out: ByteWriter, value: number): void {
   out.u32le(value % 2 ** 32);
   out.u32le(Math.floor(value / 2 ** 32));
 }
 
-/** FNV-1a of 64 bits. */
+/** Computes the 64-bit FNV-1a hash. */
 function checksum(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);

@@ -1,4 +1,7 @@
-/** Reads files that bbolt has modified repeatedly, with several page sizes. */
+/**
+ * Tests the BoltDB reader on fixture files that bbolt (the Go library) has modified repeatedly, so
+ * that they contain freed pages.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";

@@ -42,7 +42,7 @@ export async function readBoltFile(
   if (remaining === 0) return;
   await scanPages(source, {
     ...meta,
-    wants: (_, number) => tree.leaves.has(number),
+    shouldVisit: (_, number) => tree.leaves.has(number),
     visit: (page, number) => {
       remaining--;
       const { kind } = readPageHeader(page);
@@ -73,7 +73,7 @@ async function readTreePages(source: ByteSource, meta: Meta): Promise<Map<number
   const treePages = new Map<number, Uint8Array>();
   await scanPages(source, {
     ...meta,
-    wants: (page, number) => {
+    shouldVisit: (page, number) => {
       const { kind, count, number: storedNumber } = readPageHeader(page);
       if (number === meta.root) return true;
       if (storedNumber !== number) return false;

@@ -1,3 +1,7 @@
+/**
+ * Tests the conversion between Loki's BoltDB index and the TSDB index, using files recorded from
+ * Loki.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";

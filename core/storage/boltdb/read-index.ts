@@ -1,7 +1,9 @@
 /**
- * Converts a file of Loki's BoltDB index to a TSDB index. The file has an entry for each label of a
- * stream and for each chunk, in any order; they are collected as numbers and joined at the end. It
- * has no chunk sizes, so entry counts and KiB are 0.
+ * Converts a file of Loki's BoltDB index to a TSDB index.
+ *
+ * The file has one entry for each label of a stream and one for each chunk, in any order. The
+ * converter collects both kinds in numeric tables and joins them by series at the end. BoltDB does
+ * not record chunk sizes, so every chunk gets an entry count and a size of 0.
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
@@ -26,14 +28,17 @@ export interface ConvertedIndex {
   readonly schema: SchemaVersion;
 }
 
-/** With a tenant, returns only its series and omits the tenant label. Throws Corrupt. */
+/**
+ * Reads a BoltDB index file and converts it. If `tenant` is given, the result has only that
+ * tenant's series, without the tenant label. Throws Corrupt.
+ */
 export async function readBoltIndex(source: ByteSource, tenant?: string): Promise<ConvertedIndex> {
   const converter = new IndexConverter();
   await readBoltFile(source, (bucket, entry) => converter.add(bucket, entry));
   return { bytes: await converter.write(tenant), schema: converter.schema };
 }
 
-/** Kinds of entry, by the character before the last zero byte. */
+/** Entry kinds. The kind is stored as an ASCII digit before the final zero byte of the key. */
 const CHUNK = 0x33;
 const SERIES = 0x37;
 const LABEL = 0x38;
@@ -44,21 +49,24 @@ const SLASH = 0x2f;
 const ID_SIZE = 43;
 
 class IndexConverter {
-  readonly #series = new SeriesNumbers();
+  readonly #series = new SeriesInterner();
   readonly #tenants: string[] = [];
-  /** Each label of a series: its series, and the numbers of its name and its value. */
+  /** One row per label, with the columns: series number, interned name, interned value. */
   readonly #labels = new RowTable(3, Uint32Array);
   readonly #texts: string[] = [];
   readonly #textNumbers = new Map<string, number>();
-  /** Each chunk: series, fingerprint in halves, start, end, checksum. */
+  /**
+   * One row per chunk, with the columns: series number, fingerprint (high, low), start, end,
+   * checksum.
+   */
   readonly #chunks = new RowTable(6, Float64Array);
   readonly #columns = new ChunkColumns();
   /** Scratch space for the labels of the series being written. */
   #pairs = new Uint32Array(64);
   /** The row, value and tenant of the previous entry, which the next one usually repeats. */
-  readonly #lastRow = new LastBytes();
-  readonly #lastValue = new LastBytes();
-  readonly #lastTenant = new LastBytes();
+  readonly #lastRow = new RepeatDetector();
+  readonly #lastValue = new RepeatDetector();
+  readonly #lastTenant = new RepeatDetector();
   #row = { tenant: 0, name: 0 };
   #value = 0;
   #tenant = 0;
@@ -88,7 +96,10 @@ class IndexConverter {
     else throw new Corrupt(`entry of kind ${kind} in bucket ${bucket}`);
   }
 
-  /** `14:tenant:d19658:logs:app ␀ hash of the value ␀ ID`, in v9 without the shard. */
+  /**
+   * Adds a label entry. Its key is `<shard>:<tenant>:d<day>:logs:<name> \0 <value hash> \0 <series
+   * ID>`. Schema v9 omits the shard.
+   */
   #addLabel(
     bytes: Uint8Array,
     at: { keyAt: number; rowEnd: number; valueAt: number; end: number },
@@ -103,7 +114,9 @@ class IndexConverter {
     this.#labels.add(this.#series.intern(tenant, bytes, hashEnd + 1), name, this.#value);
   }
 
-  /** `tenant:d19658:ID ␀ OFFSET ␀␀ tenant/fingerprint:from:through:checksum`, or with a slash after the fingerprint. */
+  /**
+   * Adds a chunk entry. Its key is `<tenant>:d<day>:<series ID> \0 <time offset> \0\0 <chunk key>`.
+   */
   #addChunk(bytes: Uint8Array, at: { keyAt: number; rowEnd: number; end: number }): void {
     const tenantEnd = bytes.indexOf(COLON, at.keyAt);
     if (!this.#lastTenant.isSame(bytes, at.keyAt, tenantEnd)) {
@@ -111,7 +124,7 @@ class IndexConverter {
     }
     const series = this.#series.intern(this.#tenant, bytes, at.rowEnd - ID_SIZE);
     const nameAt = bytes.indexOf(0, at.rowEnd + 1) + 2;
-    const key = new ChunkIdReader(bytes, nameAt + tenantEnd - at.keyAt + 1, at.end);
+    const key = new ChunkKeyReader(bytes, nameAt + tenantEnd - at.keyAt + 1, at.end);
     const [high, low] = key.fingerprint();
     if (key.separator === SLASH) this.#hasFolders = true;
     const fromMs = key.number();
@@ -157,8 +170,9 @@ class IndexConverter {
       const labelRows = labels(series);
       if (labelRows.length === 0)
         throw new Corrupt(`a stream of ${tenant} has chunks and no labels`);
-      const owner = label === undefined ? undefined : ([label, this.#internText(tenant)] as const);
-      const pairs = this.#buildLabelPairs(labelRows, owner);
+      const tenantLabel =
+        label === undefined ? undefined : ([label, this.#internText(tenant)] as const);
+      const pairs = this.#buildLabelPairs(labelRows, tenantLabel);
       merged.add(this.#buildRawSeries(rows, list), pairs, pairs.length / 2);
     }
     this.#labels.free();
@@ -220,7 +234,7 @@ const NO_REFS = new Uint32Array();
  * a slash after the fingerprint from v12 on. It allocates no string, since there is a key for every
  * chunk.
  */
-class ChunkIdReader {
+class ChunkKeyReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
   #offset: number;
@@ -259,7 +273,7 @@ class ChunkIdReader {
     return isNegative ? -value : value;
   }
 
-  /** -1 at the end of a number. */
+  /** Reads one hex digit. Returns -1 at the end of a number. */
   #digit(): number {
     if (this.#offset >= this.#end) {
       this.separator = 0;
@@ -275,7 +289,7 @@ class ChunkIdReader {
 }
 
 /** Detects a repeated byte sequence. Entries are sorted, so most start like the previous one. */
-class LastBytes {
+class RepeatDetector {
   #bytes = new Uint8Array(256);
   #size = -1;
 
@@ -297,20 +311,20 @@ class LastBytes {
 type Cells = Float64Array | Uint32Array;
 
 class RowTable {
-  readonly #width: number;
+  readonly #columnCount: number;
   #cells: Cells;
   #count = 0;
 
-  constructor(width: number, ArrayType: new (size: number) => Cells) {
-    this.#width = width;
+  constructor(columnCount: number, ArrayType: new (size: number) => Cells) {
+    this.#columnCount = columnCount;
     this.#cells = new ArrayType(1024);
   }
 
   /** Takes the cells as separate arguments, to avoid allocating an array for each row. */
   add(first: number, second: number, third = 0, fourth = 0, fifth = 0, sixth = 0): void {
-    const at = this.#width * this.#count++;
-    const width = this.#width;
-    if (at + width > this.#cells.length) {
+    const at = this.#columnCount * this.#count++;
+    const columnCount = this.#columnCount;
+    if (at + columnCount > this.#cells.length) {
       const larger = growArray(this.#cells);
       this.free();
       this.#cells = larger;
@@ -318,10 +332,10 @@ class RowTable {
     const cells = this.#cells;
     cells[at] = first;
     cells[at + 1] = second;
-    if (width > 2) cells[at + 2] = third;
-    if (width > 3) cells[at + 3] = fourth;
-    if (width > 4) cells[at + 4] = fifth;
-    if (width > 5) cells[at + 5] = sixth;
+    if (columnCount > 2) cells[at + 2] = third;
+    if (columnCount > 3) cells[at + 3] = fourth;
+    if (columnCount > 4) cells[at + 4] = fifth;
+    if (columnCount > 5) cells[at + 5] = sixth;
   }
 
   /** Releases the memory. The table cannot be read afterwards. */
@@ -330,7 +344,7 @@ class RowTable {
   }
 
   cell(row: number, column: number): number {
-    return this.#cells[this.#width * row + column]!;
+    return this.#cells[this.#columnCount * row + column]!;
   }
 
   /** Returns a lookup from a first-column value below `count` to its rows, in insertion order. */
@@ -349,14 +363,14 @@ class RowTable {
 // strings. An id is a hash, so its first twenty characters are enough to identify it.
 
 /** The words of a key: one for the tenant, and five with four id characters each. */
-const WORDS = 6;
+const KEY_WORDS = 6;
 
-class SeriesNumbers {
+class SeriesInterner {
   #count = 0;
-  #keys = new Uint32Array(WORDS * 512);
+  #keys = new Uint32Array(KEY_WORDS * 512);
   /** Open addressing: the number of a series plus one, 0 for a free slot. */
   #slots = new Uint32Array(1024);
-  readonly #key = new Uint32Array(WORDS);
+  readonly #key = new Uint32Array(KEY_WORDS);
 
   get count(): number {
     return this.#count;
@@ -368,7 +382,7 @@ class SeriesNumbers {
   intern(tenant: number, bytes: Uint8Array, at: number): number {
     const key = this.#key;
     key[0] = tenant;
-    for (let word = 1; word < WORDS; word++, at += 4) {
+    for (let word = 1; word < KEY_WORDS; word++, at += 4) {
       key[word] =
         (bytes[at]! << 21) | (bytes[at + 1]! << 14) | (bytes[at + 2]! << 7) | bytes[at + 3]!;
     }
@@ -376,15 +390,15 @@ class SeriesNumbers {
     const stored = this.#slots[slot]!;
     if (stored > 0) return stored - 1;
     const number = this.#count++;
-    if (WORDS * this.#count > this.#keys.length) this.#keys = growArray(this.#keys);
-    this.#keys.set(key, WORDS * number);
+    if (KEY_WORDS * this.#count > this.#keys.length) this.#keys = growArray(this.#keys);
+    this.#keys.set(key, KEY_WORDS * number);
     this.#slots[slot] = number + 1;
     if (2 * this.#count > this.#slots.length) this.#rehash();
     return number;
   }
 
   getTenant(number: number): number {
-    return this.#keys[WORDS * number]!;
+    return this.#keys[KEY_WORDS * number]!;
   }
 
   /** Returns the slot that holds the key starting at `from`, or the free slot for it. */
@@ -401,8 +415,8 @@ class SeriesNumbers {
   }
 
   #hasKey(number: number, key: Uint32Array, from: number): boolean {
-    for (let word = 0; word < WORDS; word++) {
-      if (this.#keys[WORDS * number + word] !== key[from + word]) return false;
+    for (let word = 0; word < KEY_WORDS; word++) {
+      if (this.#keys[KEY_WORDS * number + word] !== key[from + word]) return false;
     }
     return true;
   }
@@ -410,7 +424,7 @@ class SeriesNumbers {
   #rehash(): void {
     this.#slots = new Uint32Array(2 * this.#slots.length);
     for (let number = 0; number < this.#count; number++) {
-      this.#slots[this.#findSlot(this.#keys, WORDS * number)] = number + 1;
+      this.#slots[this.#findSlot(this.#keys, KEY_WORDS * number)] = number + 1;
     }
   }
 }

@@ -19,7 +19,8 @@ export interface PageVisitor {
   readonly pageSize: number;
   /** The number of pages in use. Anything after them is ignored. */
   readonly pages: number;
-  wants(page: Uint8Array, number: number): boolean;
+  /** Decides from the first physical page whether `visit` should receive this page. */
+  shouldVisit(page: Uint8Array, number: number): boolean;
   /** Receives a page with its overflow pages. The bytes are valid only during the call. */
   visit(page: Uint8Array, number: number): void;
 }
@@ -30,27 +31,28 @@ interface PartialPage {
   filled: number;
 }
 
+/** Passes each selected page to the visitor. Throws Corrupt if the file is truncated. */
 export async function scanPages(source: ByteSource, visitor: PageVisitor): Promise<void> {
   const { pageSize, pages } = visitor;
   const assembler = new OverflowAssembler(visitor);
-  const rest = new Uint8Array(pageSize);
+  const carryOver = new Uint8Array(pageSize);
   let buffered = 0;
   let number = 0;
   for await (const buffer of source()) {
     let at = 0;
     if (buffered > 0) {
       at = Math.min(buffer.length, pageSize - buffered);
-      rest.set(buffer.subarray(0, at), buffered);
+      carryOver.set(buffer.subarray(0, at), buffered);
       buffered += at;
       if (buffered < pageSize) continue;
-      assembler.add(rest, number++);
+      assembler.add(carryOver, number++);
       buffered = 0;
     }
     for (; number < pages && at + pageSize <= buffer.length; at += pageSize) {
       assembler.add(buffer.subarray(at, at + pageSize), number++);
     }
     if (number >= pages) break;
-    rest.set(buffer.subarray(at));
+    carryOver.set(buffer.subarray(at));
     buffered = buffer.length - at;
   }
   if (number < pages) {
@@ -71,15 +73,15 @@ export function readPageHeader(page: Uint8Array): PageHeader {
 /** Assembles pages that span several physical pages. */
 class OverflowAssembler {
   readonly #visitor: PageVisitor;
-  #open: PartialPage[] = [];
+  #partialPages: PartialPage[] = [];
 
   constructor(visitor: PageVisitor) {
     this.#visitor = visitor;
   }
 
   add(page: Uint8Array, number: number): void {
-    if (this.#open.length > 0) this.#appendOverflow(page);
-    if (!this.#visitor.wants(page, number)) return;
+    if (this.#partialPages.length > 0) this.#appendOverflow(page);
+    if (!this.#visitor.shouldVisit(page, number)) return;
     const { pageSize, pages } = this.#visitor;
     const { overflow } = readPageHeader(page);
     if (overflow === 0) {
@@ -91,15 +93,16 @@ class OverflowAssembler {
     if (number + overflow >= pages) return;
     const bytes = new Uint8Array((overflow + 1) * pageSize);
     bytes.set(page);
-    this.#open.push({ number, bytes, filled: pageSize });
+    this.#partialPages.push({ number, bytes, filled: pageSize });
   }
 
   #appendOverflow(page: Uint8Array): void {
-    for (const run of this.#open) {
-      run.bytes.set(page, run.filled);
-      run.filled += page.length;
-      if (run.filled === run.bytes.length) this.#visitor.visit(run.bytes, run.number);
+    for (const partial of this.#partialPages) {
+      partial.bytes.set(page, partial.filled);
+      partial.filled += page.length;
+      if (partial.filled === partial.bytes.length)
+        this.#visitor.visit(partial.bytes, partial.number);
     }
-    this.#open = this.#open.filter(({ bytes, filled }) => filled < bytes.length);
+    this.#partialPages = this.#partialPages.filter(({ bytes, filled }) => filled < bytes.length);
   }
 }

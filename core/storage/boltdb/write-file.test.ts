@@ -1,3 +1,7 @@
+/**
+ * Tests that written BoltDB files can be read back, by our reader and by the `bbolt` tool, and that
+ * damaged files are detected.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -92,7 +96,7 @@ test("arbitrary keys and values round-trip through a bolt file", async () => {
   await fc.assert(property, { seed: 16, numRuns: 60 });
 });
 
-test("bbolt finds nothing wrong with what writeBoltFile() wrote", {
+test("the output of writeBoltFile() passes bbolt's consistency check", {
   skip: WITHOUT_BBOLT,
 }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "lokits-bolt-"));

@@ -48,20 +48,20 @@ interface PagePlan {
 }
 
 export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): Promise<void> {
-  let next = FIRST_PAGE;
+  let nextPage = FIRST_PAGE;
   const planned = buckets
     .toSorted((a, b) => compareText(a.name, b.name))
     .map(({ name, entries }) => {
-      const levels = planLevels(entries, next);
+      const levels = planLevels(entries, nextPage);
       const root = levels.at(-1)![0]!;
-      next = root.number + countPages(root);
+      nextPage = root.number + countPages(root);
       return { name, entries, levels, root: root.number };
     });
-  const rootPage = encodeRootPage(planned, next);
-  const pages = next + rootPage.length / PAGE_SIZE;
+  const rootPage = encodeRootPage(planned, nextPage);
+  const pages = nextPage + rootPage.length / PAGE_SIZE;
   const out = new ByteWriter(FLUSH_BYTES + 2 * PAGE_SIZE);
-  out.raw(encodeMetaPage(0, { pageSize: PAGE_SIZE, root: next, pages }));
-  out.raw(encodeMetaPage(1, { pageSize: PAGE_SIZE, root: next, pages }));
+  out.raw(encodeMetaPage(0, { pageSize: PAGE_SIZE, root: nextPage, pages }));
+  out.raw(encodeMetaPage(1, { pageSize: PAGE_SIZE, root: nextPage, pages }));
   writePageHeader(out, { number: 2, kind: FREE_LIST, count: 0, overflow: 0 });
   padToPage(out);
   for (const { entries, levels } of planned) {
@@ -92,10 +92,10 @@ function planLevels(entries: EntryList, firstNumber: number): readonly (readonly
     allocate({ kind: LEAF, first, end, size, firstEntry: first }),
   );
   const levels = [leaves];
-  for (let below = leaves; below.length > 1; below = levels.at(-1)!) {
-    const childSize = (at: number) => ELEMENT_BYTES + entries.keySize(below[at]!.firstEntry);
-    const branches = splitIntoPages(below.length, childSize, 2).map(({ first, end, size }) =>
-      allocate({ kind: BRANCH, first, end, size, firstEntry: below[first]!.firstEntry }),
+  for (let childLevel = leaves; childLevel.length > 1; childLevel = levels.at(-1)!) {
+    const childSize = (at: number) => ELEMENT_BYTES + entries.keySize(childLevel[at]!.firstEntry);
+    const branches = splitIntoPages(childLevel.length, childSize, 2).map(({ first, end, size }) =>
+      allocate({ kind: BRANCH, first, end, size, firstEntry: childLevel[first]!.firstEntry }),
     );
     levels.push(branches);
   }
@@ -103,8 +103,8 @@ function planLevels(entries: EntryList, firstNumber: number): readonly (readonly
 }
 
 /**
- * Fills pages in order. Each, including the last, gets at least `minElements`, even if it
- * overflows.
+ * Distributes elements over pages in order. Every page gets at least `minElements` elements, even
+ * if that makes it overflow.
  */
 function splitIntoPages(
   count: number,
@@ -151,9 +151,9 @@ function writeBranch(
   out: ByteWriter,
   plan: PagePlan,
   entries: EntryList,
-  below: readonly PagePlan[],
+  childLevel: readonly PagePlan[],
 ): void {
-  const children = below.slice(plan.first, plan.end);
+  const children = childLevel.slice(plan.first, plan.end);
   const { number } = plan;
   const overflow = countPages(plan) - 1;
   writePageHeader(out, { number, kind: BRANCH, count: children.length, overflow });

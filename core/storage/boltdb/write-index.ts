@@ -36,19 +36,19 @@ export async function writeBoltIndex(
   sink: Sink,
 ): Promise<void> {
   const { period, fromMs, throughMs } = table;
-  const reach = periodRange(schema, schema.indexOf(period));
+  const periodBounds = periodRange(schema, schema.indexOf(period));
   const entries = new IndexEntries({
     schema: period.schema,
     rowShards: period.rowShards ?? ROW_SHARDS,
-    fromMs: Math.max(fromMs, reach.fromMs),
+    fromMs: Math.max(fromMs, periodBounds.fromMs),
     throughMs,
-    periodEndMs: reach.endMs - 1,
-    formatChunkKey: (owner: string, fingerprint: bigint, chunk: ChunkRef) =>
-      chunkKey(periodAt(schema, chunk.fromMs)!.schema, owner, fingerprint, chunk),
+    periodEndMs: periodBounds.endMs - 1,
+    formatChunkKey: (seriesTenant: string, fingerprint: bigint, chunk: ChunkRef) =>
+      chunkKey(periodAt(schema, chunk.fromMs)!.schema, seriesTenant, fingerprint, chunk),
   });
   for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
-    const owner = tenant ?? labelValue(labels, TENANT_LABEL);
-    entries.add({ tenant: owner, labels: withoutTenant(labels), fingerprint }, chunks);
+    const seriesTenant = tenant ?? labelValue(labels, TENANT_LABEL);
+    entries.add({ tenant: seriesTenant, labels: withoutTenant(labels), fingerprint }, chunks);
   }
   entries.list.sort();
   await writeBoltFile([{ name: "index", entries: entries.list }], sink);
@@ -84,8 +84,8 @@ const SERIES = 7;
 const LABEL = 8;
 const NAMES = 9;
 
-const EMPTY_VALUE = () => {};
-const DASH = (out: ByteWriter) => out.text("-");
+const writeEmptyValue = () => {};
+const writeDashValue = (out: ByteWriter) => out.text("-");
 
 export class IndexEntries {
   readonly list = new EntryList();
@@ -110,7 +110,11 @@ export class IndexEntries {
         days.add(day);
         const offset = Math.min(DAY_MS, endMs - day * DAY_MS);
         const rangeKey = `${offset.toString(16).padStart(8, "0")}\0\0${key}\0${CHUNK}\0`;
-        this.#add(`${tenant}:d${day}:${id}`, rangeKey, schema === "v9" ? EMPTY_VALUE : DASH);
+        this.#add(
+          `${tenant}:d${day}:${id}`,
+          rangeKey,
+          schema === "v9" ? writeEmptyValue : writeDashValue,
+        );
       }
     }
     for (const day of days) this.#addLabels(`${tenant}:d${day}:${METRIC}`, id, labels);
@@ -122,7 +126,7 @@ export class IndexEntries {
   #addLabels(day: string, id: string, labels: Labels): void {
     const { schema, rowShards } = this.#options;
     const row = schema === "v9" ? day : `${computeRowShard(id, rowShards)}:${day}`;
-    this.#add(row, `${id}\0\0\0${SERIES}\0`, DASH);
+    this.#add(row, `${id}\0\0\0${SERIES}\0`, writeDashValue);
     for (const [name, value] of labels) {
       if (name === METRIC_NAME) continue;
       const rangeKey = `${this.#hashValue(value)}\0${id}\0\0${LABEL}\0`;
@@ -137,7 +141,7 @@ export class IndexEntries {
   }
 
   #add(row: string, range: string, value: (out: ByteWriter) => void): void {
-    this.list.addTo(row, (out) => out.text(range), value);
+    this.list.addToRow(row, (out) => out.text(range), value);
   }
 }
 
@@ -147,12 +151,12 @@ export class IndexEntries {
 /** The metric name that all streams have in this index. */
 const METRIC = "logs";
 
-/** Base64 without padding: 43 characters. */
+/** Returns the SHA-256 hash as unpadded base64 (43 characters). */
 function hashText(text: string): string {
   return toBase64(sha256(utf8(text))).slice(0, -1);
 }
 
-/** The hash of `logs{app="web", pod="web-1"}`. */
+/** Computes the series ID: the hash of the labels formatted as `logs{app="web", pod="web-1"}`. */
 export function computeSeriesId(labels: Labels): string {
   const pairs = labels
     .filter(([name]) => name !== METRIC_NAME)

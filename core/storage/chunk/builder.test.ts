@@ -17,7 +17,7 @@ const OPTIONS: ChunkOptions = {
   codecs: portableCodecs,
 };
 
-test("append() cuts a block when the head has its size", async () => {
+test("append() cuts a block when the head reaches the block size", async () => {
   const builder = createBuilder([
     [1n, "12345"],
     [2n, "1234"],
@@ -46,21 +46,22 @@ test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row"
   const next = (size: number): TestRow => [2n, "y".repeat(size)];
   testCase({ format: 3, targetSize: 100, blockSize: 100 }, half, next(49), true);
   testCase({ format: 3, targetSize: 100, blockSize: 100 }, half, next(50), false);
-  // Cut, the row is stored with two more bytes: its time and its length.
+  // In a cut block, the row takes two more bytes, for its timestamp and its length.
   testCase({ format: 3, targetSize: 100, blockSize: 50 }, half, next(47), true);
   testCase({ format: 3, targetSize: 100, blockSize: 50 }, half, next(48), false);
-  // Symbols of format 4 count twice over: those there, and names and values of the row.
+  // Format 4 counts the existing symbols and also the new row's metadata, even if they are the same
+  // strings.
   const tagged: TestRow[] = [[1n, "x".repeat(50), [["kö", "v"]]]];
   testCase({ targetSize: 100, blockSize: 100 }, tagged, [2n, "y".repeat(33), [["kö", "v"]]], true);
   testCase({ targetSize: 100, blockSize: 100 }, tagged, [2n, "y".repeat(34), [["kö", "v"]]], false);
-  // Without a target, ten blocks.
+  // Without a target size, a chunk is full at ten blocks.
   const blocks = (count: number) =>
     Array.from({ length: count }, (_, index): TestRow => [BigInt(index), "x".repeat(10)]);
   testCase({}, blocks(9), next(1), true);
   testCase({}, blocks(10), next(1), false);
 });
 
-test("sizes follow rows, pairs and symbols", async () => {
+test("the reported sizes include lines, metadata pairs and symbols", async () => {
   const builder = createBuilder(
     [
       [1n, "hello"],
@@ -76,7 +77,7 @@ test("sizes follow rows, pairs and symbols", async () => {
   assert.equal(builder.compressedSize, chunk.length);
 });
 
-test("close() puts blocks that overlap in time in order, and only those", async () => {
+test("close() reorders only the blocks that overlap in time", async () => {
   const late: TestRow[] = [
     [10n, "1234567890"],
     [20n, "1234567890"],
@@ -169,14 +170,14 @@ test("rows round-trip in any order, encoding and size", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, testCase) => {
       const builder = createBuilder(rows, testCase);
-      const held = await readHandles(builder);
+      const inMemoryRows = await readHandles(builder);
       const chunk = await builder.close();
       const blocks = await readRows(chunk);
       const stored = blocks.flat();
       assert.ok(stored.every(([time], at) => at === 0 || stored[at - 1]![0] <= time));
       // Only duplicates may be dropped.
       assert.deepEqual(new Set(stored.map(formatRow)), new Set(rows.map(formatRow)));
-      assert.deepEqual(new Set(held.map(formatRow)), new Set(rows.map(formatRow)));
+      assert.deepEqual(new Set(inMemoryRows.map(formatRow)), new Set(rows.map(formatRow)));
       assert.deepEqual((await readHandles(builder)).map(formatRow), stored.map(formatRow));
       assert.equal(builder.rows, stored.length);
     }),
@@ -184,7 +185,7 @@ test("rows round-trip in any order, encoding and size", async () => {
   );
 });
 
-test("a checkpoint restores blocks, head, symbols and what comes after", async () => {
+test("a chunk restored from a checkpoint has the same contents and accepts further rows", async () => {
   const rows: TestRow[] = [
     [1n, "1234567890", [["a", "b"]]],
     [3n, "late", [["c", "a"]]],
@@ -195,13 +196,13 @@ test("a checkpoint restores blocks, head, symbols and what comes after", async (
     const restored = ChunkBuilder.fromCheckpoint(builder.toCheckpoint(), OPTIONS);
     assert.deepEqual(restored.toCheckpoint(), builder.toCheckpoint());
     assert.equal(restored.uncompressedSize, builder.uncompressedSize);
-    const more = rowsToBlock([
+    const laterRows = rowsToBlock([
       [2n, "early"],
       [4n, "new", [["a", "d"]]],
     ]);
     for (const candidate of [builder, restored]) {
-      assert.equal(candidate.append(more, 0), "duplicate");
-      assert.equal(candidate.append(more, 1), "appended");
+      assert.equal(candidate.append(laterRows, 0), "duplicate");
+      assert.equal(candidate.append(laterRows, 1), "appended");
     }
     assert.deepEqual(await restored.close(), await builder.close());
   }
@@ -245,7 +246,7 @@ test("an asynchronous codec produces the same chunk", async () => {
   }
 });
 
-test("a codec that fails once loses nothing", async () => {
+test("close() can be retried after a codec failure without losing rows", async () => {
   let failures = 1;
   const flaky: Codecs = {
     ...portableCodecs,

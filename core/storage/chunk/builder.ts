@@ -1,6 +1,7 @@
 /**
- * Builds a chunk in memory: an open head block and the compressed blocks cut from it. Appending is
- * synchronous; with an asynchronous codec, a cut block keeps its text until compression ends.
+ * Builds a chunk in memory. Rows are appended to an open block, the head. A full head is "cut": it
+ * becomes an immutable, compressed block. Appending is synchronous; with an asynchronous codec, a
+ * cut block keeps its uncompressed bytes until compression ends.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -19,9 +20,12 @@ import { SmallHead } from "./small-head.ts";
 import { SymbolTable } from "./symbols.ts";
 
 export interface ChunkOptions extends BlockFormat {
-  /** Size at which the head is cut, as `HeadBlock.size` counts; infinite where the caller cuts. */
+  /**
+   * The head is cut when `HeadBlock.size` reaches this value. Use Infinity to cut only by calling
+   * `cut`.
+   */
   readonly blockSize: number;
-  /** Compressed size at which the chunk is full; 0 for ten blocks. */
+  /** The compressed size at which the chunk is full. If 0, the chunk is full at ten blocks. */
   readonly targetSize: number;
 }
 
@@ -49,16 +53,19 @@ export class ChunkBuilder {
     this.#options = options;
   }
 
-  /** Restores what `toCheckpoint` gave. The chunk goes on in the format and encoding that it has. */
+  /**
+   * Restores a builder from the result of `toCheckpoint`. The chunk keeps its original format and
+   * encoding.
+   */
   static fromCheckpoint(
     saved: ChunkCheckpoint,
     options: Omit<ChunkOptions, "format">,
   ): ChunkBuilder {
-    const { form, symbols, blocks, open } = readCheckpoint(saved, options.codecs);
-    const builder = new ChunkBuilder({ ...options, ...form });
+    const { blockFormat, symbols, blocks, headRows } = readCheckpoint(saved, options.codecs);
+    const builder = new ChunkBuilder({ ...options, ...blockFormat });
     builder.#symbols = new SymbolTable(symbols);
     for (const block of blocks) builder.#blocks.add(block);
-    for (let row = 0; row < (open?.rows ?? 0); row++) builder.#append(open!, row);
+    for (let row = 0; row < (headRows?.rows ?? 0); row++) builder.#append(headRows!, row);
     builder.#updateIsFull();
     return builder;
   }
@@ -101,7 +108,7 @@ export class ChunkBuilder {
     return this.#head.memoryBytes + this.#blocks.compressedSize + 2 * this.#symbols.size;
   }
 
-  /** First and last time, both inclusive. Only of a chunk with rows. */
+  /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
   bounds(): { minTime: bigint; maxTime: bigint } {
     return computeTimeBounds(this.#blocks.list, this.#head.rows > 0 ? this.#head : undefined);
   }
@@ -132,19 +139,19 @@ export class ChunkBuilder {
   }
 
   #append(rows: Block, row: number): "appended" | "duplicate" {
-    const before = this.#head;
+    const previousHead = this.#head;
     // Fast path: a head block never reverts to a small head.
-    if (before instanceof HeadBlock) return before.append(rows, row);
+    if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
     const { format } = this.#options;
-    const next = SmallHead.tryAppend(before, rows, row, { format, symbols: this.#symbols });
+    const next = SmallHead.tryAppend(previousHead, rows, row, { format, symbols: this.#symbols });
     if (next !== undefined) {
       this.#head = next;
       return "appended";
     }
-    const kind = { format, symbols: this.#ensureSymbols() };
-    const head = before.toHeadBlock(kind);
+    const headFormat = { format, symbols: this.#ensureSymbols() };
+    const head = previousHead.toHeadBlock(headFormat);
     const appended = head.append(rows, row);
-    this.#head = SmallHead.fromHead(head, kind, rows.rows - row - 1);
+    this.#head = SmallHead.fromHead(head, headFormat, rows.rows - row - 1);
     return appended;
   }
 
@@ -163,14 +170,17 @@ export class ChunkBuilder {
     if (!isSmall || rows.times[row] !== maxTime) this.cut();
   }
 
-  /** Makes a block of the head, if there is anything in it. */
+  /**
+   * Turns the head into a compressed block and starts a new head. Does nothing if the head is
+   * empty.
+   */
   cut(): void {
     this.#isFull = false;
     const head = this.#head;
     if (head.rows === 0) return;
     const block = this.#blocks.cut(head, this.#options);
-    const room = head instanceof HeadBlock ? head.successorCapacity : undefined;
-    this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), room);
+    const capacity = head instanceof HeadBlock ? head.successorCapacity : undefined;
+    this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), capacity);
     block.compress();
   }
 
@@ -190,13 +200,13 @@ export class ChunkBuilder {
     return this.#blocks.settle();
   }
 
-  /** The blocks in the order they were cut, and the head, for queries while the chunk is in memory. */
-  handles(loan?: ReadLease): BlockHandle[] {
-    const handles = this.cutHandles(loan);
+  /** Returns handles through which a query reads the cut blocks, in order, and then the head. */
+  handles(lease?: ReadLease): BlockHandle[] {
+    const handles = this.cutHandles(lease);
     const head = this.#head;
     if (head.rows > 0) {
-      // The head as it is now: rows that come later may lie outside of these bounds.
-      const block = head instanceof SmallHead ? undefined : head.block(loan);
+      // Snapshot the head now, because later rows may fall outside these time bounds.
+      const block = head instanceof SmallHead ? undefined : head.block(lease);
       const { minTime, maxTime, rows, size: bytes } = head;
       const read = () => block ?? head.block();
       handles.push({ minTime, maxTime, rows, bytes, read, content: read });
@@ -205,8 +215,8 @@ export class ChunkBuilder {
   }
 
   /** Like `handles`, without the head. */
-  cutHandles(loan?: ReadLease): BlockHandle[] {
-    return this.#blocks.list.map((block) => block.handle(this.#symbols.list, loan));
+  cutHandles(lease?: ReadLease): BlockHandle[] {
+    return this.#blocks.list.map((block) => block.handle(this.#symbols.list, lease));
   }
 
   /**
@@ -255,7 +265,7 @@ export class ChunkBuilder {
         for (const { text } of [...blocks, block]) release(text);
     }
     rebuilt.cut();
-    // Readers and checkpoints see the old blocks until the new ones are packed.
+    // Readers and checkpoints see the old blocks until the new ones are compressed.
     await rebuilt.settle();
     this.#symbols = rebuilt.#symbols;
     this.#head = rebuilt.#head;
@@ -263,12 +273,12 @@ export class ChunkBuilder {
   }
 
   #write(): Uint8Array | Promise<Uint8Array> {
-    const closed = (chunk: Uint8Array) => {
+    const recordSize = (chunk: Uint8Array) => {
       this.#closedSize = chunk.length;
       return chunk;
     };
     const chunk = this.#blocks.write(this.#symbols, this.#options);
-    return chunk instanceof Promise ? chunk.then(closed) : closed(chunk);
+    return chunk instanceof Promise ? chunk.then(recordSize) : recordSize(chunk);
   }
 
   /** Blocks cut by the caller may share a boundary timestamp. */
@@ -277,7 +287,7 @@ export class ChunkBuilder {
   }
 }
 
-/** One chunk of whole blocks, each of which stays a block unless their times overlap. */
+/** Encodes blocks as one chunk. Block boundaries are preserved unless blocks overlap in time. */
 export function encodeChunk(
   blocks: readonly Block[],
   options: BlockFormat,

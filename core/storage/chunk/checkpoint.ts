@@ -18,33 +18,44 @@ import {
 } from "./layout.ts";
 import type { SmallHead } from "./small-head.ts";
 
-/** A chunk as a checkpoint holds it. */
+/** An in-memory chunk, serialized for a checkpoint. */
 export interface ChunkCheckpoint {
-  /** The chunk of the cut blocks, its symbols not compressed. */
+  /** The cut blocks, encoded as a chunk with an uncompressed symbol table. */
   readonly data: Uint8Array;
   readonly head: Uint8Array;
 }
 
-/** The chunk's cut blocks, in the format and encoding that it has, and the rows of its head. */
+/**
+ * Decodes a checkpointed chunk into its format, symbols, cut blocks and the rows of its head block.
+ */
 export function readCheckpoint(
   { data, head }: ChunkCheckpoint,
   codecs: Codecs,
-): { form: BlockFormat; symbols: readonly string[]; blocks: CutBlock[]; open: Block | undefined } {
+): {
+  blockFormat: BlockFormat;
+  symbols: readonly string[];
+  blocks: CutBlock[];
+  headRows: Block | undefined;
+} {
   const table = readTable(data);
-  const form: BlockFormat = { format: table.format >= 4 ? 4 : 3, encoding: table.encoding, codecs };
+  const blockFormat: BlockFormat = {
+    format: table.format >= 4 ? 4 : 3,
+    encoding: table.encoding,
+    codecs,
+  };
   const symbols = readSymbols(data, table, codecs, { plain: true });
   assert(!(symbols instanceof Promise), "symbols of a checkpoint are not compressed");
   const blocks = table.blocks.map(
-    (meta) => new CutBlock(meta, blockBytes(data, table, meta).slice(), form),
+    (meta) => new CutBlock(meta, blockBytes(data, table, meta).slice(), blockFormat),
   );
-  return { form, symbols, blocks, open: decodeHead(head, symbols) };
+  return { blockFormat, symbols, blocks, headRows: decodeHead(head, symbols) };
 }
 
 export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): Uint8Array {
   const out = new ByteWriter(head.size + 16 * head.rows + 16);
   out.u8(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED);
   out.uvarint(head.rows);
-  // Without metadata a row is the same bytes here as in a block.
+  // Format 3 has no metadata, so rows are encoded exactly as in a block.
   if (format < 4) out.raw(head.payload());
   else writeRows(out, head.block());
   return out.take();
@@ -58,7 +69,7 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
   if (format === 0 || format > HEAD_WITH_METADATA) throw new Corrupt(`head format is ${format}`);
   const rowsMax = cursor.uvarint();
   if (format <= HEAD_ORDERED_LAST) {
-    cursor.uvarint(); // Size and bounds follow from the rows.
+    cursor.uvarint(); // Skip the size and time bounds, which can be recomputed.
     cursor.varint64();
     cursor.varint64();
   }

@@ -1,4 +1,6 @@
-/** Blocks handed to a query must stay valid when their chunk changes. */
+/**
+ * Tests that blocks handed to a query stay valid when their chunk is later compressed or reordered.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -9,14 +11,14 @@ import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { ChunkBuilder } from "./builder.ts";
 
 /** gzip compresses asynchronously. */
-const FORM = { format: 4, encoding: ENCODINGS.gzip, codecs: portableCodecs } as const;
+const BLOCK_FORMAT = { format: 4, encoding: ENCODINGS.gzip, codecs: portableCodecs } as const;
 
 function add(builder: ChunkBuilder, time: bigint, line: string, user: string): void {
   builder.append(blockOf([{ time, line, metadata: [["user", user]] }]), 0);
 }
 
 test("a block keeps its metadata when a flush puts the chunk in order", async () => {
-  const builder = new ChunkBuilder({ ...FORM, blockSize: 1, targetSize: 0 });
+  const builder = new ChunkBuilder({ ...BLOCK_FORMAT, blockSize: 1, targetSize: 0 });
   add(builder, 2n, "first", "ann");
   add(builder, 1n, "late", "bob");
   const [handle] = builder.handles();
@@ -25,10 +27,10 @@ test("a block keeps its metadata when a flush puts the chunk in order", async ()
   assert.equal(symbols[pairs[1]!], "ann");
 });
 
-test("text that was read before it was compressed is not released", async () => {
+test("a buffer that a reader obtained before compression is not returned to the pool", async () => {
   const line = "x".repeat(100_000);
   for (const isCut of [false, true]) {
-    const builder = new ChunkBuilder({ ...FORM, blockSize: 1 << 20, targetSize: 0 });
+    const builder = new ChunkBuilder({ ...BLOCK_FORMAT, blockSize: 1 << 20, targetSize: 0 });
     add(builder, 1n, line, "ann");
     if (isCut) builder.cut();
     const { text, starts, ends } = await builder.handles()[0]!.read();

@@ -1,6 +1,7 @@
 /**
- * An immutable in-memory block. It holds its raw payload until compression, which may be
- * asynchronous, completes.
+ * The finished ("cut") blocks of an in-memory chunk. A `CutBlock` is immutable and holds its raw
+ * payload until compression, which may be asynchronous, completes. `CutBlocks` is a chunk's list of
+ * them.
  */
 import { isPooled, returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import type { Block } from "../../model/block.ts";
@@ -29,7 +30,7 @@ interface PendingCompression {
   /** The head that owns the payload's buffer. Cleared once a reader has the buffer. */
   head: HeadBlock | undefined;
   /** Called with the compressed size. */
-  readonly done: (size: number) => void;
+  readonly onCompressed: (size: number) => void;
   inFlight?: Promise<void> | undefined;
 }
 
@@ -38,19 +39,27 @@ export class CutBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly uncompressedSize: number;
-  readonly #form: BlockFormat;
+  readonly #blockFormat: BlockFormat;
   #bytes: Uint8Array;
   #pending: PendingCompression | undefined;
-  /** A reader without a lease may keep the compressed bytes indefinitely. */
+  /**
+   * Who controls the buffer. "own": this block may return it to the pool. "given away": a reader
+   * without a lease may use it indefinitely. "returned": the block has been released.
+   */
   #ownership: "own" | "given away" | "returned" = "own";
 
   /** The bytes are already compressed unless `pending` is given. */
-  constructor(bounds: Bounds, bytes: Uint8Array, form: BlockFormat, pending?: PendingCompression) {
+  constructor(
+    bounds: Bounds,
+    bytes: Uint8Array,
+    blockFormat: BlockFormat,
+    pending?: PendingCompression,
+  ) {
     this.rows = bounds.rows;
     this.minTime = bounds.minTime;
     this.maxTime = bounds.maxTime;
     this.uncompressedSize = bounds.uncompressedSize;
-    this.#form = form;
+    this.#blockFormat = blockFormat;
     this.#bytes = bytes;
     this.#pending = pending;
   }
@@ -67,10 +76,10 @@ export class CutBlock {
       // An uncompressed view would keep the head's whole buffer alive.
       this.#bytes = packed.buffer === this.#bytes.buffer ? packed.slice() : packed;
       this.#pending = undefined;
-      pending.done(this.#bytes.length);
+      pending.onCompressed(this.#bytes.length);
       pending.head?.release();
     };
-    const packed = this.#form.codecs.compress(this.#form.encoding, this.#bytes);
+    const packed = this.#blockFormat.codecs.compress(this.#blockFormat.encoding, this.#bytes);
     if (!(packed instanceof Promise)) return void done(packed);
     pending.inFlight = packed.then(done).finally(() => {
       pending.inFlight = undefined;
@@ -91,10 +100,10 @@ export class CutBlock {
    * Returns a handle that is valid during the lease, or indefinitely without one. `symbols` must be
    * those the block was written with, because reordering a chunk renumbers them.
    */
-  handle(symbols: readonly string[], loan?: ReadLease): BlockHandle {
+  handle(symbols: readonly string[], lease?: ReadLease): BlockHandle {
     assert(this.#ownership !== "returned", "a block was already released");
     // Bytes that are still being compressed cannot be leased.
-    if (!this.isCompressed || !loan?.add(this.#bytes)) this.#ownership = "given away";
+    if (!this.isCompressed || !lease?.add(this.#bytes)) this.#ownership = "given away";
     const { minTime, maxTime, rows, uncompressedSize: bytes } = this;
     return {
       minTime,
@@ -108,21 +117,21 @@ export class CutBlock {
 
   read(symbols: readonly string[]): Block | Promise<Block> {
     const { packed, ...rest } = this.#content(symbols);
-    return decodeBlock(packed, this, { ...rest, codecs: this.#form.codecs });
+    return decodeBlock(packed, this, { ...rest, codecs: this.#blockFormat.codecs });
   }
 
   /**
    * Returns the buffer to the pool once the last lease ends. No handle may be requested afterwards.
    */
   release(): void {
-    // Until it is packed its bytes are the head's, which returns them itself.
+    // Until compression ends, the buffer belongs to the head block, which releases it.
     if (this.#ownership === "own" && this.isCompressed && isPooled(this.#bytes))
       returnBuffer(this.#bytes);
     this.#ownership = "returned";
   }
 
   #content(symbols: readonly string[]): CompressedRows {
-    const { format, encoding } = this.#form;
+    const { format, encoding } = this.#blockFormat;
     if (this.#pending !== undefined) this.#pending.head = undefined;
     return {
       packed: this.#bytes,
@@ -173,20 +182,20 @@ export class CutBlocks {
   }
 
   /** Turns a head into a block, which the caller must compress. */
-  cut(head: HeadBlock | SmallHead, form: BlockFormat): CutBlock {
+  cut(head: HeadBlock | SmallHead, blockFormat: BlockFormat): CutBlock {
     const payload = head.payload();
-    const countedSize = Math.ceil(this.#ratio * payload.length);
+    const estimatedSize = Math.ceil(this.#ratio * payload.length);
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
-    const opened = head instanceof HeadBlock ? head : undefined;
-    const block = new CutBlock({ rows, minTime, maxTime, uncompressedSize }, payload, form, {
-      head: opened,
-      done: (size) => {
-        this.compressedSize += size - countedSize;
+    const bufferOwner = head instanceof HeadBlock ? head : undefined;
+    const block = new CutBlock({ rows, minTime, maxTime, uncompressedSize }, payload, blockFormat, {
+      head: bufferOwner,
+      onCompressed: (size) => {
+        this.compressedSize += size - estimatedSize;
         this.#ratio = size / payload.length;
       },
     });
     this.list.push(block);
-    this.compressedSize += countedSize;
+    this.compressedSize += estimatedSize;
     return block;
   }
 
@@ -197,24 +206,24 @@ export class CutBlocks {
     }
   }
 
-  /** The bytes of the chunk as it is stored. */
-  write(table: SymbolTable, form: BlockFormat): Uint8Array | Promise<Uint8Array> {
-    const { format, encoding, codecs } = form;
-    const finish = this.#writer(table, form);
+  /** Encodes the blocks and symbols as a chunk for storage. */
+  write(table: SymbolTable, blockFormat: BlockFormat): Uint8Array | Promise<Uint8Array> {
+    const { format, encoding, codecs } = blockFormat;
+    const finish = this.#createEncoder(table, blockFormat);
     if (format < 4) return finish(new Uint8Array(0));
     const packed = codecs.compress(encoding, table.encode());
     return packed instanceof Promise ? packed.then(finish) : finish(packed);
   }
 
   /** Like `write`, but for a checkpoint, whose symbols are uncompressed. */
-  writeForCheckpoint(table: SymbolTable, form: BlockFormat): Uint8Array {
-    return this.#writer(table, form)(table.encode());
+  writeForCheckpoint(table: SymbolTable, blockFormat: BlockFormat): Uint8Array {
+    return this.#createEncoder(table, blockFormat)(table.encode());
   }
 
   /**
    * Snapshots the blocks and symbol count, since more may arrive while the symbols are compressed.
    */
-  #writer(
+  #createEncoder(
     table: SymbolTable,
     { format, encoding }: BlockFormat,
   ): (symbols: Uint8Array) => Uint8Array {

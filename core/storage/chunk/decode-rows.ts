@@ -7,23 +7,29 @@ import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { LINE_SIZE_END, ROW_SIZE_MIN } from "./layout.ts";
+import { LINE_SIZE_LIMIT, ROW_SIZE_MIN } from "./layout.ts";
 import { sortedByTime } from "./sort.ts";
 
-/** What follows the line: nothing, a count of pairs (heads), or a size and a count (blocks of format 4). */
+/**
+ * How metadata is encoded after each line. "none": there is none. "pairs": a count and the pairs
+ * (checkpointed heads). "sized-pairs": a byte size, a count and the pairs (format 4 blocks).
+ */
 export type RowTail = "none" | "pairs" | "sized-pairs";
 
 export interface RowsOptions {
-  /** No more rows than these are there; see FORMAT.md for why there may be fewer. */
+  /** An upper bound on the number of rows. FORMAT.md explains why a block may have fewer. */
   readonly rowsMax: number;
   readonly tail: RowTail;
   readonly symbols: readonly string[];
 }
 
-/** The rows that fill `text`, in time order. `text` becomes the block's. */
+/**
+ * Decodes the rows in `text` into a block sorted by time. The block refers to `text` without
+ * copying it.
+ */
 export function splitRows(text: Uint8Array, options: RowsOptions): Block {
   const { tail, symbols } = options;
-  // A count that the bytes cannot hold must not cost memory.
+  // Cap the count by the input size, so that a corrupt count cannot cause a huge allocation.
   const rowsMax = Math.min(options.rowsMax, Math.floor(text.length / ROW_SIZE_MIN));
   const times = new BigInt64Array(rowsMax);
   const columns = {
@@ -57,14 +63,15 @@ export function splitRows(text: Uint8Array, options: RowsOptions): Block {
 }
 
 interface Columns {
+  /** The timestamps, each as two 32-bit halves ("lanes"): low, then high. */
   readonly lanes: Uint32Array;
   readonly starts: Uint32Array;
   readonly ends: Uint32Array;
 }
 
 /**
- * Reads fast-path rows through the first with metadata. Returns the next row number, with the
- * cursor after the last line read.
+ * Reads consecutive rows that have the typical layout, stopping after the first row with metadata.
+ * Returns the next row number, and leaves the cursor after the last line read.
  */
 function readRowsFast(
   view: DataView,
@@ -74,12 +81,13 @@ function readRowsFast(
   tail: RowTail,
 ): number {
   const { lanes, starts, ends } = columns;
-  // With an offset that the JIT has seen as a double, it never optimizes reads of a DataView.
+  // `| 0` keeps offsets integers. The JIT stops optimizing DataView reads once it has seen a double
+  // offset.
   const size = view.byteLength | 0;
   const hasTail = tail !== "none";
   const isSized = tail === "sized-pairs";
   let row = from;
-  for (let at = cursor.at | 0; at + HEAD_SIZE <= size && row < starts.length; ) {
+  for (let at = cursor.at | 0; at + ROW_HEADER_SIZE <= size && row < starts.length; ) {
     const first = view.getInt32(at, true);
     const second = view.getInt32(at + 4, true);
     const third = view.getInt32(at + 8, true);
@@ -103,7 +111,7 @@ function readRowsFast(
   return row;
 }
 
-/** The lower seven bits of four bytes, side by side. */
+/** Concatenates the low seven bits of each of the word's four bytes. */
 function packVarintBits(word: number): number {
   const pairs = (word & 0x007f007f) | ((word & 0x7f007f00) >> 1);
   return (pairs & 0x3fff) | ((pairs & 0x3fff0000) >> 2);
@@ -113,7 +121,7 @@ function packVarintBits(word: number): number {
 function readRow(cursor: ByteCursor, { lanes, starts, ends }: Columns, row: number): void {
   cursor.varint64Into(lanes, row);
   const length = cursor.uvarint();
-  if (length > cursor.left || length >= LINE_SIZE_END) {
+  if (length > cursor.left || length >= LINE_SIZE_LIMIT) {
     throw new Corrupt(`line of ${length} bytes at ${cursor.at} of ${cursor.end}`);
   }
   starts[row] = cursor.at;
@@ -125,14 +133,17 @@ const SIGN = 1 << 31;
 
 function isAscending(lanes: Int32Array, rows: number): boolean {
   for (let at = 2; at < 2 * rows; at += 2) {
-    // The low lane has no sign: where it falls, the high one must rise.
+    // Subtract with borrow. Flipping the sign bit compares the low halves as unsigned numbers.
     const borrow = (lanes[at]! ^ SIGN) < (lanes[at - 2]! ^ SIGN) ? 1 : 0;
     if (lanes[at + 1]! - borrow < lanes[at - 1]!) return false;
   }
   return true;
 }
 
-/** Collects the metadata of rows. Takes no memory before the first pair: most blocks have none. */
+/**
+ * Collects the structured metadata of rows. It allocates lazily, because most blocks have no
+ * metadata.
+ */
 class MetadataCollector {
   readonly #rowsMax: number;
   #firsts: Uint32Array | undefined;
@@ -143,9 +154,9 @@ class MetadataCollector {
     this.#rowsMax = rowsMax;
   }
 
-  /** Reads what follows the line of `row`. */
+  /** Reads the metadata that follows the line of `row`. */
   read(cursor: ByteCursor, row: number, tail: RowTail): void {
-    // The size only serves readers that skip. Loki ignores it too.
+    // The byte size is only useful for skipping the metadata. Loki ignores it too.
     if (tail === "sized-pairs") cursor.uvarint();
     const count = cursor.uvarint();
     // A pair takes two bytes at least.
@@ -154,7 +165,7 @@ class MetadataCollector {
     if (this.#firsts !== undefined) this.#firsts[row + 1] = this.#count;
   }
 
-  /** Notes that the rows [first, end) have none. */
+  /** Records that the rows [first, end) have no metadata. */
   addEmptyRows(first: number, end: number): void {
     if (first < end) this.#firsts?.fill(this.#count, first + 1, end + 1);
   }
@@ -172,7 +183,7 @@ class MetadataCollector {
     this.#firsts ??= new Uint32Array(this.#rowsMax + 1);
     const size = 2 * (this.#count + count);
     if (size > this.#pairs.length) {
-      // Rows have about as many pairs as this one, and a pair takes two bytes at least.
+      // Estimate the capacity from this row's pair count, capped by the remaining input.
       const expected = Math.min(2 * (count + 1) * this.#rowsMax, cursor.left);
       this.#pairs = growArray(this.#pairs, Math.max(size, 2 * this.#pairs.length, expected));
     }
@@ -203,7 +214,7 @@ function readIndex(cursor: ByteCursor): number {
 // the length.
 
 /** Bytes of the three words. */
-const HEAD_SIZE = 12;
+const ROW_HEADER_SIZE = 12;
 /** The metadata of a row that has none: size 1, count 0. */
 export const EMPTY_TAIL = 0x0100;
 /** The varint continuation bits of four bytes. */

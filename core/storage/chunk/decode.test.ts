@@ -56,7 +56,7 @@ test("a chunk of format 4 without blocks or symbols is Corrupt at every length",
   }
 });
 
-test("a damaged block leaves the others to be read", async () => {
+test("a damaged block does not prevent reading the other blocks", async () => {
   const chunk = await buildChunk(ROWS, { format: 4, encoding: ENCODINGS.none });
   const table = readTable(chunk);
   const [first, second] = table.blocks;
@@ -67,7 +67,7 @@ test("a damaged block leaves the others to be read", async () => {
   assert.deepEqual(blockToRows(await read(second)), ROWS[1]);
 });
 
-test("a block with a wrong offset is found behind the one before it", async () => {
+test("a block with a wrong offset is found at the end of the previous block", async () => {
   const chunk = await buildChunk(ROWS, { format: 3, encoding: ENCODINGS.none });
   const table = readTable(chunk);
   for (const index of [0, 1]) {
@@ -78,7 +78,7 @@ test("a block with a wrong offset is found behind the one before it", async () =
   }
 });
 
-test("times keep their nanosecond at both ends of 64 bits", async () => {
+test("timestamps keep nanosecond precision across the whole 64-bit range", async () => {
   const times = [-(2n ** 63n), -1n, 0n, 1n, 1_700_000_000_123_456_789n, 2n ** 63n - 1n];
   const rows = times.map((time): TestRow => [time, "x"]);
   for (const format of [3, 4] as const) {
@@ -89,7 +89,7 @@ test("times keep their nanosecond at both ends of 64 bits", async () => {
   }
 });
 
-test("lines of every width of length are read, wherever they end", async () => {
+test("lines with one-, two- and three-byte length prefixes round-trip", async () => {
   for (const size of [0, 1, 127, 128, 129, 16_383, 16_384, 70_000]) {
     const line = "é".repeat(size >> 1) + "x".repeat(size & 1);
     const rows: TestRow[] = [
@@ -119,7 +119,7 @@ test("splitRows() rejects truncated rows", () => {
   check("a million pairs", Uint8Array.of(...text, 4, 0xc0, 0x84, 0x3d), { tail: "sized-pairs" });
 });
 
-test("splitRows() takes fewer rows than were counted, and puts them in order", () => {
+test("splitRows() accepts fewer rows than declared and sorts them by time", () => {
   const text = Uint8Array.of(
     ...rowBytes(9n, "late"),
     ...rowBytes(7n, "early"),
@@ -134,7 +134,7 @@ test("splitRows() takes fewer rows than were counted, and puts them in order", (
   assert.equal(block.scattered, true);
 });
 
-test("an index past the symbols reads as nothing", () => {
+test("an out-of-range symbol index decodes as an empty string", () => {
   const text = Uint8Array.of(...rowBytes(1n, "x"), 3, 1, 0, 9);
   const block = splitRows(text, { rowsMax: 1, tail: "sized-pairs", symbols: ["k"] });
   assert.deepEqual(blockToRows(block), [[1n, "x", [["k", ""]]]]);
@@ -159,7 +159,7 @@ test("decodeHead() rejects truncated input and unknown formats", () => {
 });
 
 test("decompression bombs in blocks and symbols are rejected regardless of the declared size", async () => {
-  // The frames of a stream follow one another, so 300 MiB of nothing are one frame many times.
+  // Snappy frames can be concatenated, so repeating one frame yields 300 MiB of zeros.
   const stream = snappyFrame(new Uint8Array(65_536));
   const identifier = stream.subarray(0, 10);
   const frame = stream.subarray(10);
@@ -197,7 +197,7 @@ function buildChunk(
   return Promise.resolve(encoded);
 }
 
-/** A chunk of format 3 whose metas are what the caller writes, with a checksum that is right. */
+/** Builds a format 3 chunk with a valid checksum, whose block table is written by the callback. */
 function rawChunk(metas: (out: ByteWriter) => void): Uint8Array {
   const out = new ByteWriter();
   out.u32(0x012ee56a);

@@ -6,12 +6,12 @@ import { Corrupt } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
 import { type RowTail, splitRows } from "./decode-rows.ts";
 import {
-  BLOCK_BYTES_GRANTED,
+  BLOCK_BYTES_LIMIT_MIN,
   BLOCK_BYTES_MAX,
   CHECKSUM_SIZE,
   FOOTER_SECTION_SIZE,
   HEADER_SIZE,
-  HEADER_SIZE_1,
+  HEADER_SIZE_V1,
   MAGIC,
   NEWEST_FORMAT,
   OFFSET_SIZE,
@@ -21,14 +21,14 @@ import {
 import type { RowBytes } from "./prefilter.ts";
 import { decodeSymbols, symbolLookup } from "./symbols.ts";
 
-/** What is known of a block before opening it. */
+/** A block's entry in the chunk's block table. The entries are called "metas", as in Loki. */
 export interface BlockMeta {
-  /** The most rows that it has; see FORMAT.md. */
+  /** An upper bound on the number of rows; see FORMAT.md. */
   readonly rows: number;
   /** First and last entry, Unix nanoseconds, both inclusive. */
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  /** Where its compressed bytes lie in the chunk, checksum excluded. */
+  /** The position of the compressed block in the chunk, excluding its checksum. */
   readonly offset: number;
   readonly size: number;
   /** Bytes of lines plus eight per metadata pair; 0 in formats 1 and 2. */
@@ -39,7 +39,7 @@ export interface ChunkTable {
   readonly format: number;
   readonly encoding: Encoding;
   readonly blocks: readonly BlockMeta[];
-  /** Where the symbols lie; formats 1 to 3 have none. */
+  /** The position of the symbol table. Formats 1 to 3 have no symbol table. */
   readonly symbols?: { readonly offset: number; readonly size: number };
 }
 
@@ -49,7 +49,10 @@ export interface BlockCodecs extends Codecs {
   sift?(all: RowBytes, tail: RowTail): RowBytes;
 }
 
-/** Reads the header and the table of blocks. A query drops blocks by time before it opens any. */
+/**
+ * Reads the header and the block table, which lets a query skip blocks by time without
+ * decompressing them.
+ */
 export function readTable(chunk: Uint8Array): ChunkTable {
   const header = new ByteCursor(chunk);
   const magic = header.u32();
@@ -71,8 +74,8 @@ export function readTable(chunk: Uint8Array): ChunkTable {
 }
 
 /**
- * The strings that structured metadata of a chunk is made of; none in formats 1 to 3. `plain` says
- * that the chunk lay in a checkpoint, where they are not compressed.
+ * Reads the symbol table: the names and values of the chunk's structured metadata. It is empty in
+ * formats 1 to 3. Set `plain` for a chunk from a checkpoint, whose symbols are uncompressed.
  */
 export function readSymbols(
   chunk: Uint8Array,
@@ -156,12 +159,15 @@ export function decodeBlock(
   return text instanceof Promise ? text.then(split) : split(text);
 }
 
-/** The compressed bytes of a block, checked. A view of the chunk. */
+/**
+ * Returns a view of a block's compressed bytes after verifying their checksum. If the recorded
+ * offset is wrong, it tries the end of the previous block before throwing Corrupt.
+ */
 export function blockBytes(chunk: Uint8Array, table: ChunkTable, meta: BlockMeta): Uint8Array {
   const bytes = tryReadVerified(chunk, meta.offset, meta.size);
   if (bytes !== undefined) return bytes;
-  const before = table.blocks[table.blocks.indexOf(meta) - 1];
-  const start = before ? before.offset + before.size + CHECKSUM_SIZE : firstOffset(table);
+  const previous = table.blocks[table.blocks.indexOf(meta) - 1];
+  const start = previous ? previous.offset + previous.size + CHECKSUM_SIZE : firstOffset(table);
   const moved = start === meta.offset ? undefined : tryReadVerified(chunk, start, meta.size);
   if (moved !== undefined) return moved;
   throw new Corrupt(`block of ${meta.size} bytes at ${meta.offset} is damaged`);
@@ -181,12 +187,12 @@ export function decodedSizeMax({
   uncompressedSize,
 }: Pick<BlockMeta, "rows" | "uncompressedSize">): number {
   const claimed = 25 * rows + 3 * uncompressedSize;
-  return Math.min(Math.max(claimed, BLOCK_BYTES_GRANTED), BLOCK_BYTES_MAX);
+  return Math.min(Math.max(claimed, BLOCK_BYTES_LIMIT_MIN), BLOCK_BYTES_MAX);
 }
 
 function firstOffset({ format, symbols }: ChunkTable): number {
   if (symbols !== undefined) return symbols.offset + symbols.size + CHECKSUM_SIZE;
-  return format === 1 ? HEADER_SIZE_1 : HEADER_SIZE;
+  return format === 1 ? HEADER_SIZE_V1 : HEADER_SIZE;
 }
 
 interface Section {
@@ -195,8 +201,8 @@ interface Section {
 }
 
 /**
- * Finds metas and symbols. Metas end where the footer begins, which format 4 lets us check: without
- * that, a chunk short of its last 16 bytes would read as a sound chunk of no blocks.
+ * Locates the block table and the symbol table. In format 4, it checks that the block table ends at
+ * the footer; otherwise a chunk missing its last 16 bytes would parse as a valid, empty chunk.
  */
 function readFooter(chunk: Uint8Array, format: number): { metas: Section; symbols?: Section } {
   const footerSize = format >= 4 ? 2 * FOOTER_SECTION_SIZE : OFFSET_SIZE;
@@ -230,7 +236,7 @@ function readMeta(cursor: ByteCursor, format: number): BlockMeta {
 }
 
 function parseEncoding(byte: number): Encoding {
-  const encoding = Object.values(ENCODINGS).find((known) => known === byte);
+  const encoding = Object.values(ENCODINGS).find((candidate) => candidate === byte);
   if (encoding === undefined) throw new Corrupt(`chunk encoding is ${byte}`);
   return encoding;
 }
@@ -242,7 +248,10 @@ function readVerified(chunk: Uint8Array, { offset, size }: Section, name: string
   return bytes;
 }
 
-/** The bytes, if they lie within the chunk and agree with the checksum behind them. */
+/**
+ * Returns the byte range, or undefined if it is out of bounds or does not match the checksum that
+ * follows it.
+ */
 function tryReadVerified(chunk: Uint8Array, offset: number, size: number): Uint8Array | undefined {
   const end = offset + size;
   if (offset < 0 || size < 0 || end + CHECKSUM_SIZE > chunk.length) return undefined;

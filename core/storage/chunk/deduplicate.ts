@@ -1,4 +1,9 @@
-/** Finds the rows of a block that duplicate an earlier row. */
+/**
+ * Detects duplicate log entries: rows with the same timestamp, line and structured metadata.
+ * `withoutDuplicates` processes a complete block, and `DuplicateDetector` checks rows as they are
+ * appended to a head block. Both compare rows with equal timestamps pairwise, and switch to a hash
+ * table when there are many.
+ */
 import { compareTimes, firstRowAfter, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { identityOrder } from "./sort.ts";
@@ -7,50 +12,50 @@ import { identityOrder } from "./sort.ts";
 const TIES_MAX = 16;
 
 /**
- * Returns the order without duplicates and each duplicate's original row, or undefined if there are
- * none.
+ * Scans the rows in time order (`order`, or row order if undefined). Returns the unique rows and,
+ * for each duplicate, the row it repeats. Returns undefined if there are no duplicates.
  */
 export function withoutDuplicates(
   block: Block,
   order: Uint32Array | undefined,
 ): { kept: Uint32Array; duplicateOf: Int32Array } | undefined {
-  const entries = new EntryComparer(block);
-  const { lanes } = entries;
+  const comparer = new EntryComparer(block);
+  const { lanes } = comparer;
   let kept: Uint32Array | undefined;
   let duplicateOf: Int32Array | undefined;
   let count = 0;
   let index: RowIndex | undefined;
   /** The position in `kept` of the first row with the current timestamp. */
-  let tie = 0;
-  let before = -1;
+  let tieStart = 0;
+  let previousRow = -1;
   for (let at = 0; at < block.rows; at++) {
     const row = order === undefined ? at : order[at]!;
     const tied =
-      before >= 0 &&
-      lanes[2 * row] === lanes[2 * before] &&
-      lanes[2 * row + 1] === lanes[2 * before + 1];
-    before = row;
+      previousRow >= 0 &&
+      lanes[2 * row] === lanes[2 * previousRow] &&
+      lanes[2 * row + 1] === lanes[2 * previousRow + 1];
+    previousRow = row;
     if (!tied) {
-      tie = count;
+      tieStart = count;
       index = undefined;
     } else {
-      if (index === undefined && count - tie > TIES_MAX) {
+      if (index === undefined && count - tieStart > TIES_MAX) {
         index = new RowIndex();
-        for (let other = tie; other < count; other++) {
-          const known = rowAt(kept ?? order, other);
-          index.add(entries.hash(known), known);
+        for (let other = tieStart; other < count; other++) {
+          const keptRow = rowAt(kept ?? order, other);
+          index.add(comparer.hash(keptRow), keptRow);
         }
       }
-      const tied = { rows: kept ?? order, start: tie, end: count };
+      const tied = { rows: kept ?? order, start: tieStart, end: count };
       const original =
-        index === undefined ? findByScan(entries, row, tied) : findByHash(entries, row, index);
+        index === undefined ? findByScan(comparer, row, tied) : findByHash(comparer, row, index);
       if (original !== NO_ROW) {
         duplicateOf ??= new Int32Array(block.rows).fill(NO_ROW);
         duplicateOf[row] = original;
         kept ??= order?.slice() ?? identityOrder(block.rows);
         continue;
       }
-      index?.add(entries.hash(row), row);
+      index?.add(comparer.hash(row), row);
     }
     if (kept !== undefined) kept[count] = row;
     count++;
@@ -59,19 +64,19 @@ export function withoutDuplicates(
 }
 
 function findByScan(
-  entries: EntryComparer,
+  comparer: EntryComparer,
   row: number,
   tied: { rows: Uint32Array | undefined; start: number; end: number },
 ): number {
   for (let at = tied.start; at < tied.end; at++) {
     const other = rowAt(tied.rows, at);
-    if (entries.same(row, other)) return other;
+    if (comparer.same(row, other)) return other;
   }
   return NO_ROW;
 }
 
-function findByHash(entries: EntryComparer, row: number, index: RowIndex): number {
-  return index.find(entries.hash(row), (other) => entries.same(row, other));
+function findByHash(comparer: EntryComparer, row: number, index: RowIndex): number {
+  return index.find(comparer.hash(row), (other) => comparer.same(row, other));
 }
 
 /** Compares and hashes the rows of a block. */
@@ -79,7 +84,9 @@ class EntryComparer {
   readonly lanes: Uint32Array;
   readonly #columns: TimedLines;
   readonly #metadata: MetadataColumn | undefined;
-  /** The pairs with one number for each text; made when the first hash is wanted. */
+  /**
+   * The metadata pairs, renumbered so that equal strings have equal indexes. Computed on first use.
+   */
   #canonicalPairs: Uint32Array | undefined;
 
   constructor(block: Block) {
@@ -105,12 +112,12 @@ class EntryComparer {
 /** Gives equal strings one index, since concatenated symbol tables contain repeats. */
 function canonicalizePairs({ symbols, pairs }: Pairs): Uint32Array {
   const numbers = new Map([["", symbols.length]]);
-  const ofSymbols = Uint32Array.from(symbols, (text, index) => {
+  const canonicalIndexes = Uint32Array.from(symbols, (text, index) => {
     const number = numbers.get(text);
     if (number === undefined) numbers.set(text, index);
     return number ?? index;
   });
-  return pairs.map((index) => ofSymbols[index] ?? symbols.length);
+  return pairs.map((index) => canonicalIndexes[index] ?? symbols.length);
 }
 
 function rowAt(order: Uint32Array | undefined, at: number): number {
@@ -127,11 +134,14 @@ export interface Lines {
 }
 
 export interface TimedLines extends Lines {
-  /** The times by their 32-bit halves. */
+  /** The timestamps, each as two 32-bit halves: low, then high. */
   readonly lanes: Uint32Array;
 }
 
-/** Pairs of one entry: `symbols[pairs[at]]` = `symbols[pairs[at + 1]]`, from `start` up to `end`. */
+/**
+ * The metadata of one entry. `pairs[start, end)` holds indexes into `symbols`, alternating between
+ * name and value.
+ */
 export interface Pairs {
   readonly symbols: readonly string[];
   readonly pairs: Uint32Array;
@@ -139,7 +149,7 @@ export interface Pairs {
   readonly end: number;
 }
 
-/** The part of the rule that needs no metadata. */
+/** Whether two rows have the same timestamp and line. Metadata is not compared. */
 export function sameTimeAndLine(rows: TimedLines, a: number, b: number): boolean {
   return compareTimes(rows.lanes, a, rows.lanes, b) === 0 && sameLine(rows, a, rows, b);
 }
@@ -157,14 +167,14 @@ export function samePairs(left: Pairs, right: Pairs): boolean {
   const size = left.end - left.start;
   if (right.end - right.start !== size) return false;
   for (let at = 0; at < size; at++) {
-    // Most often clients keep to one order.
+    // Clients usually send pairs in the same order, so compare as sets only after a mismatch.
     if (textAt(left, at) !== textAt(right, at))
       return isSubset(left, right) && isSubset(right, left);
   }
   return true;
 }
 
-/** The pairs of a row; of a block without metadata none. */
+/** Returns the metadata pairs of a row. */
 export function getRowPairs(metadata: MetadataColumn | undefined, row: number): Pairs {
   if (metadata === undefined) return NO_PAIRS;
   const { symbols, pairs, firsts } = metadata;
@@ -201,14 +211,17 @@ function textAt({ symbols, pairs, start }: Pairs, at: number): string {
   return symbols[pairs[start + at]!] ?? "";
 }
 
-/** Whether each pair of one is somewhere in the other. */
-function isSubset(some: Pairs, all: Pairs): boolean {
-  for (let at = 0; at < some.end - some.start; at += 2) {
-    const name = textAt(some, at);
-    const value = textAt(some, at + 1);
+/** Whether every pair of the first argument also occurs in the second. */
+function isSubset(subset: Pairs, superset: Pairs): boolean {
+  for (let at = 0; at < subset.end - subset.start; at += 2) {
+    const name = textAt(subset, at);
+    const value = textAt(subset, at + 1);
     let other = 0;
-    const end = all.end - all.start;
-    while (other < end && (textAt(all, other) !== name || textAt(all, other + 1) !== value)) {
+    const end = superset.end - superset.start;
+    while (
+      other < end &&
+      (textAt(superset, other) !== name || textAt(superset, other + 1) !== value)
+    ) {
       other += 2;
     }
     if (other === end) return false;
@@ -231,7 +244,9 @@ export class DuplicateDetector {
   /** The length of the sorted prefix that is not in the index. */
   #unindexed = 0;
 
-  /** Whether rows that are kept must be added. */
+  /**
+   * Whether the hash table is in use, in which case the caller must `add` every row that it keeps.
+   */
   get isIndexing(): boolean {
     return this.#index !== undefined;
   }
@@ -250,18 +265,18 @@ export class DuplicateDetector {
       sameTimeAndLine(columns, row, other) && samePairs(pairs, pairsOf(other));
     // Fast path: rows of the latest time lie together at the end.
     const isAtEnd = isLatest && this.#index === undefined;
-    const sorted = this.#index === undefined ? row : this.#unindexed;
-    const after = isAtEnd ? row : firstRowAfter(lanes, sorted, row);
+    const sortedCount = this.#index === undefined ? row : this.#unindexed;
+    const after = isAtEnd ? row : firstRowAfter(lanes, sortedCount, row);
     let other = after - 1;
     for (; other >= 0 && after - other <= TIES_MAX; other--) {
       if (compareTimes(lanes, row, lanes, other) !== 0) break;
       if (same(other)) return true;
     }
-    const areFew = after - other <= TIES_MAX;
-    if (areFew && isAtEnd) return false;
+    const hasFewTies = after - other <= TIES_MAX;
+    if (hasFewTies && isAtEnd) return false;
     this.#index ??= new RowIndex();
-    this.#unindexed = areFew ? sorted : 0;
-    for (let earlier = this.#unindexed; earlier < sorted; earlier++)
+    this.#unindexed = hasFewTies ? sortedCount : 0;
+    for (let earlier = this.#unindexed; earlier < sortedCount; earlier++)
       this.add(columns, earlier, pairsOf(earlier));
     return this.#index.find(hashEntry(columns, row, pairs), same) !== NO_ROW;
   }
@@ -275,7 +290,9 @@ export const NO_ROW = -1;
 const SLOTS_MIN = 64;
 
 class RowIndex {
-  /** Row + 1 by hash; 0 is free. Collisions go to the next slot. */
+  /**
+   * Open addressing with linear probing. A slot holds the row number plus one, or 0 if it is free.
+   */
   #slots = new Int32Array(SLOTS_MIN);
   #hashes = new Int32Array(SLOTS_MIN);
   #count = 0;
@@ -286,7 +303,7 @@ class RowIndex {
     this.#count++;
   }
 
-  /** A row of this hash that was added and passes `same`, or NO_ROW. */
+  /** Returns a row that has this hash and satisfies `same`, or NO_ROW. */
   find(hash: number, same: (row: number) => boolean): number {
     const mask = this.#slots.length - 1;
     for (let slot = hash & mask; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
@@ -325,7 +342,8 @@ function hashEntry(rows: TimedLines, row: number, { pairs, start, end }: Pairs):
   const stop = ends[row]!;
   const size = stop - starts[row]!;
   hash ^= size;
-  // With a sample of the bytes, lines that differ only in an id would collide and take quadratic time.
+  // Hash every byte. With sampling, lines that differ only in an ID would collide and take
+  // quadratic time.
   for (let at = starts[row]!; at < stop; at++) {
     hash = Math.imul(hash ^ text[at]!, 0x01000193);
   }

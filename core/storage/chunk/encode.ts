@@ -10,44 +10,49 @@ export interface CompressedBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly uncompressedSize: number;
+  /** The compressed bytes. */
   readonly packed: Uint8Array;
 }
 
 export interface ChunkContents {
   readonly format: WrittenFormat;
   readonly encoding: Encoding;
-  /** Left out in format 3. `packed` is compressed as the chunk is, or not at all in a checkpoint. */
+  /**
+   * The symbol table, which format 3 omits. Its bytes use the chunk's compression, or none in a
+   * checkpoint.
+   */
   readonly symbols: { readonly count: number; readonly packed: Uint8Array };
   readonly blocks: readonly CompressedBlock[];
 }
 
-/** Room for header, footer and the checksums of both tables, and for the meta of a block. */
+/** Bytes reserved for the header, the footer and the checksums of the symbol and block tables. */
 const FIXED_SIZE = 64;
+/** Bytes reserved for each block's table entry and checksum. */
 const META_SIZE = 64;
 
-/** The bytes of a whole chunk. */
+/** Encodes a chunk: header, symbol table, blocks, block table and footer. */
 export function writeChunk({ format, encoding, symbols, blocks }: ChunkContents): Uint8Array {
   const size = blocks.reduce((sum, { packed }) => sum + packed.length + META_SIZE, 0);
   const out = new ByteWriter(FIXED_SIZE + symbols.packed.length + size);
   out.u32(MAGIC);
   out.u8(format);
   out.u8(encoding);
-  const symbolsAt = out.size;
+  const symbolsOffset = out.size;
   if (format >= 4) {
     out.uvarint(symbols.count);
     out.raw(symbols.packed);
-    closeSection(out, symbolsAt);
+    appendChecksum(out, symbolsOffset);
   }
   const symbolsEnd = out.size;
 
   const offsets = blocks.map(({ packed }) => {
     const offset = out.size;
     out.raw(packed);
-    closeSection(out, offset);
+    appendChecksum(out, offset);
     return offset;
   });
 
-  const metasAt = out.size;
+  const blockTableOffset = out.size;
   out.uvarint(blocks.length);
   blocks.forEach((block, index) => {
     out.uvarint(block.rows);
@@ -57,18 +62,18 @@ export function writeChunk({ format, encoding, symbols, blocks }: ChunkContents)
     out.uvarint(block.uncompressedSize);
     out.uvarint(block.packed.length);
   });
-  const metasSize = out.size - metasAt;
-  closeSection(out, metasAt);
+  const blockTableSize = out.size - blockTableOffset;
+  appendChecksum(out, blockTableOffset);
 
   if (format >= 4) {
-    out.size64(symbolsEnd - symbolsAt - CHECKSUM_SIZE);
-    out.size64(symbolsAt);
-    out.size64(metasSize);
+    out.size64(symbolsEnd - symbolsOffset - CHECKSUM_SIZE);
+    out.size64(symbolsOffset);
+    out.size64(blockTableSize);
   }
-  out.size64(metasAt);
+  out.size64(blockTableOffset);
   return out.view();
 }
 
-function closeSection(out: ByteWriter, start: number): void {
+function appendChecksum(out: ByteWriter, start: number): void {
   out.u32(crc32c(out.view(start)));
 }

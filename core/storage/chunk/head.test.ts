@@ -9,7 +9,7 @@ import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
 import { SymbolTable } from "./symbols.ts";
 
-/** Few times, lines and symbols, so that ties and repeats are common. */
+/** Generates rows from few distinct values, so that equal timestamps and duplicates are common. */
 const row = fc.tuple(
   fc.oneof(
     fc.bigInt({ min: -3n, max: 12n }),
@@ -21,11 +21,11 @@ const row = fc.tuple(
 );
 
 for (const format of [3, 4] as const) {
-  test(`a head of format ${format} holds what a list would, and its payload the same`, () => {
+  test(`the rows and payload of a format ${format} head match the reference model`, () => {
     fc.assert(
       fc.property(fc.array(row, { maxLength: 80 }), (rows) => {
         const { head, symbols } = createHead(format, rows);
-        const expected = naive(format, rows);
+        const expected = referenceRows(format, rows);
         assert.deepEqual(blockToRows(head.block()), expected);
         assert.equal(head.rows, expected.length);
         const sizes = expected.map(([, line, pairs = []]) => utf8(line).length + 8 * pairs.length);
@@ -38,9 +38,9 @@ for (const format of [3, 4] as const) {
         }
         const tail = format === 4 ? "sized-pairs" : "none";
         const options = { rowsMax: expected.length, tail, symbols: symbols.list } as const;
-        const again = splitRows(head.payload(), options);
-        assert.deepEqual(blockToRows(again), expected);
-        assert.equal(again.scattered, undefined, "a payload is in order");
+        const decoded = splitRows(head.payload(), options);
+        assert.deepEqual(blockToRows(decoded), expected);
+        assert.equal(decoded.scattered, undefined, "a payload is in order");
       }),
       { seed: 41, numRuns: 400 },
     );
@@ -131,7 +131,7 @@ test("duplicates are detected among in-order and late rows", () => {
     const early = [...at(2n), ...at(4n), ...at(6n)];
     const late = [...at(3n), ...at(7n), [4n, "other"] as TestRow];
     const rows = [...early, ...late, ...early, ...late];
-    assert.deepEqual(blockToRows(createHead(4, rows).head.block()), naive(4, rows));
+    assert.deepEqual(blockToRows(createHead(4, rows).head.block()), referenceRows(4, rows));
   }
 });
 
@@ -140,18 +140,18 @@ test("a block snapshot is unaffected by later appends", () => {
   const { head } = createHead(4, first);
   const before = head.block();
   const text = before.text.slice();
-  const more = Array.from(
+  const laterRows = Array.from(
     { length: 5000 },
     (_, index): TestRow => [BigInt(99 - index), `y${index}`],
   );
-  const block = rowsToBlock(more);
-  for (let row = 0; row < more.length; row++) head.append(block, row);
+  const block = rowsToBlock(laterRows);
+  for (let row = 0; row < laterRows.length; row++) head.append(block, row);
   assert.deepEqual(blockToRows(before), first);
   assert.deepEqual(before.text, text);
   assert.equal(head.block().rows, 5100);
 });
 
-test("lines longer than a block are taken whole", () => {
+test("a line longer than the block size is stored intact", () => {
   const rows: TestRow[] = [
     [1n, "z".repeat(3 * 262_144)],
     [2n, "after"],
@@ -183,15 +183,15 @@ function createHead(format: WrittenFormat, rows: readonly TestRow[]) {
 }
 
 /** The reference model: entries deduplicated and stably sorted by time. */
-function naive(format: WrittenFormat, rows: readonly TestRow[]): TestRow[] {
+function referenceRows(format: WrittenFormat, rows: readonly TestRow[]): TestRow[] {
   const kept: TestRow[] = [];
   for (const [time, line, pairs = []] of rows) {
     const entry: TestRow = format === 4 && pairs.length > 0 ? [time, line, pairs] : [time, line];
     const key = JSON.stringify([String(time), ...entry.slice(1)]);
-    const known = kept.some(
+    const isDuplicate = kept.some(
       (other) => JSON.stringify([String(other[0]), ...other.slice(1)]) === key,
     );
-    if (!known) kept.push(entry);
+    if (!isDuplicate) kept.push(entry);
   }
   return kept.sort((a, b) => (a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0));
 }

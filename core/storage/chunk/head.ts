@@ -50,7 +50,7 @@ export class HeadBlock {
   /** Undefined until a row has metadata. */
   #pairs: HeadPairs | undefined;
 
-  /** Rows of the first and the last time. */
+  /** The row numbers of the earliest and the latest timestamp. */
   #earliest = 0;
   #latest = 0;
   #ascending = true;
@@ -80,17 +80,20 @@ export class HeadBlock {
     return this.#text.bytes.length + columns + (this.#pairs?.memoryBytes ?? 0);
   }
 
-  /** A stream that filled one block most often fills the next with about as much. */
+  /**
+   * The capacity for the stream's next head: 10% more than this one used, since consecutive blocks
+   * are usually similar.
+   */
   get successorCapacity(): Capacity {
-    const more = (count: number) => Math.ceil(1.1 * count);
+    const withHeadroom = (count: number) => Math.ceil(1.1 * count);
     return {
-      textSize: more(this.#text.size),
-      rows: more(this.#rows),
-      pairs: more(this.#pairs?.count ?? 0),
+      textSize: withHeadroom(this.#text.size),
+      rows: withHeadroom(this.#rows),
+      pairs: withHeadroom(this.#pairs?.count ?? 0),
     };
   }
 
-  /** First time, Unix nanoseconds. Only of a head with rows. */
+  /** The earliest timestamp, in Unix nanoseconds. The head must not be empty. */
   get minTime(): bigint {
     return this.#times[this.#earliest]!;
   }
@@ -99,7 +102,7 @@ export class HeadBlock {
     return this.#times[this.#latest]!;
   }
 
-  /** Takes a copy of a row. Format 3 leaves its metadata out. */
+  /** Copies a row into the head, unless it is a duplicate. Format 3 drops the row's metadata. */
   append(rows: Block, row: number): "appended" | "duplicate" {
     const newRow = this.#rows;
     if (newRow === this.#times.length) this.#growRows();
@@ -140,13 +143,16 @@ export class HeadBlock {
    * Returns the rows in time order. The shared text stays valid during the lease, or indefinitely
    * without one.
    */
-  block(loan?: ReadLease): Block {
-    this.#text.share(loan);
+  block(lease?: ReadLease): Block {
+    this.#text.share(lease);
     this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
     return this.#snapshot;
   }
 
-  /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
+  /**
+   * Returns the encoded, uncompressed block. The result is a view unless rows arrived out of order
+   * and had to be sorted.
+   */
   payload(): Uint8Array {
     if (this.#ascending) return this.#text.written();
     const capacity = {
@@ -155,7 +161,7 @@ export class HeadBlock {
       pairs: this.#pairs?.count ?? 0,
     };
     const sorted = new HeadBlock(this.#format, this.#symbols, capacity);
-    // Not `block`, which would keep the text from being released.
+    // Avoid `this.block()`, which would mark the buffer as shared and prevent its release.
     const block = sortedByTime(this.#inArrivalOrder());
     for (let row = 0; row < block.rows; row++) sorted.append(block, row);
     return sorted.payload();
@@ -186,12 +192,17 @@ export class HeadBlock {
   #isDuplicate(row: number, order: number, interned: Uint32Array): boolean {
     const rows = { columns: this.#columns(), pairsOf: (other: number) => this.#getPairs(other) };
     this.#duplicates ??= new DuplicateDetector();
-    const own = { symbols: this.#symbols.list, pairs: interned, start: 0, end: interned.length };
-    return this.#duplicates.has(rows, row, own, order === 0);
+    const rowPairs = {
+      symbols: this.#symbols.list,
+      pairs: interned,
+      start: 0,
+      end: interned.length,
+    };
+    return this.#duplicates.has(rows, row, rowPairs, order === 0);
   }
 
   #getPairs(row: number): Pairs {
-    return this.#pairs?.of(row) ?? NO_PAIRS;
+    return this.#pairs?.getRow(row) ?? NO_PAIRS;
   }
 
   #columns() {
@@ -306,8 +317,8 @@ class HeadText {
   }
 
   /** Keeps the written bytes valid during the lease, or indefinitely without one. */
-  share(loan: ReadLease | undefined): void {
-    if (!loan?.add(this.bytes)) this.#isDisowned = true;
+  share(lease: ReadLease | undefined): void {
+    if (!lease?.add(this.bytes)) this.#isDisowned = true;
   }
 
   release(): void {
@@ -316,8 +327,8 @@ class HeadText {
     this.#isDisowned = true;
   }
 
-  #reserve(more: number): void {
-    const end = this.size + more;
+  #reserve(extraBytes: number): void {
+    const end = this.size + extraBytes;
     if (end <= this.bytes.length) return;
     const bytes = takeBuffer(
       Math.max(end, nextCapacity(this.bytes.length, 1), this.#initialCapacity),
@@ -330,13 +341,14 @@ class HeadText {
   }
 }
 
-// Structured metadata of an open block in format 4: as a column for queries, and as the bytes behind each line.
+// An open format 4 block keeps structured metadata twice: as a column for queries, and encoded
+// after each line.
 
 /** Created for the first row with metadata; every later row must be added. */
 class HeadPairs {
   count = 0;
   readonly #symbols: SymbolTable;
-  /** Both as in MetadataColumn. */
+  /** These arrays have the layout of `firsts` and `pairs` in MetadataColumn. */
   #firsts: Uint32Array;
   #pairs: Uint32Array;
 
@@ -364,13 +376,13 @@ class HeadPairs {
     this.#firsts[row + 1] = this.count;
   }
 
-  of(row: number): Pairs {
+  getRow(row: number): Pairs {
     const start = 2 * this.#firsts[row]!;
     const end = 2 * this.#firsts[row + 1]!;
     return { symbols: this.#symbols.list, pairs: this.#pairs, start, end };
   }
 
-  /** Views, which stay as they are while more is added. */
+  /** Returns a column of views that later appends do not change. */
   column(rows: number): MetadataColumn {
     return {
       symbols: this.#symbols.list,

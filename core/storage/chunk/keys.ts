@@ -11,8 +11,9 @@ export interface ChunkName extends Pick<ChunkRef, "fromMs" | "throughMs" | "chec
 }
 
 /**
- * `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54` from v12 on, before that
- * `fake/c3a8d9abf646ef12:18bcfe56800:18bcfe56be8:bfe03d54`.
+ * Formats a chunk's object key, with numbers in hex. From schema v12 on it is
+ * `<tenant>/<fingerprint>/<from>:<through>:<checksum>`. Older schemas have a colon after the
+ * fingerprint.
  */
 export function chunkKey(
   schema: SchemaVersion,
@@ -25,7 +26,7 @@ export function chunkKey(
   return `${tenant}/${fingerprint.toString(16)}${separator}${rest}`;
 }
 
-/** Undefined when the text is not the key of a chunk. */
+/** Parses a chunk key of any schema. Returns undefined for other strings. */
 export function parseChunkKey(key: string): ChunkName | undefined {
   const match = KEY.exec(key);
   if (match === null) return undefined;

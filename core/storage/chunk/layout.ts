@@ -2,31 +2,34 @@
 
 export const MAGIC = 0x012ee56a;
 
-/** Formats that are read. 3 and 4 are written. */
+/** The range of format versions that can be read. Only versions 3 and 4 are written. */
 export const OLDEST_FORMAT = 1;
 export const NEWEST_FORMAT = 4;
 export type WrittenFormat = 3 | 4;
 
-/** Format 1 has no encoding byte: it is gzip. */
-export const HEADER_SIZE_1 = 5;
+/** The header of format 1 has no encoding byte, because that format always uses gzip. */
+export const HEADER_SIZE_V1 = 5;
 export const HEADER_SIZE = 6;
 
 export const CHECKSUM_SIZE = 4;
-/** The offset of the metas, last in formats 1 to 3. */
+/** The footer size in formats 1 to 3, where the footer holds only the offset of the block table. */
 export const OFFSET_SIZE = 8;
-/** A length and an offset, of which the footer of format 4 has two. */
+/**
+ * The size of a (length, offset) pair. The format 4 footer has two: for the symbols and for the
+ * block table.
+ */
 export const FOOTER_SECTION_SIZE = 16;
 
 /** A line length at or above this indicates corruption. */
-export const LINE_SIZE_END = 2 ** 30;
+export const LINE_SIZE_LIMIT = 2 ** 30;
 
-/** The least bytes of a row: time and line length, and two of metadata from format 4 on. */
+/** The smallest possible row: one byte for the timestamp and one for the line length. */
 export const ROW_SIZE_MIN = 2;
 
-/** Blocks of a chunk that has no target size. */
+/** A chunk without a target size is full at this many blocks. */
 export const BLOCKS_WITHOUT_TARGET = 10;
 
-/** What a pair of structured metadata counts in the size of a block. */
+/** The bytes that each structured metadata pair adds to a block's accounted size. */
 export const PAIR_SIZE = 8;
 
 /**
@@ -36,16 +39,16 @@ export const PAIR_SIZE = 8;
 export const BLOCK_ROWS_MAX = 1 << 20;
 
 /**
- * Lower and upper bounds on a block's decompression limit, against decompression bombs. Between
- * them the declared size applies, since one line may be large.
+ * To guard against decompression bombs, a block may expand only to a limit derived from its
+ * declared size. That limit is clamped to this range.
  */
-export const BLOCK_BYTES_GRANTED = 64 * 1024 * 1024;
+export const BLOCK_BYTES_LIMIT_MIN = 64 * 1024 * 1024;
 export const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The decompression limit for a chunk's symbols. */
 export const SYMBOL_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Head formats of checkpoints: ordered up to 3, unordered, and that with structured metadata. */
+/** Format bytes of a checkpointed head block. Values up to 3 denote Loki's legacy ordered head. */
 export const HEAD_ORDERED_LAST = 3;
 export const HEAD_UNORDERED = 4;
 export const HEAD_WITH_METADATA = 5;

@@ -1,4 +1,4 @@
-/** Compares merging with sorting and deduplicating all entries. */
+/** Tests block merging against a simple model that sorts and deduplicates all entries. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -26,7 +26,8 @@ test("mergeBlocks() is a stable sort without repeats", () => {
         const ascending = expected.every(
           (_, at) => at === 0 || block.starts[at]! >= block.ends[at - 1]!,
         );
-        if (block.scattered !== true) assert.ok(ascending, "starts ascend unless said otherwise");
+        if (block.scattered !== true)
+          assert.ok(ascending, "line offsets ascend unless the block is scattered");
       },
     ),
     { seed: 11, numRuns: 400 },
@@ -62,7 +63,7 @@ test("mergeBlocks() returns a single block unchanged and accepts no blocks", () 
   assert.equal(mergeBlocks([]).block.rows, 0);
 });
 
-test("mergeBlocks() tells many lines of one time apart", () => {
+test("mergeBlocks() keeps thousands of distinct lines that share a timestamp", () => {
   const rows = Array.from({ length: 3000 }, (_, index): TestRow => [7n, `line ${index}`]);
   const { block, duplicates } = mergeBlocks([rowsToBlock(rows), rowsToBlock(rows.slice(1000))]);
   assert.deepEqual([blockToRows(block), duplicates], [rows, 2000]);

@@ -34,7 +34,10 @@ export function mergeBlocks(
   return { block: pickRows(all, kept), duplicates: all.rows - kept.length };
 }
 
-/** The blocks in their order, in runs: each run ends before all later blocks begin, so it can be merged by itself. */
+/**
+ * Groups consecutive blocks that overlap in time. Each group ends before all later blocks begin, so
+ * it can be merged independently.
+ */
 export function overlappingRuns<T extends Bounds>(blocks: readonly T[]): T[][] {
   const runs: { first: number; maxTime: bigint }[] = [];
   blocks.forEach(({ minTime, maxTime }, index) => {
@@ -63,7 +66,7 @@ export function computeTimeBounds(blocks: readonly Bounds[], head: Bounds | unde
   return { minTime, maxTime };
 }
 
-/** The rows of a block from `from` on and before `through`: [first, end). */
+/** Returns the row range [first, end) whose timestamps are in [from, through). */
 export function rowsWithin(
   { times, rows }: Block,
   from: bigint,
@@ -76,7 +79,7 @@ export function rowsWithin(
   return { first, end: Math.max(first, firstRowAt(lanes, rows, through)) };
 }
 
-/** All rows in the order of the blocks, duplicates included. */
+/** Concatenates blocks without sorting or deduplicating. */
 export function concatenate(blocks: readonly Block[]): Block {
   const rows = blocks.reduce((sum, block) => sum + block.rows, 0);
   const text = new Uint8Array(blocks.reduce((sum, block) => sum + block.text.length, 0));
@@ -107,7 +110,10 @@ export function concatenate(blocks: readonly Block[]): Block {
   };
 }
 
-/** One column over all symbol tables, laid end to end. A table that several blocks share is there once. */
+/**
+ * Concatenates the metadata columns and their symbol tables. A table that several blocks share is
+ * included once.
+ */
 function concatenateMetadata(blocks: readonly Block[], rows: number): MetadataColumn | undefined {
   const columns = blocks.flatMap(({ metadata }) => metadata ?? []);
   if (columns.length === 0) return undefined;
@@ -123,9 +129,9 @@ function concatenateMetadata(blocks: readonly Block[], rows: number): MetadataCo
   const pairs = new Uint32Array(columns.reduce((sum, column) => sum + column.pairs.length, 0));
   let row = 0;
   let count = 0;
-  for (const { rows: own, metadata } of blocks) {
+  for (const { rows: blockRows, metadata } of blocks) {
     const offset = metadata === undefined ? 0 : offsets.get(metadata.symbols)!;
-    for (let from = 0; from < own; from++) {
+    for (let from = 0; from < blockRows; from++) {
       const end = metadata === undefined ? 0 : 2 * metadata.firsts[from + 1]!;
       for (let at = metadata === undefined ? 0 : 2 * metadata.firsts[from]!; at < end; at++) {
         const index = metadata!.pairs[at]!;

@@ -33,7 +33,7 @@ test("decodeObject() gives back what was encoded", () => {
   for (let ms = 0; ms < 1000; ms++) check({ fromMs: 1_698_462_000_000 + ms });
 });
 
-test("encodeObject() writes JSON in Loki's order and escapes", () => {
+test("encodeObject() uses Loki's JSON key order and escaping", () => {
   const labels = createLabels({ app: "\b\u0001<\n>\u007f", Zone: "b" });
   const bytes = encodeObject({ ...OBJECT, labels });
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
@@ -62,7 +62,7 @@ test("decodeObject() accepts legacy encodings", () => {
   }
 });
 
-test("decodeObject() is Corrupt on every flipped bit when the checksum is known, and on every cut", () => {
+test("decodeObject() throws Corrupt on any truncation, and on any bit flip if given the checksum", () => {
   const bytes = encodeObject(OBJECT);
   const checksum = crc32c(bytes);
   for (let bit = 0; bit < 8 * bytes.length; bit++) {
@@ -74,7 +74,7 @@ test("decodeObject() is Corrupt on every flipped bit when the checksum is known,
   }
 });
 
-test("decodeObject() is Corrupt on metadata that makes no sense", () => {
+test("decodeObject() throws Corrupt on invalid metadata", () => {
   const good = `{"fingerprint":1,"userID":"t","from":1,"through":2,"metric":{"a":"b"},"encoding":129}`;
   assert.equal(decodeObject(buildObject(good)).tenant, "t");
   const check = (from: string, to: string) => {
@@ -94,7 +94,7 @@ test("decodeObject() is Corrupt on metadata that makes no sense", () => {
   assert.throws(() => decodeObject(buildObject(" ".repeat(2 << 20))), Corrupt);
 });
 
-test("keys are parsed as they are made, in both forms and both stores", () => {
+test("chunk keys of both schema styles round-trip, also as file names", () => {
   const names = [
     {
       tenant: "fake",

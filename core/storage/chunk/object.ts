@@ -20,7 +20,7 @@ export interface ChunkObject {
   readonly fromMs: number;
   /** Last entry, Unix milliseconds, rounded up. */
   readonly throughMs: number;
-  /** Without `__name__`. */
+  /** The stream's labels, without `__name__`. */
   readonly labels: Labels;
   readonly chunk: Uint8Array;
 }
@@ -30,22 +30,23 @@ export interface DecodedObject extends ChunkObject {
   readonly checksum: number;
 }
 
-/** What `__name__` is in every object. */
+/** The value of the `__name__` label in every stored object. */
 const METRIC = "logs";
 
+/** Loki's value of the `encoding` metadata field for log chunks. */
 const LOG_CHUNK = 129;
 /** A legacy encoding number for the same format. */
 const OLD_LOG_CHUNK = 128;
 
-const WORD = 4;
-/** Metadata is labels, of which a stream has some dozens at most. */
+const UINT32_SIZE = 4;
+/** The decompression limit for the metadata, which normally holds at most a few dozen labels. */
 const METADATA_SIZE_MAX = 1 << 20;
 
-/** The bytes of an object. Its checksum is `crc32c` of them. */
+/** Encodes an object. The checksum in its key is the CRC-32C of the returned bytes. */
 export function encodeObject(object: ChunkObject): Uint8Array {
   const metadata = snappyFrame(utf8(`${metadataJson(object)}\n`));
-  const out = new ByteWriter(2 * WORD + metadata.length + object.chunk.length);
-  out.u32(WORD + metadata.length);
+  const out = new ByteWriter(2 * UINT32_SIZE + metadata.length + object.chunk.length);
+  out.u32(UINT32_SIZE + metadata.length);
   out.raw(metadata);
   out.u32(object.chunk.length);
   out.raw(object.chunk);
@@ -87,23 +88,26 @@ export function chunkInObject(bytes: Uint8Array): Uint8Array {
  */
 export function locateChunk(head: Uint8Array): { offset: number; size: number } | undefined {
   const size = new ByteCursor(head).u32();
-  for (const end of [size, size + WORD]) {
-    if (end + 2 * WORD > head.length) return undefined;
+  for (const end of [size, size + UINT32_SIZE]) {
+    if (end + 2 * UINT32_SIZE > head.length) return undefined;
     const cursor = new ByteCursor(head, end);
     const chunkSize = cursor.u32();
-    if (cursor.u32() === MAGIC) return { offset: end + WORD, size: chunkSize };
+    if (cursor.u32() === MAGIC) return { offset: end + UINT32_SIZE, size: chunkSize };
   }
   throw new Corrupt("the object has no chunk at the declared offset");
 }
 
-/** Metadata and chunk. The first length counts itself; that of old writers did not. */
+/**
+ * Splits an object into metadata and chunk. The metadata length normally includes its own four
+ * bytes, but old writers excluded them, so both are tried.
+ */
 function split(bytes: Uint8Array): [metadata: Uint8Array, chunk: Uint8Array] {
   const size = new ByteCursor(bytes).u32();
-  for (const end of [size, size + WORD]) {
-    const start = end + WORD;
-    if (end < WORD || start > bytes.length) continue;
+  for (const end of [size, size + UINT32_SIZE]) {
+    const start = end + UINT32_SIZE;
+    if (end < UINT32_SIZE || start > bytes.length) continue;
     if (new ByteCursor(bytes, end).u32() === bytes.length - start) {
-      return [bytes.subarray(WORD, end), bytes.subarray(start)];
+      return [bytes.subarray(UINT32_SIZE, end), bytes.subarray(start)];
     }
   }
   throw new Corrupt(`object of ${bytes.length} bytes does not end with its chunk`);
@@ -154,7 +158,8 @@ function parseJson(text: string): Record<string, unknown> {
 
 /** Reads the digits directly, because JSON.parse keeps only 53 of the 64 bits. */
 function parseFingerprint(text: string): bigint {
-  // A label of that name has a text for its value, and quotes inside of texts are escaped.
+  // A label named "fingerprint" cannot match: its value is quoted, and quotes inside strings are
+  // escaped.
   const digits = /[{,]\s*"fingerprint"\s*:\s*(\d{1,20})\s*[,}]/.exec(text)?.[1];
   if (digits === undefined || BigInt(digits) >= 2n ** 64n) {
     throw new Corrupt(`object fingerprint is ${digits}`);

@@ -1,4 +1,7 @@
-/** How much memory a head takes at first: a stream that fills blocks should not grow each head from nothing. */
+/**
+ * Tests that a busy stream's next chunk preallocates its head block instead of growing it step by
+ * step.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
@@ -7,7 +10,7 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "./builder.ts";
 
 const LINE = "x".repeat(92);
-/** With its pair a row counts 100 bytes. */
+/** Rows per block. Each row counts as 100 bytes: 92 for the line and 8 for its metadata pair. */
 const BLOCK_ROWS = 500;
 
 function createBuilder(): ChunkBuilder {
@@ -30,21 +33,21 @@ function fill(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
 test("the successor of a full chunk preallocates a block and encodes the same bytes", async () => {
   const full = createBuilder();
   const next = createBuilder();
-  const alone = createBuilder();
+  const notPreallocated = createBuilder();
   fill(full, BLOCK_ROWS + 10);
   next.preallocateFrom(full);
   assert.equal(next.memoryBytes, 0);
   assert.equal(fill(next, BLOCK_ROWS).size, 1);
-  assert.ok(fill(alone, BLOCK_ROWS).size > 5);
-  assert.deepEqual(await next.close(), await alone.close());
+  assert.ok(fill(notPreallocated, BLOCK_ROWS).size > 5);
+  assert.deepEqual(await next.close(), await notPreallocated.close());
 });
 
 test("the successor of a small chunk stays small, and preallocation keeps existing rows", () => {
-  const few = createBuilder();
+  const small = createBuilder();
   const next = createBuilder();
-  fill(few, 20);
-  next.preallocateFrom(few);
+  fill(small, 20);
+  next.preallocateFrom(small);
   assert.ok(Math.max(...fill(next, 5, "short")) < 1000);
-  next.preallocateFrom(few);
+  next.preallocateFrom(small);
   assert.equal(next.rows, 5);
 });

@@ -1,3 +1,6 @@
+/**
+ * Tests `takeRows`, which extracts rows from an encoded block while skipping the others undecoded.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";

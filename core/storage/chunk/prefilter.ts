@@ -6,7 +6,7 @@ import { copyBytes, toDataView } from "../../lib/bytes/copy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { RowTail } from "./decode-rows.ts";
 
-/** The bytes of a block, and the most rows that they hold. */
+/** Encoded rows, with an upper bound on their number. */
 export interface RowBytes {
   readonly text: Uint8Array;
   readonly rows: number;
@@ -21,8 +21,9 @@ export interface RowPrefilter {
 }
 
 /**
- * May include false positives that match in a timestamp or across rows. Returns undefined for too
- * many matches or corrupt input, which decoding then reports.
+ * Copies the rows in which `find` reports a match. The result may include false positives that
+ * match in a timestamp or across rows. Returns undefined if there are too many matches or the input
+ * is corrupt; the caller then decodes the whole block.
  */
 export function prefilterRows(
   text: Uint8Array,
@@ -38,7 +39,9 @@ export function prefilterRows(
   return copyRanges(toDataView(text), bounds);
 }
 
-/** The rows at these stored positions, ascending. The others are skipped without being parsed. */
+/**
+ * Copies the rows at the given ascending positions. Other rows are skipped without being decoded.
+ */
 export function takeRows(text: Uint8Array, positions: readonly number[], tail: RowTail): RowBytes {
   const bounds: number[] = [];
   let row = 0;
@@ -67,21 +70,24 @@ function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
 
 /** Where the row that starts at `start` ends. Past the end of the text if the row is truncated. */
 function rowEnd(text: Uint8Array, start: number, tail: RowTail): number {
-  const size = skipVarints(text, start, 1);
-  const lineEnd = skipVarints(text, size, 1) + readCount(text, size);
+  const lengthOffset = skipVarints(text, start, 1);
+  const lineEnd = skipVarints(text, lengthOffset, 1) + readCount(text, lengthOffset);
   if (tail === "none") return lineEnd;
-  const count = skipVarints(text, lineEnd, tail === "sized-pairs" ? 1 : 0);
-  return skipVarints(text, count, 1 + 2 * readCount(text, count));
+  const pairCountOffset = skipVarints(text, lineEnd, tail === "sized-pairs" ? 1 : 0);
+  return skipVarints(text, pairCountOffset, 1 + 2 * readCount(text, pairCountOffset));
 }
 
-/** Each varint ends with its only byte below 0x80. */
+/** Returns the offset after `count` varints. A byte below 0x80 ends a varint. */
 function skipVarints(text: Uint8Array, start: number, count: number): number {
   let at = start;
   for (; count > 0 && at < text.length; at++) count += (text[at]! >> 7) - 1;
   return at + count;
 }
 
-/** A varint, in 32-bit arithmetic. One that no block can hold reads as the size of the text. */
+/**
+ * Reads a varint with 32-bit arithmetic. If it overflows or is truncated, returns `text.length` so
+ * that the caller's bounds check fails.
+ */
 function readCount(text: Uint8Array, start: number): number {
   for (let at = start, shift = 0, value = 0; at < text.length; at++, shift += 7) {
     const bits = text[at]! & 0x7f;

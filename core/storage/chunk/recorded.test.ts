@@ -37,7 +37,7 @@ const recorded = readJsonFixture<{
 }>("recorded.json");
 
 for (const [bucket, name] of Object.entries(recorded.names)) {
-  test(`the recorded object of ${bucket} holds its stream, and nothing is lost writing it`, async () => {
+  test(`the recorded object of ${bucket} decodes to the expected stream and re-encodes losslessly`, async () => {
     const object = checkedObject(readFixture(`recorded/${bucket}`), name);
     assert.equal(object.tenant, "fake");
     assert.deepEqual(object.labels, createLabels(recorded.labels));
@@ -51,22 +51,22 @@ for (const [bucket, name] of Object.entries(recorded.names)) {
   });
 }
 
-test("every chunk of the golden buckets is read, and together they are the corpus", async () => {
-  const one = recordedLines({ seed: 3, lines: 900, pods: 1 });
-  const two = recordedLines({ seed: 4, lines: 2400, pods: 2, span: 259_200 });
+test("the chunks of each recorded bucket contain exactly the lines that were pushed", async () => {
+  const singleTenantLines = recordedLines({ seed: 3, lines: 900, pods: 1 });
+  const multiTenantLines = recordedLines({ seed: 4, lines: 2400, pods: 2, span: 259_200 });
   for (const bucket of readdirSync(BUCKETS)) {
     const tenants = await readBucket(join(BUCKETS, bucket));
-    const shared = bucket.startsWith("multi-tenant");
-    assert.deepEqual([...tenants.keys()].sort(), shared ? ["team-a", "team-b"] : ["fake"]);
+    const isMultiTenant = bucket.startsWith("multi-tenant");
+    assert.deepEqual([...tenants.keys()].sort(), isMultiTenant ? ["team-a", "team-b"] : ["fake"]);
     const withMetadata = bucket.startsWith("v13");
-    const expected = (shared ? two : one)
+    const expected = (isMultiTenant ? multiTenantLines : singleTenantLines)
       .map((entry, index) => entryText(entry, withMetadata ? index : undefined))
       .sort();
     for (const entries of tenants.values()) assert.deepEqual(entries.sort(), expected, bucket);
   }
 });
 
-/** All entries of a bucket as text, by tenant. Objects of encoding none are written again. */
+/** Returns a bucket's entries as text, by tenant, and checks that each object can be re-encoded. */
 async function readBucket(root: string): Promise<Map<string, string[]>> {
   const tenants = new Map<string, string[]>();
   for (const item of readdirSync(root, { recursive: true, withFileTypes: true })) {
@@ -111,29 +111,33 @@ async function readBlocks({ chunk }: DecodedObject): Promise<Block[]> {
   return blocks;
 }
 
-/** Writes the entries again: the same rows always, the same object where nothing is compressed. */
+/**
+ * Re-encodes the entries and checks that the rows are unchanged. Uncompressed objects must also be
+ * byte-identical.
+ */
 async function checkRewritten(
   object: DecodedObject,
   blocks: readonly Block[],
   bytes: Uint8Array,
 ): Promise<void> {
   const { encoding, format } = readTable(object.chunk);
-  if (encoding === ENCODINGS.zstd) return; // Written by the runtime's codec only.
-  // From plain rows, so that no symbol table or text of the chunk read serves the one written.
+  if (encoding === ENCODINGS.zstd) return; // The portable codecs cannot write zstd.
+  // Rebuild the blocks from plain rows, so that the writer cannot reuse the original symbols or
+  // text.
   const rows = blocks.map((block) => rowsToBlock(blockToRows(block)));
   const options = { format: format === 4 ? 4 : 3, encoding, codecs: portableCodecs } as const;
   const chunk = await encodeChunk(rows, options);
   if (encoding === ENCODINGS.none) {
     assert.equal(toHex(encodeObject({ ...object, chunk })), toHex(bytes));
-    // And once more from rows alone: the builder cuts where Loki cut.
+    // Given only the rows, the builder must choose the same block boundaries as Loki.
     const builder = new ChunkBuilder({ ...options, blockSize: 65_536, targetSize: 0 });
     for (const block of rows) {
       for (let row = 0; row < block.rows; row++) builder.append(block, row);
     }
     assert.equal(toHex(await builder.close()), toHex(object.chunk));
   } else {
-    const again = await readBlocks({ ...object, chunk });
-    assert.deepEqual(again.map(blockToRows), blocks.map(blockToRows));
+    const reread = await readBlocks({ ...object, chunk });
+    assert.deepEqual(reread.map(blockToRows), blocks.map(blockToRows));
   }
 }
 

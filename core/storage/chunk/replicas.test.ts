@@ -1,3 +1,7 @@
+/**
+ * Tests merging the blocks that several replicas hold for one stream, including the order of lines
+ * with equal timestamps.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows } from "../../../fixtures/chunk/rows.ts";
@@ -19,7 +23,7 @@ const whole = blockOf(
   }),
 );
 
-test("a replica that has all entries is the union", () => {
+test("a replica that has all entries is returned without copying", () => {
   const { block, duplicates } = mergeReplicas([sliceRows(whole, 10, 20), whole]);
   assert.ok(block === whole && duplicates === 10);
 });
@@ -47,8 +51,8 @@ function blockFromLetters(text: string): Block {
   );
 }
 
-function mergeLetters(texts: readonly string[], copies?: readonly number[]): string {
-  const { block } = mergeReplicas(texts.map(blockFromLetters), copies);
+function mergeLetters(texts: readonly string[], replicaIds?: readonly number[]): string {
+  const { block } = mergeReplicas(texts.map(blockFromLetters), replicaIds);
   return blockToRows(block)
     .map(([, line]) => line)
     .join("");
@@ -66,15 +70,19 @@ test("lines that precede a shared line in one replica stay before it", () => {
       assert.equal(mergeLetters(ordering), texts[0]!.length > 1 ? "abcd" : "ab", `${ordering}`);
   assert.equal(mergeLetters(["b", "a", "b"], [0, 1, 1]), "ab", "a replica in two blocks");
   assert.equal(mergeLetters(["b", "ab"], [0, 0]), "ba", "sent again to one replica");
-  assert.equal(mergeLetters(["b", "b", "ab"], [0, 1, 1]), "ba", "and held by another");
+  assert.equal(
+    mergeLetters(["b", "b", "ab"], [0, 1, 1]),
+    "ba",
+    "sent again to one replica while another also has the line",
+  );
 });
 
 test("incomplete replicas do not change the order of a complete replica", () => {
   const random = new Random(5);
   for (let round = 0; round < 300; round++) {
     const all = [..."abcdefghijklmnopqrstuvwxyz".slice(0, random.int(2, 27))];
-    const some = all.filter((_, at) => at === round % all.length || random.chance(0.6)).join("");
-    assert.equal(mergeLetters([some, all.join("")]), all.join(""));
-    assert.equal(mergeLetters([all.join(""), some]), all.join(""));
+    const subset = all.filter((_, at) => at === round % all.length || random.chance(0.6)).join("");
+    assert.equal(mergeLetters([subset, all.join("")]), all.join(""));
+    assert.equal(mergeLetters([all.join(""), subset]), all.join(""));
   }
 });

@@ -10,7 +10,7 @@ import { getRowPairs, samePairs } from "./deduplicate.ts";
 import { mergeBlocks, rowsWithin } from "./merge.ts";
 import { copyRows } from "./sort.ts";
 
-/** The rows [first, end) as views, over the same text. */
+/** Returns the rows [first, end) as a block, without copying. */
 export function sliceRows(block: Block, first: number, end: number): Block {
   const { times, starts, ends, metadata } = block;
   return {
@@ -50,13 +50,16 @@ export function mergeReplicas(
   blocks: readonly Block[],
   replicaIds: readonly number[] = blocks.map((_, index) => index),
 ): { block: Block; duplicates: number } {
-  const block = blocks.reduce((most, other) => (other.rows > most.rows ? other : most));
+  const block = blocks.reduce((largest, other) => (other.rows > largest.rows ? other : largest));
   if (!blocks.every((other) => other === block || isSliceOf(other, block)))
     return mergeBlocks(blocks.map(compact), replicaIds);
   return { block, duplicates: blocks.reduce((sum, { rows }) => sum + rows, 0) - block.rows };
 }
 
-/** A merge copies all of the text and of the symbols, which may be those of a whole chunk. */
+/**
+ * Drops unused text and symbols before a merge, which would otherwise copy them all. The symbols
+ * may belong to a whole chunk.
+ */
 function compact(block: Block): Block {
   const { scattered, metadata, rows } = block;
   if (!scattered && (metadata?.symbols.length ?? 0) <= rows) return trimBlockText(block);

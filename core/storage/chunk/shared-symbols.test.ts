@@ -1,3 +1,6 @@
+/**
+ * Tests the shared-memory snapshots of a growing symbol table that are passed to worker threads.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeSharedSymbols, shareSymbols } from "./shared-symbols.ts";

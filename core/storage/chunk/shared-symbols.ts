@@ -1,7 +1,7 @@
 /**
- * Shares an in-memory chunk's symbols with worker threads. With trace IDs there can be 100,000,
- * which messages would copy one by one for every task on the serving thread. They are instead
- * appended once to shared memory.
+ * Shares an in-memory chunk's symbols (metadata names and values) with worker threads. A chunk with
+ * trace IDs can have 100,000 symbols, and sending them in messages would make the main thread copy
+ * them for every task. Instead, each symbol is appended once to shared memory.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { InMemoryBlock, SharedSymbols } from "../../ports/log-source.ts";
@@ -11,20 +11,20 @@ const encodedCache = new WeakMap<readonly string[], SharedSymbols>();
 const decodedCache = new WeakMap<SharedSymbols, readonly string[]>();
 
 /**
- * `symbols` must be append-only. Earlier snapshots stay unchanged, since threads may be reading
- * them.
+ * Returns a shared-memory snapshot of `symbols`, which must be append-only. Earlier snapshots stay
+ * unchanged, since threads may be reading them.
  */
 export function shareSymbols(symbols: readonly string[]): SharedSymbols {
-  const before = encodedCache.get(symbols) ?? { count: 0, bytes: new Uint8Array(0) };
-  if (before.count === symbols.length) return before;
+  const previous = encodedCache.get(symbols) ?? { count: 0, bytes: new Uint8Array(0) };
+  if (previous.count === symbols.length) return previous;
   const added = new ByteWriter();
-  for (let at = before.count; at < symbols.length; at++) added.string(symbols[at]!);
-  const size = before.bytes.length + added.size;
-  const fits = size <= before.bytes.buffer.byteLength;
-  const memory = fits ? before.bytes.buffer : new SharedArrayBuffer(size + (size >> 2));
+  for (let at = previous.count; at < symbols.length; at++) added.string(symbols[at]!);
+  const size = previous.bytes.length + added.size;
+  const fits = size <= previous.bytes.buffer.byteLength;
+  const memory = fits ? previous.bytes.buffer : new SharedArrayBuffer(size + (size >> 2));
   const bytes = new Uint8Array(memory, 0, size);
-  if (!fits) bytes.set(before.bytes);
-  bytes.set(added.view(), before.bytes.length);
+  if (!fits) bytes.set(previous.bytes);
+  bytes.set(added.view(), previous.bytes.length);
   const snapshot = { count: symbols.length, bytes };
   encodedCache.set(symbols, snapshot);
   return snapshot;

@@ -1,4 +1,7 @@
-/** Compares SmallHead with HeadBlock on the same rows. */
+/**
+ * Tests that SmallHead, the compact form in which a ChunkBuilder holds its first rows, behaves like
+ * a HeadBlock.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -9,7 +12,10 @@ import { ChunkBuilder } from "./builder.ts";
 import { HeadBlock } from "./head.ts";
 import { SymbolTable } from "./symbols.ts";
 
-/** Few times and lines, so that ties and repeats are common, and now and then a line that is not short. */
+/**
+ * Generates rows from few distinct values, so that duplicates are common. Some lines exceed
+ * SmallHead's size limit.
+ */
 const row = fc.tuple(
   fc.constantFrom(-1n, 0n, 1n, 2n, 1_700_000_000_000_000_000n, 2n ** 63n - 1n),
   fc.oneof(fc.constantFrom("", "a", "é"), fc.constantFrom("x".repeat(300), "y".repeat(1100))),
@@ -34,11 +40,11 @@ for (const format of [3, 4] as const) {
           assert.deepEqual(blockToRows(await handle!.read()), blockToRows(head.block()));
         }
         const { head: bytes, data } = builder.toCheckpoint();
-        const again = ChunkBuilder.fromCheckpoint(
+        const restored = ChunkBuilder.fromCheckpoint(
           { head: bytes, data },
           { ...options, codecs: portableCodecs },
         );
-        assert.deepEqual(await again.close(), await builder.close());
+        assert.deepEqual(await restored.close(), await builder.close());
       }),
       { seed: 7, numRuns: 400 },
     );

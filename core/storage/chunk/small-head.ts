@@ -42,13 +42,13 @@ export class SmallHead {
     before: SmallHead,
     { times, text, starts, ends, metadata }: Block,
     row: number,
-    kind: HeadFormat,
+    headFormat: HeadFormat,
   ): SmallHead | undefined {
     const lineSize = ends[row]! - starts[row]!;
     const size = before.size + lineSize;
     const rows = before.rows + 1;
     if (rows > ROWS_MAX || size > SIZE_MAX) return undefined;
-    if (metadata !== undefined && kind.format >= 4) return undefined;
+    if (metadata !== undefined && headFormat.format >= 4) return undefined;
     const maxTime = times[row]!;
     if (rows > 1 && maxTime <= before.maxTime) return undefined;
     out.reset();
@@ -56,17 +56,21 @@ export class SmallHead {
     out.varint64From(toLanes(times), row);
     out.uvarint(lineSize);
     out.slice(text, starts[row]!, ends[row]!);
-    if (kind.format >= 4) out.u16(EMPTY_TAIL);
+    if (headFormat.format >= 4) out.u16(EMPTY_TAIL);
     const minTime = rows > 1 ? before.minTime : maxTime;
-    return new SmallHead({ rows, size, minTime, maxTime }, out.take(), kind);
+    return new SmallHead({ rows, size, minTime, maxTime }, out.take(), headFormat);
   }
 
   /**
    * Compacts a head, or returns it unchanged if it exceeds the limits with `expected` more rows.
    */
-  static fromHead(head: HeadBlock, kind: HeadFormat, expected: number): SmallHead | HeadBlock {
+  static fromHead(
+    head: HeadBlock,
+    headFormat: HeadFormat,
+    expected: number,
+  ): SmallHead | HeadBlock {
     if (head.rows + expected > ROWS_MAX || head.size > SIZE_MAX) return head;
-    return new SmallHead(head, head.payload().slice(), kind);
+    return new SmallHead(head, head.payload().slice(), headFormat);
   }
 
   private constructor(

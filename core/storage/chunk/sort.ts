@@ -1,4 +1,4 @@
-/** Sorts and selects rows without moving their text. */
+/** Sorts, selects and copies the rows of a decoded block. */
 
 import { timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -9,7 +9,7 @@ export function sortedByTime(block: Block): Block {
   return order === undefined ? block : pickRows(block, order);
 }
 
-/** The rows of `order`, in that order, as a block over the same text. */
+/** Returns a block of the rows listed in `order`. It shares the text of the original block. */
 export function pickRows(block: Block, order: Uint32Array): Block {
   const rows = order.length;
   const times = new BigInt64Array(rows);
@@ -38,7 +38,7 @@ export function pickRows(block: Block, order: Uint32Array): Block {
   };
 }
 
-/** Returns 0 to rows - 1. */
+/** Returns the row numbers 0, 1, ..., rows - 1. */
 export function identityOrder(rows: number): Uint32Array {
   return new Uint32Array(rows).map((_, row) => row);
 }
@@ -76,31 +76,32 @@ export function copyRows(block: Block, rows = identityOrder(block.rows)): Block 
 export function compactSymbols(picked: Block, lookup?: (index: number) => string): Block {
   if (picked.metadata === undefined) return picked;
   const { symbols, firsts, pairs } = picked.metadata;
-  const numbers = new Map<number, number>();
-  const own: string[] = [];
+  const newIndexes = new Map<number, number>();
+  const usedSymbols: string[] = [];
   const renumbered = pairs.map((symbol) => {
-    let number = numbers.get(symbol);
+    let number = newIndexes.get(symbol);
     if (number === undefined) {
       // An index past the table reads as "".
-      number = own.push(lookup?.(symbol) ?? symbols[symbol] ?? "") - 1;
-      numbers.set(symbol, number);
+      number = usedSymbols.push(lookup?.(symbol) ?? symbols[symbol] ?? "") - 1;
+      newIndexes.set(symbol, number);
     }
     return number;
   });
-  return { ...picked, metadata: { symbols: own, firsts, pairs: renumbered } };
+  return { ...picked, metadata: { symbols: usedSymbols, firsts, pairs: renumbered } };
 }
 
 function pickMetadata(
   { symbols, firsts, pairs }: MetadataColumn,
   order: Uint32Array,
 ): MetadataColumn {
-  const picked = new Uint32Array(order.length + 1);
+  const pickedFirsts = new Uint32Array(order.length + 1);
   for (let row = 0; row < order.length; row++)
-    picked[row + 1] = picked[row]! + firsts[order[row]! + 1]! - firsts[order[row]!]!;
-  const own = new Uint32Array(2 * picked[order.length]!);
+    pickedFirsts[row + 1] = pickedFirsts[row]! + firsts[order[row]! + 1]! - firsts[order[row]!]!;
+  const pickedPairs = new Uint32Array(2 * pickedFirsts[order.length]!);
   for (let row = 0, size = 0; row < order.length; row++) {
     const from = order[row]!;
-    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++) own[size++] = pairs[at]!;
+    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++)
+      pickedPairs[size++] = pairs[at]!;
   }
-  return { symbols, firsts: picked, pairs: own };
+  return { symbols, firsts: pickedFirsts, pairs: pickedPairs };
 }

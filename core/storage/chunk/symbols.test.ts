@@ -1,3 +1,4 @@
+/** Tests the decoding of a chunk's symbol table and the caching of symbol sizes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -31,13 +32,13 @@ test("batch decoding of symbols matches decoding each one, for any bytes", () =>
   }
 });
 
-test("a symbol that all rows have is measured once, also in a list that grows", () => {
+test("metadataBytes() measures a shared symbol once and notices symbols added later", () => {
   let reads = 0;
   const list = ["name", "é".repeat(100)];
   const symbols = new Proxy(list, {
-    get: (own, key) => {
+    get: (target, key) => {
       if (key === "1") reads++;
-      return Reflect.get(own, key);
+      return Reflect.get(target, key);
     },
   });
   const column = {

@@ -8,7 +8,9 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 
-/** The strings of a decompressed symbol section. The count is known from outside of it. */
+/**
+ * Decodes `count` strings from a decompressed symbol section. Throws Corrupt if the count is wrong.
+ */
 export function decodeSymbols(bytes: Uint8Array, count: number): readonly string[] {
   if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
@@ -46,7 +48,7 @@ function readBatch(cursor: ByteCursor, count: number, symbols: string[]): void {
   let end = symbols.length;
   for (; end < count && cursor.at - start < BATCH_BYTES; end++) cursor.skip(cursor.uvarint());
   const batch = fromUtf8(bytes, start, cursor.at);
-  // Then each byte has become one character.
+  // If every byte decoded to one character, byte offsets are also string offsets.
   const isSingleByte = batch.length === cursor.at - start;
   cursor.at = start;
   while (symbols.length < end) {
@@ -61,12 +63,14 @@ function readBatch(cursor: ByteCursor, count: number, symbols: string[]): void {
   }
 }
 
-/** Results of `internRow`, by number of pairs. */
+/** Reusable result buffers for `internRow`, indexed by the number of pairs. */
 const ROW_BUFFERS = Array.from({ length: 64 }, (_, pairs) => new Uint32Array(2 * pairs));
 
 /**
- * Maps the symbols of the rows being appended to those of their table. One serves all tables, since
- * a push has a few rows for each of many. A slot has an index and the generation that wrote it.
+ * Caches the mapping from symbol indexes of the incoming block (`source`) to those of a table
+ * (`target`). All tables share this cache, because a push typically adds a few rows to each of many
+ * tables. Each slot holds a target index and a generation; incrementing `generation` invalidates
+ * all slots.
  */
 const translation = {
   source: [] as readonly string[],
@@ -99,7 +103,7 @@ export class SymbolTable {
     }
   }
 
-  /** Live: grows while rows are appended, and never changes an index. */
+  /** The live symbol list. It grows as rows are appended, and existing indexes never change. */
   get list(): readonly string[] {
     return this.#list;
   }
@@ -113,7 +117,10 @@ export class SymbolTable {
     return this.#indexes.get(symbol) ?? this.#add(symbol);
   }
 
-  /** The pairs of a row in indexes of this table, in their order, each name before its value. Good until the next call. */
+  /**
+   * Interns a row's metadata and returns alternating name and value indexes. The result is valid
+   * until the next call.
+   */
   internRow({ symbols, firsts, pairs }: MetadataColumn, row: number): Uint32Array {
     if (symbols !== translation.source || this.#list !== translation.target)
       startTranslation(symbols, this.#list);
@@ -133,7 +140,7 @@ export class SymbolTable {
     return interned;
   }
 
-  /** The symbols as they are stored, before compression. The count goes before them, uncompressed. */
+  /** Encodes the symbols, uncompressed. The caller writes their count separately. */
   encode(): Uint8Array {
     const out = new ByteWriter(this.#size + 2 * this.#list.length + 16);
     for (const symbol of this.#list) out.string(symbol);

@@ -53,7 +53,7 @@ test("chunks of every format are read", async () => {
   await check("v4 chunk, encoding none", 4, ROWS);
 });
 
-test("readTable() gives what the annotated vector says", () => {
+test("readTable() returns the known layout of the format 4 vector", () => {
   const table = readTable(fromHex(vectors.byVersion["v4 chunk, encoding none"]!));
   assert.deepEqual(table, {
     format: 4,
@@ -83,7 +83,7 @@ test("chunks of two blocks and no symbols are read", async () => {
   }
 });
 
-test("chunks without compression are written byte by byte as Loki's", async () => {
+test("uncompressed chunks are byte-identical to Loki's", async () => {
   const check = async (
     options: Partial<ChunkOptions>,
     rows: readonly TestRow[],
@@ -102,7 +102,7 @@ test("chunks without compression are written byte by byte as Loki's", async () =
   await check({ blockSize: 8 }, two, vectors.twoBlocks["none"]!);
 });
 
-test("chunks of every encoding that is written are read back from their own bytes", async () => {
+test("chunks round-trip in every encoding that the portable codecs write", async () => {
   for (const [name, encoding] of Object.entries(ENCODINGS)) {
     if (name === "zstd") continue;
     const chunk = await encodeChunk([rowsToBlock(ROWS)], { ...OPTIONS, format: 4, encoding });
@@ -110,7 +110,7 @@ test("chunks of every encoding that is written are read back from their own byte
   }
 });
 
-test("small chunks of snappy are byte by byte Loki's", async () => {
+test("small snappy chunks are byte-identical to Loki's", async () => {
   const options = { ...OPTIONS, format: 4, encoding: ENCODINGS.snappy } as const;
   const chunk = await encodeChunk([rowsToBlock(ROWS)], options);
   assert.equal(toHex(chunk), vectors.byEncoding["snappy (4)"]);
@@ -127,13 +127,13 @@ test("heads of every format are read", () => {
   check("head format 5", ROWS);
 });
 
-test("toCheckpoint() writes Loki's bytes, and fromCheckpoint() takes them", async () => {
+test("toCheckpoint() matches Loki's bytes, and fromCheckpoint() restores them", async () => {
   const builder = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: ENCODINGS.gzip });
   appendAll(builder, ROWS);
   const { data, head } = builder.toCheckpoint();
   assert.equal(toHex(head), vectors.byVersion["head format 5"]);
   const name = "v4 chunk in **checkpoint** form, zero blocks (head above goes with it)";
-  // The recorded one is of encoding none; the form is the same for all.
+  // The vector was recorded without compression. Only the encoding byte differs.
   const expected = fromHex(vectors.byVersion[name]!).with(5, ENCODINGS.gzip);
   assert.equal(toHex(data), toHex(expected));
 
@@ -153,8 +153,8 @@ test("a legacy ordered head is restored in the chunk's format", async () => {
   assert.equal(toHex(await builder.close()), vectors.byVersion["v3 chunk, encoding none"]);
 });
 
-test("empty lines and times before 1970 are read as Loki left them, and kept when we write", async () => {
-  // Loki lost an entry in each of these. An acknowledged line is not to be lost.
+test("empty lines and timestamps before 1970 are preserved where Loki drops them", async () => {
+  // Loki dropped one entry when it wrote each of these vectors. Our writer must keep them all.
   assert.deepEqual(await readRows(fromHex(vectors.emptyLine)), [
     [[1n, "aaaaaaaa"]],
     [[2n, "bbbbbbbb"]],
@@ -198,10 +198,14 @@ test("empty lines and times before 1970 are read as Loki left them, and kept whe
     [10n, "a"],
     [10n, ""],
   ]);
-  assert.equal(toHex(await empty.close()), vectors.outOfOrder, "without the loss, Loki's bytes");
+  assert.equal(
+    toHex(await empty.close()),
+    vectors.outOfOrder,
+    "the rows that Loki kept encode identically",
+  );
 });
 
-test("the stored object, its checksum and its keys are Loki's", () => {
+test("the stored object, its checksum and its keys match Loki's", () => {
   const labels = createLabels({ app: "a", env: 'pröd<&>"\\' });
   const object = {
     tenant: "fake",

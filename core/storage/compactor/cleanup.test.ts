@@ -1,4 +1,4 @@
-/** Tests that a pass removes obsolete data, but not prematurely. */
+/** Tests that a compactor pass removes obsolete data, but not prematurely. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Inbox, inboxBarrier } from "../../ingest/inbox/inbox.ts";
@@ -18,7 +18,8 @@ function store(env: CompactorTestEnv, tenant: string): Promise<void> {
   return env.store([{ tenant, labels: { app: "x" }, lines: [{ timeMs: DAY_0, line: "line" }] }]);
 }
 
-function retain(
+/** Runs a pass with a retention of `days`. The tenant `oneDayFor` has an override of one day. */
+function runRetention(
   env: CompactorTestEnv,
   days: number,
   { confirmed = false, oneDayFor = "nobody" } = {},
@@ -36,10 +37,10 @@ function retain(
 }
 
 for (const record of ["this release", "this release, in an empty bucket", "an earlier release"]) {
-  test(`shorter retention is held back for a new tenant, after a pass of ${record}`, async () => {
+  test(`shortened retention needs confirmation for a new tenant (policy saved by ${record})`, async () => {
     const env = new CompactorTestEnv({ nowMs: NOW });
     if (!record.includes("empty")) await store(env, "old");
-    await retain(env, 31);
+    await runRetention(env, 31);
     if (record.includes("earlier")) {
       await env.objects.put(
         RETENTION_POLICY_KEY,
@@ -51,19 +52,22 @@ for (const record of ["this release", "this release, in an empty bucket", "an ea
     }
     await store(env, "new");
     const before = await env.lines();
-    assert.notDeepEqual((await retain(env, 1)).retention?.shrinkages, []);
+    assert.notDeepEqual((await runRetention(env, 1)).retention?.unconfirmedReductions, []);
     assert.deepEqual(await env.lines(), before);
-    await retain(env, 1, { confirmed: true });
+    await runRetention(env, 1, { confirmed: true });
     assert.deepEqual(await env.lines(), []);
   });
 }
 
 test("an override that was there before a tenant's first line needs no confirmation", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
-  await retain(env, 31);
-  await retain(env, 31, { oneDayFor: "new" });
+  await runRetention(env, 31);
+  await runRetention(env, 31, { oneDayFor: "new" });
   await store(env, "new");
-  assert.deepEqual((await retain(env, 31, { oneDayFor: "new" })).retention?.shrinkages, []);
+  assert.deepEqual(
+    (await runRetention(env, 31, { oneDayFor: "new" })).retention?.unconfirmedReductions,
+    [],
+  );
   assert.deepEqual(await env.lines(), []);
 });
 

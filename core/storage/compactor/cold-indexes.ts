@@ -31,12 +31,16 @@ export interface ColdOptions extends IndexDeps {
 }
 
 export interface ColdJob {
-  /** For the log: "failed to <verb> table". */
+  /** The verb used in the log message "failed to <verb> table". */
   readonly verb: string;
-  /** The key prefix of the job's records. */
+  /** The key prefix of the objects that record which index files the job has completed. */
   readonly records: string;
+  /** A table is processed ("cold") once its time range ended this long ago. */
   readonly afterMs: number;
-  /** Returns the tenant's index file after the work. */
+  /**
+   * Processes one index file. Returns the key of the tenant's index file afterwards, which may be a
+   * new file.
+   */
   visit(table: Table, tenant: Tenant, file: string): Promise<string>;
 }
 
@@ -45,7 +49,10 @@ export interface TableFailure {
   readonly error: unknown;
 }
 
-/** A failure aborts only its own table and is returned. */
+/**
+ * Runs the job on all cold tables. A failure aborts only the affected table; all failures are
+ * returned.
+ */
 export async function visitColdIndexes(
   job: ColdJob,
   options: ColdOptions,
@@ -93,11 +100,11 @@ async function visitTable(
   options: ColdOptions,
 ): Promise<void> {
   const { store, prefix, logger, clock, objects, dryRun, untilMs = Infinity } = options;
-  const { common, own } = await listTable(store, prefix, table.name, logger);
+  const { multiTenantFiles, own: tenantFiles } = await listTable(store, prefix, table.name, logger);
   // The table must be compacted first.
-  if (common.length > 0) return;
+  if (multiTenantFiles.length > 0) return;
   const done = await readRecord(objects, recordKey);
-  for (const [tenant, files] of own) {
+  for (const [tenant, files] of tenantFiles) {
     if (files.length !== 1 || done.get(tenant) === files[0] || clock.ticksMs() >= untilMs) continue;
     if (options.isBusy?.(tenant)) continue;
     const file = await job.visit(table, tenant, files[0]!);

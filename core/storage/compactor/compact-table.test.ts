@@ -89,7 +89,7 @@ test("compactAll() skips tables that are already compacted", async () => {
   });
 });
 
-test("compactTable() only touches tenants with several files when there is no common file", async () => {
+test("without multi-tenant files, compactTable() only rewrites tenants that have several files", async () => {
   const store = new TestStore([
     [`index/${TABLE}/one/1-a.tsdb.gz`, file([entry({ app: "x" }, 1)])],
     [`index/${TABLE}/two/1-a.tsdb.gz`, file([entry({ app: "x" }, 1), entry({ app: "y" }, 2)])],
@@ -109,15 +109,16 @@ test("compactTable() only touches tenants with several files when there is no co
 });
 
 test("a new file never takes the name of an old one", async () => {
-  // A second chunk of the series that comes first fits into the padding after it: the same offsets,
-  // bounds and second, hence the same name, but another content.
+  // Provoke a name collision. An extra chunk in the first series fits into that series' padding, so
+  // the new file has the same offsets, time bounds and creation second, from which its name is
+  // derived.
   const sets = ["x", "y"].map((app) => ({ app, b: "1", c: "1", d: "1", e: "1" }));
   const [low] = sets.toSorted((a, b) =>
     fingerprint(createLabels(a)) < fingerprint(createLabels(b)) ? -1 : 1,
   );
   const both = sets.map((labels) => entry(labels, 1));
   const store = new TestStore([
-    [`index/${TABLE}/1-a.tsdb.gz`, commonFile(both.map((item) => ["t", item] as const))],
+    [`index/${TABLE}/1-a.tsdb.gz`, multiTenantFile(both.map((item) => ["t", item] as const))],
   ]);
   await compactAll(createOptions(store));
   const [old] = store.objects.keys();
@@ -157,36 +158,39 @@ test("a crash between any two operations preserves the index, and the next run f
   await check("mixed", () => [
     [
       `index/${TABLE}/1-a.tsdb.gz`,
-      commonFile([
+      multiTenantFile([
         ["t", entry({ app: "x" }, 1)],
         ["u", entry({ app: "y" }, 2)],
       ]),
     ],
-    [`index/${TABLE}/1-b.tsdb.gz`, commonFile([["t", entry({ app: "x" }, 3)]])],
+    [`index/${TABLE}/1-b.tsdb.gz`, multiTenantFile([["t", entry({ app: "x" }, 3)]])],
     [`index/${TABLE}/t/1-compactor-1-2-3.tsdb.gz`, file([entry({ app: "z" }, 4)])],
     [`index/${TABLE}/v/1-a.tsdb.gz`, file([entry({ app: "z" }, 5)])],
     [`index/${TABLE}/v/2-a.tsdb.gz`, file([entry({ app: "z" }, 6)])],
-    ["index/loki_index_19659/1-a.tsdb.gz", commonFile([["t", entry({ app: "x" }, 7)]])],
+    ["index/loki_index_19659/1-a.tsdb.gz", multiTenantFile([["t", entry({ app: "x" }, 7)]])],
   ]);
 });
 
 test("compaction preserves the contents of random tables", async () => {
   const tenant = fc.constantFrom("t", "u", "v");
-  const one = fc.tuple(fc.constantFrom("x", "y", "z"), fc.nat(20));
-  const files = fc.array(fc.array(fc.tuple(tenant, one), { minLength: 1, maxLength: 8 }), {
+  const entrySpec = fc.tuple(fc.constantFrom("x", "y", "z"), fc.nat(20));
+  const files = fc.array(fc.array(fc.tuple(tenant, entrySpec), { minLength: 1, maxLength: 8 }), {
     maxLength: 4,
   });
-  const owns = fc.array(fc.tuple(tenant, fc.array(one, { minLength: 1, maxLength: 6 })), {
-    maxLength: 5,
-  });
+  const tenantFileLists = fc.array(
+    fc.tuple(tenant, fc.array(entrySpec, { minLength: 1, maxLength: 6 })),
+    {
+      maxLength: 5,
+    },
+  );
   await fc.assert(
-    fc.asyncProperty(files, owns, async (shared, own) => {
+    fc.asyncProperty(files, tenantFileLists, async (shared, tenantFiles) => {
       const store = new TestStore([
         ...shared.map((list, index): [string, Uint8Array] => [
           `index/${TABLE}/${index}-a.tsdb.gz`,
-          commonFile(list.map(([name, [app, number]]) => [name, entry({ app }, number)])),
+          multiTenantFile(list.map(([name, [app, number]]) => [name, entry({ app }, number)])),
         ]),
-        ...own.map(([name, list], index): [string, Uint8Array] => [
+        ...tenantFiles.map(([name, list], index): [string, Uint8Array] => [
           `index/${TABLE}/${name}/${index}-a.tsdb.gz`,
           file(list.map(([app, number]) => entry({ app }, number))),
         ]),
@@ -195,7 +199,7 @@ test("compaction preserves the contents of random tables", async () => {
       await compactAll(createOptions(store));
       assert.deepEqual(readIndexContents(store), before);
       const folders = [...store.objects.keys()].map((key) => key.split("/").slice(2, -1).join());
-      assert.equal(new Set(folders).size, store.objects.size, "one file a tenant");
+      assert.equal(new Set(folders).size, store.objects.size, "one file per tenant");
       assert.ok(!folders.includes(""), "no common file");
     }),
     { seed: 20231028, numRuns: 100 },
@@ -208,7 +212,7 @@ test("a damaged file leaves its table untouched and the others compacted", async
     const store = new TestStore([
       ...recordedTable(),
       [`index/${TABLE}/team-a/1-a.tsdb.gz`, file([entry({ app: "x" }, 1)])],
-      [`index/${other}/1-a.tsdb.gz`, commonFile([["t", entry({ app: "x" }, 1)]])],
+      [`index/${other}/1-a.tsdb.gz`, multiTenantFile([["t", entry({ app: "x" }, 1)]])],
     ]);
     store.objects.set(key, damaged);
     const untouched = [...store.objects].filter(([item]) => item.includes(TABLE));
@@ -261,9 +265,9 @@ test("a dry run reports and leaves the store as it is", async () => {
 
 test("the schema determines which tables are compacted and their index version", async () => {
   const objects = (): [string, Uint8Array][] => [
-    ["index/loki_index_19700/1-a.tsdb.gz", commonFile([["t", entry({ app: "x" }, 1)]])],
-    ["index/loki_index_19800/1-a.tsdb.gz", commonFile([["t", entry({ app: "x" }, 1)]])],
-    ["index/other_index_19800/1-a.tsdb.gz", commonFile([["t", entry({ app: "x" }, 1)]])],
+    ["index/loki_index_19700/1-a.tsdb.gz", multiTenantFile([["t", entry({ app: "x" }, 1)]])],
+    ["index/loki_index_19800/1-a.tsdb.gz", multiTenantFile([["t", entry({ app: "x" }, 1)]])],
+    ["index/other_index_19800/1-a.tsdb.gz", multiTenantFile([["t", entry({ app: "x" }, 1)]])],
     ["index/delete_requests/delete_requests.gz", new Uint8Array(3)],
   ];
   const store = new TestStore(objects());
@@ -285,10 +289,10 @@ test("the schema determines which tables are compacted and their index version",
   assert.ok(store.objects.has("index/other_index_19800/1-a.tsdb.gz"));
   assert.ok(store.objects.has("index/delete_requests/delete_requests.gz"));
 
-  const some = new TestStore(objects());
-  await compactAll({ ...createOptions(some), tables: ["loki_index_19700"] });
-  assert.ok(some.objects.has("index/loki_index_19800/1-a.tsdb.gz"));
-  assert.ok(!some.objects.has("index/loki_index_19700/1-a.tsdb.gz"));
+  const partialStore = new TestStore(objects());
+  await compactAll({ ...createOptions(partialStore), tables: ["loki_index_19700"] });
+  assert.ok(partialStore.objects.has("index/loki_index_19800/1-a.tsdb.gz"));
+  assert.ok(!partialStore.objects.has("index/loki_index_19700/1-a.tsdb.gz"));
 });
 
 test("compaction logs the same messages as Loki", async () => {
@@ -314,8 +318,8 @@ test("compaction logs the same messages as Loki", async () => {
 /** Returns the distinct chunk references of each table and tenant. */
 function readIndexContents(store: TestStore): Record<string, string[]> {
   const found: Record<string, Set<string>> = {};
-  const add = (tenant: string, table: string, reader: IndexReader, isCommon: boolean) => {
-    const matchers = isCommon ? [tenantMatcher(tenant)] : [];
+  const add = (tenant: string, table: string, reader: IndexReader, isMultiTenant: boolean) => {
+    const matchers = isMultiTenant ? [tenantMatcher(tenant)] : [];
     for (const { labels, fingerprint, chunks } of reader.series(matchers, 0, 2e12)) {
       for (const chunk of chunks) {
         const set = (found[`${table}/${tenant}`] ??= new Set());
@@ -326,8 +330,8 @@ function readIndexContents(store: TestStore): Record<string, string[]> {
   for (const [key, bytes] of store.objects) {
     if (!key.includes(".tsdb")) continue;
     const reader = IndexReader.open(key.endsWith(".gz") ? gunzipSync(bytes) : bytes);
-    const [, table, tenant, own] = key.split("/");
-    if (own !== undefined) add(tenant!, table!, reader, false);
+    const [, table, tenant, fileName] = key.split("/");
+    if (fileName !== undefined) add(tenant!, table!, reader, false);
     else for (const item of reader.labelValues("__loki_tenant__")) add(item, table!, reader, true);
   }
   return Object.fromEntries(
@@ -356,7 +360,9 @@ function file(entries: readonly TestEntry[], options: { checksum?: number } = {}
   return gzipSync(writer.finish());
 }
 
-function commonFile(entries: readonly (readonly [tenant: string, entry: TestEntry])[]): Uint8Array {
+function multiTenantFile(
+  entries: readonly (readonly [tenant: string, entry: TestEntry])[],
+): Uint8Array {
   const writer = new IndexWriter({ version: 2 });
   for (const [tenant, { labels, number }] of entries) {
     const set = createLabels(labels);

@@ -41,7 +41,7 @@ export interface IndexLocation {
   readonly prefix: string;
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
-  /** Whether a table of the schema belongs here; all do when left out. */
+  /** Whether a table of the schema is stored at this location. If omitted, every table is. */
   readonly ownsTable?: (name: string) => boolean;
   readonly segments?: SegmentCatalog;
   /** If absent, stale index segments are still removed but none are built. */
@@ -50,8 +50,8 @@ export interface IndexLocation {
 
 export interface CompactOptions extends TableOptions {
   /** Also verifies the files that need no merging. */
-  readonly provesAll?: boolean;
-  readonly choice?: TableSelection;
+  readonly verifyAllIndexes?: boolean;
+  readonly tableSelection?: TableSelection;
   readonly onTable?: OnTable;
   /** Called for each table that had files to merge. */
   readonly onMerged?: ((table: string) => void) | undefined;
@@ -88,18 +88,20 @@ const ALL_TABLES: TableSelection = { skipLatestTables: 0, tablesMax: 0, parallel
 export async function compactAll(
   options: CompactOptions & { readonly tables?: readonly string[] },
 ): Promise<CompactAllReport> {
-  const { logger, signal, choice = ALL_TABLES } = options;
+  const { logger, signal, tableSelection = ALL_TABLES } = options;
   const all = await listSchemaTables(options);
   const selected = all
     .filter(({ name }) => options.tables?.includes(name) ?? true)
     .slice(
-      choice.skipLatestTables,
-      choice.tablesMax > 0 ? choice.skipLatestTables + choice.tablesMax : undefined,
+      tableSelection.skipLatestTables,
+      tableSelection.tablesMax > 0
+        ? tableSelection.skipLatestTables + tableSelection.tablesMax
+        : undefined,
     );
 
   const failures: { table: string; error: unknown }[] = [];
   let done = 0;
-  const reports = await mapConcurrent(selected, choice.parallelism, async ({ name }) => {
+  const reports = await mapConcurrent(selected, tableSelection.parallelism, async ({ name }) => {
     signal?.throwIfAborted();
     try {
       const report = await compactTable({ ...options, table: name });
@@ -141,27 +143,32 @@ export async function compactTable(
   if (table === undefined) return EMPTY_REPORT;
   const startMs = clock.ticksMs();
   const files = await listTable(store, prefix, table.name, logger);
-  const count = files.common.length + [...files.own.values()].flat().length;
+  const count = files.multiTenantFiles.length + [...files.own.values()].flat().length;
   logger.log("info", "listed files", { "table-name": table.name, count });
 
-  const run = new TableMerger(table, options);
-  await run.addCommon(files.common);
-  const jobs = planTable(files, run.tenants);
-  for (const job of jobs) await run.addOwn(job);
+  const merger = new TableMerger(table, options);
+  await merger.addMultiTenant(files.multiTenantFiles);
+  const jobs = planTable(files, merger.tenants);
+  for (const job of jobs) await merger.addSingleTenant(job);
 
   if (jobs.length > 0 && !options.dryRun)
     logger.log("info", "uploading tables", { "table-name": table.name });
-  const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) => run.replace(job));
-  if (!(await run.keepStrays(files.common))) await run.remove(files.common);
+  const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) => merger.replace(job));
+  if (!(await merger.preserveInvalidTenants(files.multiTenantFiles)))
+    await merger.remove(files.multiTenantFiles);
   // Verification runs last so that a corrupt file does not block the merges.
-  if (options.provesAll) await verifyIndexes(unmergedFiles(files, jobs), options);
+  if (options.verifyAllIndexes) await verifyIndexes(unmergedFiles(files, jobs), options);
 
   const spentMs = clock.ticksMs() - startMs;
   logger.log("info", "finished compacting table", {
     "table-name": table.name,
     "duration-ms": Math.round(spentMs),
   });
-  return reports.reduce(sumReports, { ...EMPTY_REPORT, tables: 1, filesIn: files.common.length });
+  return reports.reduce(sumReports, {
+    ...EMPTY_REPORT,
+    tables: 1,
+    filesIn: files.multiTenantFiles.length,
+  });
 }
 
 export function sumReports(a: CompactReport, b: CompactReport): CompactReport {
@@ -187,7 +194,7 @@ interface CompactReport {
   readonly tables: number;
   /** Tenants whose files were merged. */
   readonly tenants: number;
-  /** Files that were replaced, and files that replace them. */
+  /** The numbers of input files replaced and of output files written. */
   readonly filesIn: number;
   readonly filesOut: number;
   /** Bytes of the new files, compressed; 0 when none were made. */
@@ -211,8 +218,8 @@ class TableMerger {
   readonly #options: TableOptions;
   readonly #merge = new IndexMerge();
   /** Whether every series in the multi-tenant files has an invalid tenant name. */
-  #hasOnlyStrays = false;
-  /** The counts of each tenant's own file, if it has exactly one. */
+  #hasOnlyInvalidTenants = false;
+  /** The series and chunk counts of each tenant that has exactly one single-tenant file. */
   readonly #singleFiles = new Map<Tenant, AddedFile>();
 
   constructor(table: Table, options: TableOptions) {
@@ -225,20 +232,20 @@ class TableMerger {
     return [...this.#merge.tenants.keys()];
   }
 
-  async addCommon(keys: readonly string[]): Promise<void> {
-    await this.#download(keys, (bytes) => this.#merge.addCommon(bytes));
-    this.#hasOnlyStrays = this.#merge.tenants.size === 0;
+  async addMultiTenant(keys: readonly string[]): Promise<void> {
+    await this.#download(keys, (bytes) => this.#merge.addMultiTenant(bytes));
+    this.#hasOnlyInvalidTenants = this.#merge.tenants.size === 0;
   }
 
-  async addOwn({ tenant, own }: TenantJob): Promise<void> {
-    await this.#download(own, (bytes) => {
-      const added = this.#merge.addOwn(bytes, tenant);
-      if (own.length === 1) this.#singleFiles.set(tenant, added);
+  async addSingleTenant({ tenant, own: tenantFiles }: TenantJob): Promise<void> {
+    await this.#download(tenantFiles, (bytes) => {
+      const added = this.#merge.addSingleTenant(bytes, tenant);
+      if (tenantFiles.length === 1) this.#singleFiles.set(tenant, added);
     });
   }
 
   /** Replaces a tenant's own files and its share of the multi-tenant files with one file. */
-  async replace({ tenant, own }: TenantJob): Promise<CompactReport> {
+  async replace({ tenant, own: tenantFiles }: TenantJob): Promise<CompactReport> {
     const { signal, dryRun, codecs, schema } = this.#options;
     signal?.throwIfAborted();
     const table = this.#table;
@@ -246,8 +253,8 @@ class TableMerger {
     const version = isBolt(table.period) ? 2 : getIndexVersion(table.period);
     const merged = this.#merge.tenants.get(tenant);
     if (merged === undefined || merged.seriesCount === 0) {
-      await this.remove(own, tenant);
-      return { ...EMPTY_REPORT, tenants: 1, filesIn: own.length };
+      await this.remove(tenantFiles, tenant);
+      return { ...EMPTY_REPORT, tenants: 1, filesIn: tenantFiles.length };
     }
     const packed = await compressMergedIndex(merged, { table, schema, tenant }, codecs);
     // Free the merged series early, since they use a lot of memory.
@@ -255,10 +262,10 @@ class TableMerger {
     // Fast path: an interrupted run already wrote this tenant's file.
     if (isAlreadyMerged(this.#singleFiles.get(tenant), packed.written, version))
       return { ...EMPTY_REPORT, tenants: 1 };
-    const report = { tables: 0, tenants: 1, filesIn: own.length, filesOut: 1 };
+    const report = { tables: 0, tenants: 1, filesIn: tenantFiles.length, filesOut: 1 };
     if (dryRun) return { ...report, bytes: 0 };
-    await uploadIndex({ table, tenant, own, packed }, this.#options);
-    await this.remove(own, tenant);
+    await uploadIndex({ table, tenant, own: tenantFiles, packed }, this.#options);
+    await this.remove(tenantFiles, tenant);
     return { ...report, bytes: packed.stored.length };
   }
 
@@ -266,20 +273,20 @@ class TableMerger {
    * Moves series with invalid tenant names to a new multi-tenant file so that the inputs can be
    * deleted. Returns true if the only input holds nothing else and must be kept.
    */
-  async keepStrays(common: readonly string[]): Promise<boolean> {
-    const { strays, strayTenants } = this.#merge;
-    if (strays.seriesCount === 0) return false;
+  async preserveInvalidTenants(multiTenantFiles: readonly string[]): Promise<boolean> {
+    const { invalidTenantSeries, invalidTenants } = this.#merge;
+    if (invalidTenantSeries.seriesCount === 0) return false;
     const table = this.#table;
     this.#options.logger.log("warn", "skipped series whose tenant is not a valid folder name", {
       "table-name": table.name,
-      series: strays.seriesCount,
-      tenants: strayTenants.slice(0, LOGGED_TENANTS_MAX).join(", "),
+      series: invalidTenantSeries.seriesCount,
+      tenants: invalidTenants.slice(0, LOGGED_TENANTS_MAX).join(", "),
     });
-    if (common.length === 1 && this.#hasOnlyStrays) return true;
+    if (multiTenantFiles.length === 1 && this.#hasOnlyInvalidTenants) return true;
     if (this.#options.dryRun) return false;
     const { schema, codecs } = this.#options;
-    const packed = await compressMergedIndex(strays, { table, schema }, codecs);
-    await uploadIndex({ table, own: common, packed }, this.#options);
+    const packed = await compressMergedIndex(invalidTenantSeries, { table, schema }, codecs);
+    await uploadIndex({ table, own: multiTenantFiles, packed }, this.#options);
     return false;
   }
 
@@ -323,10 +330,10 @@ export interface TenantJob {
   readonly own: readonly string[];
 }
 
-/** A tenant with a single file of its own and nothing in the common files is left alone. */
-function planTable(files: TableFiles, tenantsInCommon: Iterable<Tenant>): TenantJob[] {
-  const touched = new Set(tenantsInCommon);
-  for (const [tenant, own] of files.own) if (own.length > 1) touched.add(tenant);
+/** Returns a job for each tenant that has several files, or series in a multi-tenant file. */
+function planTable(files: TableFiles, tenantsInSharedFiles: Iterable<Tenant>): TenantJob[] {
+  const touched = new Set(tenantsInSharedFiles);
+  for (const [tenant, tenantFiles] of files.own) if (tenantFiles.length > 1) touched.add(tenant);
   return [...touched].sort().map((tenant) => ({ tenant, own: files.own.get(tenant) ?? [] }));
 }
 

@@ -1,9 +1,11 @@
 /**
- * The compactor's view of a store whose listings may lag behind its writes.
+ * Wraps an object store whose listings may lag behind its writes, to give the compactor consistent
+ * listings.
  *
- * A write of an object that others find by listing resolves only when a listing has it. So no index file is
- * removed before queries and the next compactor can see its replacement. A store may also omit what it has listed
- * before, so objects written through this view stay in its listings until a request for them finds them gone.
+ * Index files, deletion marks and delete progress are discovered by listing, so a write of one
+ * resolves only once the store lists it. This ensures that no index file is deleted before readers
+ * can see its replacement. A store may also omit an object that it listed earlier, so the wrapper
+ * adds the objects it wrote to every listing, after checking that they still exist.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
@@ -36,9 +38,9 @@ export interface ConsistentListingOptions {
 export class ConsistentListingStore implements ObjectStore {
   readonly #store: ObjectStore;
   readonly #options: ConsistentListingOptions;
-  /** Sizes of the written objects by key, for each folder above them. */
+  /** Maps each folder to the keys and sizes of the objects written anywhere below it. */
   readonly #written = new Map<string, Map<string, number>>();
-  /** A lagging listing may still have these. */
+  /** Deleted keys, which are filtered out of stale listings. */
   readonly #deleted = new Set<string>();
 
   constructor(store: ObjectStore, options: ConsistentListingOptions) {

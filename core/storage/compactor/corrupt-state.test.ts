@@ -1,6 +1,6 @@
 /**
- * If the compactor's state is corrupt or from a later release, nothing is wrongly deleted and other
- * work continues.
+ * Tests that when the compactor's state objects are corrupt or from a later release, nothing is
+ * wrongly deleted and other work continues.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -75,14 +75,14 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     assert.equal((await env.lines()).length, 2);
     assert.equal(fromUtf8((await env.objects.get(RETENTION_POLICY_KEY))!), text);
 
-    const { errors: still } = await pass(env, { confirmed: true });
-    assert.equal(still.length, reason === NEWER_VERSION ? 1 : 0);
+    const { errors: errorsAfterConfirm } = await pass(env, { confirmed: true });
+    assert.equal(errorsAfterConfirm.length, reason === NEWER_VERSION ? 1 : 0);
     assert.equal((await env.lines()).length, reason === NEWER_VERSION ? 2 : 1);
   }
 });
 
 test("deletes continue if their progress is corrupt, and wait if a later release wrote it", async () => {
-  for (const [key, text, done] of [
+  for (const [key, text, expectedFinished] of [
     [DELETE_BATCH_KEY, "", 1],
     [DELETE_BATCH_KEY, '{"requests":"t/1/0"}', 1],
     [`${DELETE_PROGRESS_PREFIX}1700000000000-0123456789abcdef`, '{"chunk":7}\n\0\n', 1],
@@ -101,8 +101,8 @@ test("deletes continue if their progress is corrupt, and wait if a later release
     await env.objects.put(key, utf8(text));
     const { errors, retention } = await pass(env);
     assert.ok(errors.length > 0);
-    assert.equal(retention.finished.length, done, text);
+    assert.equal(retention.finished.length, expectedFinished, text);
     // Retention is not blocked.
-    assert.equal((await env.lines()).length, done === 1 ? 1 : 2);
+    assert.equal((await env.lines()).length, expectedFinished === 1 ? 1 : 2);
   }
 });

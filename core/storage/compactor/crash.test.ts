@@ -74,7 +74,7 @@ function restart(env: CompactorTestEnv): CompactorTestEnv {
 }
 
 function pass(env: CompactorTestEnv) {
-  return runPass(env.options({}, { sweeping: { delayMs: DELAY_MS, workers: 3 } }));
+  return runPass(env.options({}, { sweepSettings: { delayMs: DELAY_MS, workers: 3 } }));
 }
 
 async function receipts(env: CompactorTestEnv): Promise<unknown> {
@@ -90,11 +90,11 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
   const reference = await cloneEnv(origin);
   const before = new Set(await reference.lines());
   await pass(reference);
-  const rest = await reference.lines();
+  const retainedLines = await reference.lines();
   await reference.clock.advance(DELAY_MS + HOUR_MS);
   await pass(reference);
   const expected = await receipts(reference);
-  assert.ok(rest.length < before.size);
+  assert.ok(retainedLines.length < before.size);
   assert.deepEqual(expected, [
     ["00000001", "processed", 2, 2, 0, 2],
     ["00000002", "processed", 10, 10, 1, 0],
@@ -104,31 +104,39 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
 
   const calls = await recordCalls(origin);
   assert.ok(calls.length > 100, `only ${calls.length} calls`);
-  const kills = calls.flatMap((op, index) => {
+  const crashPoints = calls.flatMap((op, index) => {
     // An interrupted put is tested both as stored and as lost.
     const fractions = op === "put" ? [0, 1] : [0];
     return fractions.map((part) => ({ nth: index + 1, part }));
   });
-  for (const { nth, part } of kills) {
+  for (const { nth, part } of crashPoints) {
     const faults = new Faults();
     const env = await cloneEnv(origin, faults);
     faults.add({ op: "*", nth, part, stop: true });
     await assert.rejects(runTwice(env), Unavailable);
-    const later = restart(env);
-    const seen = new Set(await later.lines());
-    for (const line of rest) assert.ok(seen.has(line), `killed at ${nth}: lost ${line}`);
+    const restarted = restart(env);
+    const seen = new Set(await restarted.lines());
+    for (const line of retainedLines) assert.ok(seen.has(line), `killed at ${nth}: lost ${line}`);
     for (const line of seen) assert.ok(before.has(line), `killed at ${nth}: made up ${line}`);
-    assert.deepEqual(await later.orphans(), [], `killed at ${nth}: chunks nobody knows of`);
+    assert.deepEqual(await restarted.orphans(), [], `killed at ${nth}: chunks nobody knows of`);
 
-    await later.clock.advance(60_000);
-    await pass(later);
-    assert.deepEqual(await later.lines(), rest, `killed at ${nth}: after the next run`);
+    await restarted.clock.advance(60_000);
+    await pass(restarted);
+    assert.deepEqual(
+      await restarted.lines(),
+      retainedLines,
+      `killed at ${nth}: after the next run`,
+    );
     // After the delay and another run, no unindexed chunk remains.
-    await later.clock.advance(DELAY_MS + 60_000);
-    await pass(later);
-    assert.deepEqual(await later.lines(), rest, `killed at ${nth}: after the sweep`);
-    assert.deepEqual(await receipts(later), expected, `killed at ${nth}: receipts`);
-    assert.equal((await later.chunkKeys()).length, objectsLeft, `killed at ${nth}: objects left`);
+    await restarted.clock.advance(DELAY_MS + 60_000);
+    await pass(restarted);
+    assert.deepEqual(await restarted.lines(), retainedLines, `killed at ${nth}: after the sweep`);
+    assert.deepEqual(await receipts(restarted), expected, `killed at ${nth}: receipts`);
+    assert.equal(
+      (await restarted.chunkKeys()).length,
+      objectsLeft,
+      `killed at ${nth}: objects left`,
+    );
   }
 });
 
@@ -147,7 +155,9 @@ async function recordCalls(origin: CompactorTestEnv): Promise<string[]> {
   return calls;
 }
 
-/** A run, and after the delay another that sweeps. */
+/**
+ * Runs a pass, waits for the deletion delay, and runs a second pass that deletes the marked chunks.
+ */
 async function runTwice(env: CompactorTestEnv): Promise<void> {
   // Table failures are reported in the result instead of being thrown.
   const report = await pass(env);

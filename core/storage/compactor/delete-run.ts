@@ -46,8 +46,9 @@ export interface DeleteSettings {
 }
 
 /**
- * Selects the requests whose acknowledged lines are all in the store and its index, flushing them where it
- * can. The others must wait: a run would miss their lines, which would be stored afterwards and stay.
+ * Returns the requests that are ready to run: those whose acknowledged lines are all stored and
+ * indexed. It flushes lines where it can. Other requests must wait, because lines stored after the
+ * run would never be deleted.
  */
 export type FlushBarrier = (
   requests: readonly DeleteRequest[],
@@ -94,7 +95,7 @@ export class DeleteRun {
         deps.logger.log("error", "delete request cannot be applied", { user: tenant, problem });
       }
       // An invalid request stays pending so that it keeps being reported.
-      for (const request of filter.broken) this.#blocked.add(requestKey(request));
+      for (const request of filter.invalidRequests) this.#blocked.add(requestKey(request));
       this.#filters.set(tenant, filter);
     }
   }
@@ -148,7 +149,7 @@ export class DeleteRun {
   }
 
   /** Returns the tenant's filter if any request overlaps the inclusive time range. */
-  filterOf(tenant: Tenant, fromMs: number, throughMs: number): DeleteFilter | undefined {
+  getFilter(tenant: Tenant, fromMs: number, throughMs: number): DeleteFilter | undefined {
     const overlaps = this.#requests.some(
       (request) =>
         request.tenant === tenant && request.startMs <= throughMs && request.endMs >= fromMs,
@@ -200,7 +201,7 @@ export class DeleteRun {
     const finished: FinishedRequest[] = [];
     for (const request of this.#requests) {
       if (this.#blocked.has(requestKey(request))) continue;
-      const { lines, removed, rewritten } = sums.get(requestKey(request)) ?? NO_SUM;
+      const { lines, removed, rewritten } = sums.get(requestKey(request)) ?? ZERO_TOTALS;
       const receipt: DeleteReceipt = {
         processedMs,
         linesMatched: lines,
@@ -255,19 +256,19 @@ async function withoutCancelled(
   return active;
 }
 
-interface Sum {
+interface RequestTotals {
   lines: number;
   removed: number;
   rewritten: number;
 }
 
-const NO_SUM: Sum = { lines: 0, removed: 0, rewritten: 0 };
+const ZERO_TOTALS: RequestTotals = { lines: 0, removed: 0, rewritten: 0 };
 
-function sumByRequest(outcomes: readonly ChunkOutcome[]): Map<string, Sum> {
-  const sums = new Map<string, Sum>();
+function sumByRequest(outcomes: readonly ChunkOutcome[]): Map<string, RequestTotals> {
+  const sums = new Map<string, RequestTotals>();
   for (const { outcome, lines } of outcomes) {
     for (const [id, count] of lines) {
-      const sum = sums.get(id) ?? { ...NO_SUM };
+      const sum = sums.get(id) ?? { ...ZERO_TOTALS };
       sum.lines += count;
       sum[outcome]++;
       sums.set(id, sum);
@@ -339,7 +340,10 @@ async function readBatch({ store, logger }: ReadDeps): Promise<Batch | undefined
   }
 }
 
-/** Tests whether a tenant has requests in an interrupted run. Its receipts count by chunk name, so names must not change. */
+/**
+ * Returns a predicate for the tenants that have requests in an interrupted run. Their chunks must
+ * not be replaced, because the run tracks its progress by chunk name.
+ */
 export async function hasUnfinishedDeletes(deps: ReadDeps): Promise<(tenant: string) => boolean> {
   try {
     const batch = await readBatch(deps);

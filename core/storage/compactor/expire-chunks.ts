@@ -32,7 +32,9 @@ import { rewriteChunk } from "./rewrite-chunk.ts";
 interface ExpireDeps extends IndexDeps {
   readonly schema: Schema;
   readonly chunks: ChunkStore;
+  /** Writes deletion marks, from which a later sweep deletes unreferenced chunks. */
   readonly marker: Marker;
+  /** Accumulates statistics about the removed data. */
   readonly losses: RemovalStats;
   readonly deletes?: DeleteRun;
   /** Called for each series. Throws once the table has timed out. */
@@ -85,19 +87,19 @@ class TenantRun {
   readonly #filter: DeleteFilter | undefined;
   readonly #writer: IndexWriter;
   #dropped = 0;
-  #seen = 0;
+  #chunksSeen = 0;
   #oldestMs = Infinity;
   #changed = false;
   /** The marks and new chunks buffered since the last flush. */
   #marks: ChunkName[] = [];
-  #puts: StoredChunk[] = [];
-  #putBytes = 0;
+  #pendingChunks: StoredChunk[] = [];
+  #pendingBytes = 0;
 
   constructor(job: TenantTable, deps: ExpireDeps) {
     const { tenant, reader, table } = job;
     this.#job = job;
     this.#deps = deps;
-    this.#filter = deps.deletes?.filterOf(tenant, reader.fromMs, reader.throughMs);
+    this.#filter = deps.deletes?.getFilter(tenant, reader.fromMs, reader.throughMs);
     this.#writer = new IndexWriter({ version: getIndexVersion(table.period) });
   }
 
@@ -108,7 +110,7 @@ class TenantRun {
     chunks: readonly ChunkRef[],
   ): Promise<void> | undefined {
     const { table, cutoffs } = this.#job;
-    this.#seen += chunks.length;
+    this.#chunksSeen += chunks.length;
     const cutoffMs = cutoffs.of(labels);
     // If the whole table has expired, a chunk that extends into the next table stays indexed there.
     const isTableExpired = table.throughMs < cutoffMs;
@@ -127,9 +129,10 @@ class TenantRun {
 
   /** Replaces the index when something changed. */
   async finish(): Promise<ExpireResult> {
-    const { table, tenant, own } = this.#job;
+    const { table, tenant, own: tenantFiles } = this.#job;
     const { dryRun } = this.#deps;
-    if (this.#seen === 0) throw new Corrupt(`index of ${tenant} in ${table.name} has no chunks`);
+    if (this.#chunksSeen === 0)
+      throw new Corrupt(`index of ${tenant} in ${table.name} has no chunks`);
     const oldestMs = this.#oldestMs;
     if (!this.#changed) return { action: "none", dropped: 0, oldestMs };
     const isEmpty = this.#writer.seriesCount === 0;
@@ -142,9 +145,9 @@ class TenantRun {
           { table, schema, tenant },
           codecs,
         );
-        await uploadIndex({ table, tenant, own, packed }, this.#deps);
+        await uploadIndex({ table, tenant, own: tenantFiles, packed }, this.#deps);
       }
-      await removeIndex({ table, tenant, keys: own }, this.#deps);
+      await removeIndex({ table, tenant, keys: tenantFiles }, this.#deps);
     }
     return { action: isEmpty ? "deleted" : "modified", dropped: this.#dropped, oldestMs };
   }
@@ -164,7 +167,7 @@ class TenantRun {
     for (const ref of matched) {
       const rest = await this.#withoutDeleted(labels, fingerprint, ref);
       if (rest !== undefined) kept.push(rest);
-      if (this.#putBytes >= PENDING_BYTES_MAX || this.#marks.length >= MARKS_MAX)
+      if (this.#pendingBytes >= PENDING_BYTES_MAX || this.#marks.length >= MARKS_MAX)
         await this.#flush();
     }
     this.#keep(labels, fingerprint, kept);
@@ -220,20 +223,26 @@ class TenantRun {
     // The remaining lines may all fall in an adjacent table, which also references the old chunk.
     if (newRef.throughMs < table.fromMs || newRef.fromMs > table.throughMs) return undefined;
     this.#marks.push({ tenant, fingerprint, ...newRef });
-    this.#puts.push({ tenant, labels, fingerprint, ref: newRef, object: rewritten.object });
-    this.#putBytes += rewritten.object.length;
+    this.#pendingChunks.push({
+      tenant,
+      labels,
+      fingerprint,
+      ref: newRef,
+      object: rewritten.object,
+    });
+    this.#pendingBytes += rewritten.object.length;
     return newRef;
   }
 
   #keep(labels: Labels, fingerprint: bigint, kept: readonly ChunkRef[]): void {
     if (kept.length === 0) return;
     this.#writer.add(labels, fingerprint, kept);
-    const { tenant, table, withheld } = this.#job;
-    const unconfirmedCutoffMs = withheld?.cutoffs.of(labels) ?? -Infinity;
+    const { tenant, table, withheld: unconfirmed } = this.#job;
+    const unconfirmedCutoffMs = unconfirmed?.cutoffs.of(labels) ?? -Infinity;
     for (const ref of kept) {
       if (ref.fromMs < this.#oldestMs) this.#oldestMs = ref.fromMs;
       if (ref.throughMs < unconfirmedCutoffMs)
-        withheld!.losses.add({ tenant, labels, fingerprint, table }, ref);
+        unconfirmed!.losses.add({ tenant, labels, fingerprint, table }, ref);
     }
   }
 
@@ -255,8 +264,8 @@ class TenantRun {
   async #flush(): Promise<void> {
     const { marker, deletes, chunks, dryRun } = this.#deps;
     const marks = this.#marks;
-    const puts = this.#puts;
-    [this.#marks, this.#puts, this.#putBytes] = [[], [], 0];
+    const puts = this.#pendingChunks;
+    [this.#marks, this.#pendingChunks, this.#pendingBytes] = [[], [], 0];
     if (dryRun) return;
     await marker.mark(marks);
     await deletes?.save();

@@ -1,4 +1,7 @@
-/** On a full store, the compactor deletes marked chunks to free space for a pass. */
+/**
+ * Tests that on a full store, the compactor frees space for a pass by deleting chunks that are
+ * already marked for deletion.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
@@ -59,7 +62,10 @@ async function setUp({ agoMs }: { agoMs: number }) {
   const store = new BoundedStore(env.objects);
   const logs: string[] = [];
   const logger: Logger = { log: (level, message) => void logs.push(`${level} ${message}`) };
-  const options = env.options({}, { store, logger, sweeping: { delayMs: DELAY_MS, workers: 1 } });
+  const options = env.options(
+    {},
+    { store, logger, sweepSettings: { delayMs: DELAY_MS, workers: 1 } },
+  );
   const fill = async () => void (store.countMax = await store.count(""));
   const pass = () =>
     withLease({ ...options, holder: "a" }, async (leased) => void (await runPass(leased)));
@@ -103,15 +109,15 @@ test("the lease can be released on a full store", async () => {
 });
 
 test("nothing is deleted if no mark is due, the lease is held, or the error is not ENOSPC", async () => {
-  const young = await setUp({ agoMs: HOUR_MS });
-  await young.fill();
-  await assert.rejects(young.pass(), (error) => {
+  const notDue = await setUp({ agoMs: HOUR_MS });
+  await notDue.fill();
+  await assert.rejects(notDue.pass(), (error) => {
     return (
       error instanceof Unavailable &&
       /^store is full, and no space can be freed/.test(error.message)
     );
   });
-  assert.equal((await young.env.chunkKeys()).length, 3);
+  assert.equal((await notDue.env.chunkKeys()).length, 3);
 
   const held = await setUp({ agoMs: 3 * HOUR_MS });
   const term = { holder: "b", atMs: NOW, endMs: NOW + 60_000 };

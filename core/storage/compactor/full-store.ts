@@ -1,10 +1,11 @@
 /**
- * Acquires the lease on a store that is too full to write it. Objects are deleted one at a time,
- * without the lease, until it fits: first obsolete lease terms, then unindexed chunks whose marks
- * are due.
+ * Acquires the compactor's lease when the store is too full to write the lease object. Objects are
+ * deleted one at a time until the write succeeds: first superseded lease objects ("terms"), then
+ * unindexed chunks whose deletion delay has passed.
  *
- * Acquisition is retried before each deletion and stops if another process holds the lease. So no
- * other compactor is running, and none can start until there is space.
+ * Deleting without the lease is safe here. Acquisition is retried before each deletion and stops if
+ * another process holds the lease, so no other compactor is running, and none can start until there
+ * is space.
  */
 import { Unavailable } from "../../model/errors.ts";
 import { Lease, type LeaseDeps, type LeaseHolder, listObsoleteTerms, TERM_MS } from "./lease.ts";
@@ -23,17 +24,17 @@ export function isStoreFull(error: unknown): boolean {
  */
 export async function acquireLeaseOnFullStore(
   deps: LeaseDeps,
-  sweeping: SweepOptions,
+  sweepSettings: SweepOptions,
 ): Promise<{ readonly lease: Lease | LeaseHolder; readonly deleted: number }> {
   // Skip the marks of a compactor whose lease has only just expired.
-  const delayMs = Math.max(sweeping.delayMs, 2 * TERM_MS);
+  const delayMs = Math.max(sweepSettings.delayMs, 2 * TERM_MS);
   let deletions: AsyncGenerator<() => Promise<void>> | undefined;
   for (let deleted = 0; ; deleted++) {
     try {
       return { lease: await Lease.take(deps), deleted };
     } catch (error) {
       if (!isStoreFull(error)) throw error;
-      deletions ??= safeDeletions({ ...sweeping, delayMs });
+      deletions ??= safeDeletions({ ...sweepSettings, delayMs });
       const next = await deletions.next();
       if (next.done === true) {
         throw new Unavailable("store is full, and no space can be freed: no marked chunk is due", {
@@ -45,8 +46,8 @@ export async function acquireLeaseOnFullStore(
   }
 }
 
-async function* safeDeletions(sweeping: SweepOptions): AsyncGenerator<() => Promise<void>> {
-  const { objects } = sweeping;
+async function* safeDeletions(sweepSettings: SweepOptions): AsyncGenerator<() => Promise<void>> {
+  const { objects } = sweepSettings;
   for (const key of await listObsoleteTerms(objects)) yield () => objects.delete(key);
-  for await (const chunk of dueChunks(sweeping)) yield () => deleteChunk(chunk, sweeping);
+  for await (const chunk of dueChunks(sweepSettings)) yield () => deleteChunk(chunk, sweepSettings);
 }

@@ -1,3 +1,7 @@
+/**
+ * Tests that uploaded index files get unique names, which matters because readers cache files by
+ * name.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
@@ -9,9 +13,9 @@ import { tablesFor } from "../tsdb/table.ts";
 import { uploadIndex } from "./index-io.ts";
 
 for (const format of ["tsdb", "boltdb-shipper"] as const) {
-  test(`a ${format} file that is rewritten within a second never gets an earlier name back`, async () => {
+  test(`a ${format} file rewritten several times in one second gets a new name each time`, async () => {
     const clock = new SimClock();
-    const parts = {
+    const deps = {
       store: new MemoryObjectStore(),
       prefix: "index/",
       clock,
@@ -26,7 +30,7 @@ for (const format of ["tsdb", "boltdb-shipper"] as const) {
     const packed = { stored: new Uint8Array(1), bounds: { fromMs: 1, throughMs: 2, checksum: 3 } };
     const keys: string[] = [];
     while (keys.length < 4)
-      keys.push(await uploadIndex({ table, tenant, own: keys.slice(-1), packed }, parts));
+      keys.push(await uploadIndex({ table, tenant, own: keys.slice(-1), packed }, deps));
     assert.equal(new Set(keys).size, 4);
   });
 }

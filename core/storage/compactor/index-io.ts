@@ -32,7 +32,7 @@ import { type WrittenIndex, writeIndex } from "../tsdb/write-merged.ts";
 /** The keys of the index files of a table. */
 export interface TableFiles {
   /** Files with the series of all tenants. */
-  readonly common: readonly string[];
+  readonly multiTenantFiles: readonly string[];
   /** Files of one tenant each. */
   readonly own: ReadonlyMap<Tenant, readonly string[]>;
 }
@@ -87,22 +87,23 @@ export async function readTenantIndex(
   sources: {
     readonly table: Table;
     readonly tenant: Tenant;
-    readonly common: readonly string[];
+    readonly multiTenantFiles: readonly string[];
     readonly own: readonly string[];
   },
   deps: IndexDeps,
 ): Promise<IndexReader | undefined> {
-  const { table, tenant, common, own } = sources;
+  const { table, tenant, multiTenantFiles, own: tenantFiles } = sources;
   // Fast path: compacted already.
-  if (common.length === 0 && own.length === 1) return await fetchIndex(own[0]!, deps);
+  if (multiTenantFiles.length === 0 && tenantFiles.length === 1)
+    return await fetchIndex(tenantFiles[0]!, deps);
   const merge = new IndexMerge();
-  for (const key of common) {
+  for (const key of multiTenantFiles) {
     const bytes = await fetchIndexBytes(key, deps);
-    withFileContext(key, () => merge.addCommon(bytes));
+    withFileContext(key, () => merge.addMultiTenant(bytes));
   }
-  for (const key of own) {
+  for (const key of tenantFiles) {
     const bytes = await fetchIndexBytes(key, deps);
-    withFileContext(key, () => merge.addOwn(bytes, tenant));
+    withFileContext(key, () => merge.addSingleTenant(bytes, tenant));
   }
   const merged = merge.tenants.get(tenant);
   if (merged === undefined || merged.seriesCount === 0) return undefined;
@@ -149,7 +150,10 @@ export async function compressIndexFile(
   return { stored: await encodeStoredIndex(file, target, codecs), bounds };
 }
 
-/** A file that replaces the files in `own`. Without a tenant it is a multi-tenant file. */
+/**
+ * A new index file and the keys of the files it replaces. Without a tenant, it is a multi-tenant
+ * file.
+ */
 interface Replacement {
   readonly table: Table;
   readonly tenant?: Tenant;
@@ -192,15 +196,16 @@ export function withFileContext<T>(key: string, read: () => T): T {
 }
 
 /**
- * Dated after the files it replaces, so that it cannot take the name of their predecessors either. The checksum
- * in a name covers only the table of contents, which files with different chunks can share.
+ * Returns a key whose timestamp is later than those of the replaced files, so that no earlier name
+ * is reused. The checksum in a name is not enough to make it unique, because it covers only the
+ * table of contents.
  */
 function unusedKey(
-  { table, tenant, own, packed }: Replacement,
+  { table, tenant, own: tenantFiles, packed }: Replacement,
   { clock, prefix }: IndexDeps,
 ): string {
   let seconds = Math.floor(clock.nowMs() / 1000);
-  for (const key of own) {
+  for (const key of tenantFiles) {
     const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
     if (name !== undefined && name.kind !== "ingester")
       seconds = Math.max(seconds, Math.floor(name.timeMs / 1000) + 1);
@@ -216,7 +221,7 @@ function unusedKey(
 
 const CONCURRENT_LISTINGS = 8;
 
-/** Objects that are not named like index files, and folders that are not named like tenants, are left alone. */
+/** Lists a table's index files. Unrecognized objects and folders are skipped with a warning. */
 export async function listTable(
   store: ObjectStore,
   prefix: string,
@@ -236,12 +241,12 @@ export async function listTable(
     store.folders(`${base}${tenant}/`),
   );
 
-  const own = new Map<Tenant, string[]>();
+  const tenantFiles = new Map<Tenant, string[]>();
   tenants.forEach((tenant, index) => {
     const keys = indexFiles(listings[index]!.objects, warn);
-    if (keys.length > 0) own.set(tenant, keys);
+    if (keys.length > 0) tenantFiles.set(tenant, keys);
   });
-  return { common: indexFiles(objects, warn), own };
+  return { multiTenantFiles: indexFiles(objects, warn), own: tenantFiles };
 }
 
 function indexFiles(objects: readonly ObjectInfo[], warn: (key: string) => void): string[] {

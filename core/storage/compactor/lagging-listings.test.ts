@@ -1,4 +1,7 @@
-/** Nothing is deleted because a listing omits an object. */
+/**
+ * Tests that the compactor loses no data on an eventually consistent store, whose listings may omit
+ * objects.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -46,8 +49,8 @@ async function setUp() {
   const options = env.options(
     {},
     {
-      sweeping: { delayMs: 60_000, workers: 1 },
-      joining: { afterMs: 1, blockSize: 1000, targetSize: 1 << 20 },
+      sweepSettings: { delayMs: 60_000, workers: 1 },
+      chunkMerge: { afterMs: 1, blockSize: 1000, targetSize: 1 << 20 },
     },
   );
   /** Runs under the lease while time passes. */
@@ -76,7 +79,7 @@ async function setUp() {
   return { env, objects, options, store, run, lag, request };
 }
 
-test("a joined chunk survives the sweep when listings lag behind the index upload", async () => {
+test("a merged chunk survives the sweep when listings lag behind the index upload", async () => {
   const { env, store, run, lag } = await setUp();
   await run();
   await store("late", "four");
@@ -87,7 +90,7 @@ test("a joined chunk survives the sweep when listings lag behind the index uploa
   assert.equal((await env.chunkKeys()).length, 2);
 });
 
-test("a joined chunk survives when one listing omits an old index file", async () => {
+test("a merged chunk survives when one listing omits an old index file", async () => {
   const { env, objects, run } = await setUp();
   await run();
   await env.clock.advance(HOUR_MS);
@@ -97,7 +100,7 @@ test("a joined chunk survives when one listing omits an old index file", async (
   assert.equal((await env.lines()).length, 3);
 });
 
-test("a joined chunk survives when a new index file is listed once and then omitted", async () => {
+test("a merged chunk survives when a new index file is listed once and then omitted", async () => {
   const { env, objects, store, run } = await setUp();
   await run();
   await store("late", "four");
@@ -171,7 +174,7 @@ for (const folder of ["index/", "index/index_19658/", "index/index_19658/t/"]) {
   });
 }
 
-test("a join record survives one listing that omits its table", async () => {
+test("the record of a completed chunk merge survives one listing that omits its table", async () => {
   const { objects, options, run } = await setUp();
   await run();
   objects.emptyOnce.add("index/");
@@ -179,7 +182,7 @@ test("a join record survives one listing that omits its table", async () => {
   assert.equal((await listKeys(objects, MERGED_PREFIX)).length, 1);
 });
 
-/** Each call queries one reader, after its cached listings have expired. */
+/** Returns a function that waits for a reader's cached listings to expire and then queries it. */
 function createReader(env: CompactorTestEnv) {
   const source = env.source();
   return async () => {

@@ -1,3 +1,7 @@
+/**
+ * Tests the lease that keeps two compactors off the same bucket. Each acquisition or renewal writes
+ * a numbered object, called a term.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -137,7 +141,7 @@ test("an unreadable term counts as held until a timeout, then is taken over with
     const logger: Logger = {
       log: (level, message, fields) => void logs.push(`${level} ${message} ${fields?.["err"]}`),
     };
-    const deps = { store, clock, logger, holder: "b", unreadMs: 5 * 60_000 };
+    const deps = { store, clock, logger, holder: "b", unreadableTermMs: 5 * 60_000 };
     await store.put(`${LEASE_PREFIX}000000000041`, utf8(text));
     await clock.advance(5 * 60_000 - 1);
     const held = await Lease.take(deps);
@@ -155,7 +159,7 @@ test("an unreadable term counts as held until a timeout, then is taken over with
 });
 
 test("leave() ends the caller's reservation and does not affect another holder", async () => {
-  const deps = { ...setUp(), yieldMs: HOUR_MS };
+  const deps = { ...setUp(), reservationMs: HOUR_MS };
   const lease = await Lease.take({ ...deps, holder: "a" });
   assert.ok(lease instanceof Lease);
   await lease.release();

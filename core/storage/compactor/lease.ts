@@ -64,7 +64,7 @@ export class Lease {
     const nowMs = deps.clock.nowMs();
     if (last !== undefined && last.endMs > 0 && nowMs < last.endMs + SKEW_MS) return last;
     if (last?.endMs === 0 && last.holder !== deps.holder) {
-      const endMs = last.atMs + (deps.yieldMs ?? 0);
+      const endMs = last.atMs + (deps.reservationMs ?? 0);
       if (nowMs < endMs) return { holder: last.holder, endMs };
     }
     const startMs = deps.clock.ticksMs();
@@ -78,8 +78,8 @@ export class Lease {
   }
 
   /**
-   * Gives up the previous holder's reservation (`yieldMs`) at shutdown. Call it after releasing the
-   * lease.
+   * At shutdown, gives up the reservation that keeps a released lease for its last holder. Call it
+   * after releasing the lease.
    */
   static async leave(deps: LeaseDeps): Promise<void> {
     const highest = (await findTerms(deps.store)).at(-1) ?? 0;
@@ -198,9 +198,9 @@ export interface LeaseDeps {
    * How long a released lease stays reserved for its previous holder; 0 by default. This keeps one
    * of several servers the compactor while it is alive.
    */
-  readonly yieldMs?: number;
+  readonly reservationMs?: number;
   /** How long a term that cannot be read counts as held. */
-  readonly unreadMs?: number;
+  readonly unreadableTermMs?: number;
   readonly logger?: Logger;
 }
 
@@ -241,14 +241,20 @@ async function createTermFreeingSpace(
   }
 }
 
-/** Terms are consecutive, so those that a lagging listing omits are found by their keys. */
+/**
+ * Returns all term numbers. A stale listing may omit the newest, so the keys after the last listed
+ * one are probed too.
+ */
 async function findTerms(store: ObjectStore): Promise<number[]> {
   const terms = await listTerms(store);
   for (let next = (terms.at(-1) ?? 0) + 1; await store.get(termKey(next)); next++) terms.push(next);
   return terms;
 }
 
-/** The last of them must never be deleted: the search for unlisted terms starts there. */
+/**
+ * Returns the listed term numbers. The last one must never be deleted, because `findTerms` probes
+ * from there.
+ */
 async function listTerms(store: ObjectStore): Promise<number[]> {
   const terms: number[] = [];
   for await (const { key } of store.list(LEASE_PREFIX)) {
@@ -266,16 +272,18 @@ export async function listObsoleteTerms(store: ObjectStore): Promise<string[]> {
   return (await listTerms(store)).slice(0, -1).map(termKey);
 }
 
-/** Reads the current term. An unreadable one counts as held for `unreadMs` after it was written. */
+/**
+ * Reads the current term. An unreadable term counts as held until a timeout after it was written.
+ */
 async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<Term | undefined> {
-  const { store, clock, logger = NOOP_LOGGER, unreadMs = UNREADABLE_TERM_MS } = deps;
+  const { store, clock, logger = NOOP_LOGGER, unreadableTermMs = UNREADABLE_TERM_MS } = deps;
   try {
     return await readTerm(store, number);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     const key = termKey(number);
     // Using the store's modification time makes all processes agree.
-    const endMs = (await readModifiedMs(store, key)) + unreadMs;
+    const endMs = (await readModifiedMs(store, key)) + unreadableTermMs;
     const holder = `an unknown holder whose lease cannot be read (${key}: ${error.message})`;
     if (clock.nowMs() < endMs) return { number, holder, atMs: 0, endMs };
     logger.log("warn", "took over a lease that cannot be read and did not change", {

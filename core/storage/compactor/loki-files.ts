@@ -7,7 +7,8 @@ import { storedTenant } from "../../model/tenant.ts";
 import { readBoltFile } from "../boltdb/read-file.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 
-const DETAILS = /^2:((.+?):([0-9a-f]{8})(?::(\d{1,7}))?)\0([0-9a-f]+):(-?[0-9a-f]+):(-?[0-9a-f]+)$/;
+const REQUEST_DETAILS_KEY =
+  /^2:((.+?):([0-9a-f]{8})(?::(\d{1,7}))?)\0([0-9a-f]+):(-?[0-9a-f]+):(-?[0-9a-f]+)$/;
 
 /**
  * Each part of a request, named `<tenant>:<id>[:<part>]`, has two entries; times are hex milliseconds:
@@ -22,7 +23,7 @@ export async function decodeLokiRequests(file: Uint8Array): Promise<DeleteReques
   const requests: DeleteRequest[] = [];
   for (const [key, query] of entries) {
     if (!key.startsWith("2:")) continue;
-    const [, name, user = "", id, part = "0", ...times] = DETAILS.exec(key) ?? [];
+    const [, name, user = "", id, part = "0", ...times] = REQUEST_DETAILS_KEY.exec(key) ?? [];
     const tenant = storedTenant(user);
     if (id === undefined || tenant === undefined)
       throw new Corrupt(`${JSON.stringify(key)} is not a delete request`);
@@ -34,7 +35,7 @@ export async function decodeLokiRequests(file: Uint8Array): Promise<DeleteReques
   return requests;
 }
 
-/** Throws Corrupt. */
+/** Returns the chunks listed in one of Loki's deletion marker files. Throws Corrupt. */
 export async function decodeLokiMarkers(file: Uint8Array): Promise<ChunkName[]> {
   return (await textEntries(file, "chunks")).map(([, key]) => {
     const name = parseChunkKey(key);
@@ -43,12 +44,12 @@ export async function decodeLokiMarkers(file: Uint8Array): Promise<ChunkName[]> 
   });
 }
 
-async function textEntries(file: Uint8Array, wanted: string): Promise<[string, string][]> {
+async function textEntries(file: Uint8Array, bucketName: string): Promise<[string, string][]> {
   const entries: [string, string][] = [];
   await readBoltFile(
     () => [file],
     (bucket, { bytes, keyAt, valueAt, end }) => {
-      if (bucket === wanted)
+      if (bucket === bucketName)
         entries.push([fromUtf8(bytes, keyAt, valueAt), fromUtf8(bytes, valueAt, end)]);
     },
   );

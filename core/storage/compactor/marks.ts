@@ -59,6 +59,7 @@ export function decodeMarks(bytes: Uint8Array): ChunkName[] {
   });
 }
 
+/** Writes deletion marks to the store. */
 export class Marker {
   readonly #store: ObjectStore;
   readonly #clock: Clock;

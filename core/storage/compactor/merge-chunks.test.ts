@@ -1,3 +1,7 @@
+/**
+ * Tests that merging a stream's small chunks preserves query results, also across crashes, deletes
+ * and corruption.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -22,7 +26,7 @@ const MERGE_SETTINGS = { afterMs: HOUR_MS, blockSize: 200, targetSize: 1 << 20 }
 function options(env: CompactorTestEnv, overrides: Partial<PassOptions> = {}): PassOptions {
   return env.options(
     { enabled: false },
-    { joining: MERGE_SETTINGS, sweeping: { delayMs: DELAY_MS, workers: 1 }, ...overrides },
+    { chunkMerge: MERGE_SETTINGS, sweepSettings: { delayMs: DELAY_MS, workers: 1 }, ...overrides },
   );
 }
 
@@ -58,7 +62,7 @@ function newQuerier(env: CompactorTestEnv): Querier {
   });
 }
 
-/** Every line in order, and their count. */
+/** Runs a log query and a count query over all streams, and returns both results. */
 async function runQueries(querier: QueryService): Promise<unknown[]> {
   const results: unknown[] = [];
   for (const query of ['{app=~".+"}', 'sum(count_over_time({app=~".+"}[1d]))']) {
@@ -84,9 +88,9 @@ test("small chunks are merged once if enabled, and the originals are deleted aft
   const env = await setUp();
   const run = async (overrides: Partial<PassOptions> = {}) =>
     (await runPass(options(env, overrides))).joined;
-  assert.equal(await run({ joining: { ...MERGE_SETTINGS, afterMs: 0 } }), undefined);
+  assert.equal(await run({ chunkMerge: { ...MERGE_SETTINGS, afterMs: 0 } }), undefined);
   assert.equal(
-    (await run({ joining: { ...MERGE_SETTINGS, afterMs: 3 * DAY_MS } }))?.chunksBefore,
+    (await run({ chunkMerge: { ...MERGE_SETTINGS, afterMs: 3 * DAY_MS } }))?.chunksBefore,
     0,
   );
   assert.equal((await run({ dryRun: true }))?.chunksBefore, 3);
@@ -125,8 +129,11 @@ test("merging generated replicas with equal timestamps and metadata preserves qu
     }
     await runCompaction(options(env));
     const before = await runQueries(newQuerier(env));
-    const joining = { ...MERGE_SETTINGS, targetSize: seed % 2 ? 1500 : MERGE_SETTINGS.targetSize };
-    const { joined } = await runPass(options(env, { joining }));
+    const chunkMerge = {
+      ...MERGE_SETTINGS,
+      targetSize: seed % 2 ? 1500 : MERGE_SETTINGS.targetSize,
+    };
+    const { joined } = await runPass(options(env, { chunkMerge }));
     assert.equal(joined!.chunksAfter > 1, seed % 2 === 1, `seed ${seed}`);
     assert.equal((await env.indexedChunks()).length, joined!.chunksAfter, `seed ${seed}`);
     assert.deepEqual(await runQueries(newQuerier(env)), before, `seed ${seed}`);
@@ -139,7 +146,7 @@ test("a crash at any store call of a merge loses and duplicates nothing, for new
     const env = await setUp();
     const running = newQuerier(env);
     const before = await runQueries(running);
-    // A put that is cut off arrives in one run and not in the next.
+    // Each crash point is tried twice: once with an interrupted put lost, and once with it stored.
     env.objects.faults.add({ op: "*", nth: 1 + (kills >> 1), part: kills % 2, stop: true });
     const report = await runChunkMerge(options(env)).catch((error) =>
       assert.ok(error instanceof Unavailable),
@@ -149,7 +156,8 @@ test("a crash at any store call of a merge loses and duplicates nothing, for new
     env.objects.restart();
     assert.deepEqual(await env.orphans(), [], `kill ${kills}`);
     assert.deepEqual(await runQueries(newQuerier(env)), before, `kill ${kills}`);
-    // The marks of the killed run are due in the pass that repeats it.
+    // After the delay, the pass that repeats the merge also sweeps the crashed run's deletion
+    // marks.
     for (let pass = 0; pass < 2; pass++) {
       await env.clock.advance(DELAY_MS);
       assert.deepEqual(await runQueries(running), before, `kill ${kills}`);
@@ -188,7 +196,7 @@ test("a corrupt chunk is kept and the others are merged", async () => {
   assert.ok((await env.indexedChunks()).some((chunk) => chunk.key === key));
 });
 
-test("a result that is encoded or stored wrongly replaces nothing", async () => {
+test("a merged chunk that fails verification does not replace the originals", async () => {
   const env = await setUp();
   const before = await env.indexedChunks();
   const codecs: Codecs = {
@@ -208,7 +216,7 @@ test("a result that is encoded or stored wrongly replaces nothing", async () => 
   assert.deepEqual(await env.indexedChunks(), before);
 });
 
-test("groups end at a large chunk unless it overlaps, and are bounded", () => {
+test("planChunkMerges() ends a group at a large non-overlapping chunk or at the size limit", () => {
   const sizes = (...chunks: (readonly [fromMs: number, kb: number])[]) => {
     const refs = chunks.map(([fromMs, kb]) => ({
       fromMs,

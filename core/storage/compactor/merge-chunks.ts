@@ -46,9 +46,9 @@ export interface ChunkMergeSettings {
 }
 
 export interface ChunkMergeOptions extends ColdOptions {
-  readonly joining: ChunkMergeSettings;
+  readonly chunkMerge: ChunkMergeSettings;
   /** Reports how many chunks of a tenant and table have been merged so far. */
-  readonly onJoined?: (table: string, chunks: number) => void;
+  readonly onChunksMerged?: (table: string, chunks: number) => void;
 }
 
 export interface ChunkMergeReport {
@@ -63,18 +63,20 @@ export interface ChunkMergeReport {
 const CONCURRENT_STREAMS = 4;
 const DECODED_BYTES_MAX = 16 << 20;
 const CONCURRENT_REQUESTS = 8;
-/** New chunks share one marks object, and wait in memory for it. */
+/**
+ * New chunks are buffered up to this size, so that one deletion mark object covers many of them.
+ */
 const PENDING_BYTES_MAX = 16 << 20;
 const PROGRESS_MS = 10_000;
 
-/** Adds what it did to `report`. */
+/** Merges the small chunks of all old tables, and adds the counts to `report`. */
 export async function mergeColdChunks(
   options: ChunkMergeOptions,
   report: ChunkMergeReport,
 ): Promise<void> {
   const visit = async (table: Table, tenant: Tenant, file: string) =>
     await new TenantChunkMerger(table, tenant, options).run(file, report);
-  const job = { verb: "join", records: MERGED_PREFIX, afterMs: options.joining.afterMs, visit };
+  const job = { verb: "join", records: MERGED_PREFIX, afterMs: options.chunkMerge.afterMs, visit };
   report.failures.push(...(await visitColdIndexes(job, options)));
 }
 
@@ -102,13 +104,13 @@ class TenantChunkMerger {
 
   /** Returns the key of the tenant's index file after the merge. */
   async run(file: string, report: ChunkMergeReport): Promise<string> {
-    const { signal, schema, codecs, dryRun, joining } = this.#options;
+    const { signal, schema, codecs, dryRun, chunkMerge } = this.#options;
     const location = { table: this.#table, tenant: this.#tenant };
     const reader = await fetchIndex(file, this.#options);
     const writer = new IndexWriter({ version: getIndexVersion(location.table.period) });
     const visit = async (series: SeriesRefs) => {
       const refs = new Set(series.chunks);
-      for (const group of planChunkMerges(series.chunks, location.table, joining.targetSize)) {
+      for (const group of planChunkMerges(series.chunks, location.table, chunkMerge.targetSize)) {
         if (dryRun) report.chunksBefore += group.length;
         else await this.#mergeGroup(series, group, refs);
       }
@@ -133,20 +135,23 @@ class TenantChunkMerger {
     return key;
   }
 
-  /** Replaces the chunks of `group` in `refs`, if that gains anything. */
+  /**
+   * Replaces the chunks of `group` in `refs` with merged ones, if that reduces their number or
+   * removes duplicates.
+   */
   async #mergeGroup(
     { labels, fingerprint }: SeriesRefs,
     group: readonly ChunkRef[],
     refs: Set<ChunkRef>,
   ): Promise<void> {
-    const { joining, codecs } = this.#options;
+    const { chunkMerge, codecs } = this.#options;
     const tenant = this.#tenant;
     const read = await mapConcurrent(group, CONCURRENT_REQUESTS, (ref) =>
       this.#read({ tenant, fingerprint, ref }),
     );
     const inputs = read.filter((chunk) => chunk !== undefined);
     if (inputs.length < 2) return;
-    const merged = await mergeChunks(inputs, { ...joining, codecs, pacer: this.#pacer });
+    const merged = await mergeChunks(inputs, { ...chunkMerge, codecs, pacer: this.#pacer });
     const rowsBefore = inputs
       .flatMap(({ blocks }) => blocks)
       .reduce((sum, { rows }) => sum + rows, 0);
@@ -205,8 +210,8 @@ class TenantChunkMerger {
   }
 
   #logProgress(): void {
-    const { clock, logger, onJoined } = this.#options;
-    onJoined?.(this.#table.name, this.#originals.length);
+    const { clock, logger, onChunksMerged } = this.#options;
+    onChunksMerged?.(this.#table.name, this.#originals.length);
     if (clock.ticksMs() - this.#loggedMs < PROGRESS_MS) return;
     this.#loggedMs = clock.ticksMs();
     logger.log("info", "joining small chunks", {
@@ -219,7 +224,10 @@ class TenantChunkMerger {
 
 // Selects the chunks of a stream to merge, using only the index.
 
-/** A group is read into memory whole. It ends at the first gap after this many bytes, or anywhere at the maximum. */
+/**
+ * Size limits for a group, which is decoded in memory. Past the first limit, a group ends at the
+ * next chunk that does not overlap it. At the second, it ends regardless.
+ */
 const GROUP_BYTES = 12 << 20;
 const GROUP_BYTES_MAX = 48 << 20;
 
@@ -238,7 +246,8 @@ export function planChunkMerges(
   day: Pick<ChunkRef, "fromMs" | "throughMs">,
   smallBytes: number,
 ): ChunkRef[][] {
-  // A chunk that crosses midnight is in a second table too. A boltdb-shipper index has no sizes.
+  // Skip chunks that another table also references, and chunks of unknown size (from a BoltDB
+  // index).
   const sorted = refs
     .filter((ref) => ref.fromMs >= day.fromMs && ref.throughMs <= day.throughMs && ref.entries > 0)
     .sort((a, b) => a.fromMs - b.fromMs);
@@ -302,14 +311,17 @@ function hasDuplicateEntries({ blocks }: DecodedChunk): boolean {
   return blocks.some((block) => withoutDuplicates(block, undefined) !== undefined);
 }
 
-/** The new chunks have the encoding of the last input. Throws Corrupt unless they decode to the inputs' entries. */
+/**
+ * Merges chunks, using the encoding of the last input. Throws Corrupt if the result does not have
+ * exactly the inputs' entries.
+ */
 async function mergeChunks(
   inputs: readonly DecodedChunk[],
   options: EncodeOptions,
 ): Promise<MergedChunk[]> {
   const blocks = inputs.flatMap((input) => input.blocks);
-  const copies = inputs.flatMap((input, copy) => input.blocks.map(() => copy));
-  const { block } = mergeBlocks(blocks, copies);
+  const replicaIds = inputs.flatMap((input, copy) => input.blocks.map(() => copy));
+  const { block } = mergeBlocks(blocks, replicaIds);
   const { object: header, table } = inputs.at(-1)!;
   const format = inputs.some((input) => input.table.format >= 4) ? 4 : 3;
   const merged: MergedChunk[] = [];
@@ -366,7 +378,8 @@ function findEntries(input: Block, output: Block, found: Uint8Array): void {
     samePairs(getRowPairs(input.metadata, row), getRowPairs(output.metadata, at));
   for (let row = 0, at = 0; row < input.rows; row++, at++) {
     if (!isSame(row, at)) {
-      // Search the rows of this timestamp in a circle: the entry is most often just ahead.
+      // Search the rows with this timestamp from the current position, wrapping around. The entry
+      // is usually just ahead.
       const time = input.times[row]!;
       const { first, end } = rowsWithin(output, time, time + 1n);
       let left = end - first;

@@ -60,7 +60,7 @@ const LABELS = fc.dictionary(
   fc.constantFrom("a", "b", "é", "漢字", "\u{1f600}", "longer value"),
   { minKeys: 1 },
 );
-// Runs of a hundred chunks have pages of markers.
+// Long chunk lists are included because version 3 splits them into pages.
 const CHUNKS = fc.oneof(
   fc.array(CHUNK, { minLength: 1, maxLength: 4 }),
   fc.array(CHUNK, { minLength: 60, maxLength: 100 }),
@@ -78,17 +78,17 @@ test("merging files one by one gives the same bytes as writing all series at onc
       fc.constantFrom<2 | 3>(2, 3),
       async (files, from, to) => {
         const expected = buildIndex(to, files);
-        const own = await mergeFiles(to, (merge) => {
-          for (const file of files) merge.addOwn(buildIndex(from, [file]), "t" as Tenant);
+        const fromSingleTenant = await mergeFiles(to, (merge) => {
+          for (const file of files) merge.addSingleTenant(buildIndex(from, [file]), "t" as Tenant);
         });
-        assert.deepEqual(own, expected);
-        const common = await mergeFiles(to, (merge) => {
+        assert.deepEqual(fromSingleTenant, expected);
+        const fromMultiTenant = await mergeFiles(to, (merge) => {
           for (const file of files) {
-            merge.addCommon(buildIndex(from, [file], "t"));
-            merge.addCommon(buildIndex(from, [file], "u"));
+            merge.addMultiTenant(buildIndex(from, [file], "t"));
+            merge.addMultiTenant(buildIndex(from, [file], "u"));
           }
         });
-        assert.deepEqual(common, expected);
+        assert.deepEqual(fromMultiTenant, expected);
       },
     ),
     { seed: 20231028, numRuns: 60 },
@@ -107,13 +107,13 @@ test("a large index streamed in several writes matches the reference", async () 
     }),
   );
   const bytes = await mergeFiles(3, (merge) => {
-    for (const file of files) merge.addOwn(buildIndex(3, [file]), "t" as Tenant);
+    for (const file of files) merge.addSingleTenant(buildIndex(3, [file]), "t" as Tenant);
   });
   assert.ok(bytes.length > 4.2 * 2 ** 20);
   assert.ok(Buffer.from(bytes).equals(buildIndex(3, files)));
 });
 
-test("addOwn() counts series and chunks, and addCommon() rejects a series without a tenant", () => {
+test("the merge counts a single-tenant file's contents and rejects a multi-tenant series without a tenant", () => {
   const chunk = { fromMs: 5, throughMs: 6, checksum: 1, kb: 1, entries: 1 };
   const file = buildIndex(2, [
     [
@@ -122,6 +122,10 @@ test("addOwn() counts series and chunks, and addCommon() rejects a series withou
     ],
   ]);
   const merge = new IndexMerge();
-  assert.deepEqual(merge.addOwn(file, "t" as Tenant), { version: 2, series: 2, chunks: 3 });
-  assert.throws(() => new IndexMerge().addCommon(file), Corrupt);
+  assert.deepEqual(merge.addSingleTenant(file, "t" as Tenant), {
+    version: 2,
+    series: 2,
+    chunks: 3,
+  });
+  assert.throws(() => new IndexMerge().addMultiTenant(file), Corrupt);
 });

@@ -1,7 +1,7 @@
 /**
- * Merges the index files of a table into one file per tenant. "Common" files hold all tenants, with
- * the tenant as a label; "own" files hold one tenant. Files are added one at a time and can then be
- * released.
+ * Merges the index files of a table into one file per tenant. An input holds either one tenant's
+ * series, or those of all tenants with the tenant as a label. Files are added one at a time and can
+ * then be released.
  *
  * The tenant ID becomes part of the object key. Series whose tenant is invalid in a key are
  * collected separately, so that they do not block other tenants.
@@ -27,13 +27,13 @@ export class IndexMerge {
   readonly #symbols = new SymbolInterner();
 
   /** The series whose tenant is not a valid folder name. They keep their tenant label. */
-  readonly strays = new MergedTenant(this.#symbols.texts);
-  readonly #strayTenants = new Set<string>();
+  readonly invalidTenantSeries = new MergedTenant(this.#symbols.texts);
+  readonly #invalidTenants = new Set<string>();
 
   /**
    * Adds a multi-tenant file. Throws Corrupt if a series has no tenant, because it would be lost.
    */
-  addCommon(bytes: Uint8Array): void {
+  addMultiTenant(bytes: Uint8Array): void {
     const label = this.#symbols.intern(TENANT_LABEL);
     const seen = new Map<number, MergedTenant>();
     this.#add(bytes, (pairs, count) => {
@@ -42,20 +42,20 @@ export class IndexMerge {
       const symbolId = pairs[2 * at + 1]!;
       let tenant = seen.get(symbolId);
       if (tenant === undefined) seen.set(symbolId, (tenant = this.#tenantForSymbol(symbolId)));
-      if (tenant === this.strays) return { tenant, count };
+      if (tenant === this.invalidTenantSeries) return { tenant, count };
       pairs.copyWithin(2 * at, 2 * at + 2, 2 * count);
       return { tenant, count: count - 1 };
     });
   }
 
   /** Adds a file of one tenant. */
-  addOwn(bytes: Uint8Array, name: Tenant): AddedFile {
+  addSingleTenant(bytes: Uint8Array, name: Tenant): AddedFile {
     const tenant = this.#tenant(name);
     return this.#add(bytes, (_, count) => ({ tenant, count }));
   }
 
-  get strayTenants(): readonly string[] {
-    return [...this.#strayTenants];
+  get invalidTenants(): readonly string[] {
+    return [...this.#invalidTenants];
   }
 
   get tenants(): ReadonlyMap<Tenant, MergedTenant> {
@@ -70,8 +70,8 @@ export class IndexMerge {
     const id = this.#symbols.texts[symbolId]!;
     const tenant = storedTenant(id);
     if (tenant !== undefined) return this.#tenant(tenant);
-    this.#strayTenants.add(id);
-    return this.strays;
+    this.#invalidTenants.add(id);
+    return this.invalidTenantSeries;
   }
 
   #tenant(name: Tenant): MergedTenant {

@@ -1,6 +1,6 @@
 /**
- * Deletes per-chunk skip files whose chunk is gone. They hold text of its lines, and Loki's compactor and
- * earlier releases delete a chunk without them.
+ * Deletes skip files (a retired per-chunk search index) whose chunk no longer exists. Loki's
+ * compactor and earlier releases leave them behind, and they contain text from the deleted lines.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -10,15 +10,15 @@ import { findIndexedChunks, type SweepOptions } from "./sweep.ts";
 
 const BATCH_SIZE = 200_000;
 
-/** Returns how many were deleted. */
+/** Returns the number of files deleted. */
 export async function deleteOrphanSkipFiles(options: SweepOptions): Promise<number> {
   const batch = new Map<string, ChunkName>();
   let deleted = 0;
   for await (const { key } of options.objects.list(LEGACY_SKIP_PREFIX)) {
     options.signal?.throwIfAborted();
-    const text = key.slice(LEGACY_SKIP_PREFIX.length);
-    const name = parseChunkKey(text);
-    if (name !== undefined) batch.set(text, name);
+    const chunkKey = key.slice(LEGACY_SKIP_PREFIX.length);
+    const name = parseChunkKey(chunkKey);
+    if (name !== undefined) batch.set(chunkKey, name);
     if (batch.size < BATCH_SIZE) continue;
     deleted += await deleteOrphans(batch, options);
     batch.clear();
@@ -32,14 +32,14 @@ async function deleteOrphans(
 ): Promise<number> {
   const { objects, chunks, workers, signal } = options;
   const indexed = await findIndexedChunks(batch, options);
-  const unindexed = [...batch].filter(([text]) => !indexed.has(text));
+  const unindexed = [...batch].filter(([chunkKey]) => !indexed.has(chunkKey));
   let deleted = 0;
-  await mapConcurrent(unindexed, workers, async ([text, name]) => {
+  await mapConcurrent(unindexed, workers, async ([chunkKey, name]) => {
     signal?.throwIfAborted();
-    // A chunk that was just flushed is in no index yet.
-    const place = { ...name, ref: { ...name, kb: 0, entries: 0 } };
-    if ((await chunks.detectSchema(place)) !== undefined) return;
-    await objects.delete(LEGACY_SKIP_PREFIX + text);
+    // A recently flushed chunk is not indexed yet, so also check whether its object exists.
+    const location = { ...name, ref: { ...name, kb: 0, entries: 0 } };
+    if ((await chunks.detectSchema(location)) !== undefined) return;
+    await objects.delete(LEGACY_SKIP_PREFIX + chunkKey);
     deleted++;
   });
   return deleted;

@@ -1,4 +1,7 @@
-/** Chunks whose index upload never happened. */
+/**
+ * Tests the recovery of orphans: chunks that were stored but never indexed, as happens when an
+ * ingester crashes.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -97,7 +100,7 @@ test("matching lines that were stored after a request are neither indexed nor de
 });
 
 for (const key of ["other/index_19658/1-a.tsdb.gz", "index/delete_requests/delete_requests.gz"]) {
-  test(`unindexed chunks are left to the Loki that wrote ${key}`, async () => {
+  test(`orphans are not recovered if ${key} shows that Loki also uses the bucket`, async () => {
     const { env, orphan } = setUp();
     await orphan("one");
     await env.clock.advance(2 * HOUR_MS);

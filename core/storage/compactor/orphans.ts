@@ -1,9 +1,10 @@
 /**
- * Finds the chunks that no index names and no mark covers, and indexes them. A crash between the upload of a chunk
- * and that of its index leaves such orphans.
+ * Finds and indexes orphans: chunks that are neither indexed nor marked for deletion. A crash
+ * between uploading a chunk and uploading its index leaves an orphan.
  *
- * An orphan may hold the only copy of its lines, and its writer may still upload an index for it. Indexing is safe
- * in both cases, because queries deduplicate; retention and deletes then treat it like any other chunk.
+ * An orphan may hold the only copy of its lines, or its writer may still upload an index for it.
+ * Indexing is safe in both cases, because queries deduplicate. Retention and deletes then treat it
+ * like any other chunk.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -49,7 +50,9 @@ export interface OrphanOptions extends SweepOptions {
   readonly appliedDeletes?: () => Promise<readonly DeleteRequest[]>;
 }
 
-/** The index of a younger chunk is probably still to be uploaded. */
+/**
+ * The minimum age of an orphan. A younger chunk's index is probably still waiting to be uploaded.
+ */
 export const ORPHAN_AGE_MS = 3_600_000;
 /** A store with this many objects is scanned once a day. */
 const LARGE_STORE_OBJECTS = 10_000;
@@ -82,7 +85,10 @@ export async function recoverOrphans(options: OrphanOptions): Promise<number> {
   return count;
 }
 
-/** Indexes the orphans of any age that have lines of a delete run, so that the run finds them. */
+/**
+ * Indexes the orphans, of any age, that contain lines matching the run's delete requests, so that
+ * the run removes those lines.
+ */
 export async function recoverForDeletes(
   deletes: DeleteRun,
   options: OrphanOptions,
@@ -92,7 +98,7 @@ export async function recoverForDeletes(
   const prefixes = isByTenant ? Array.from(deletes.tenants, (tenant) => `${tenant}/`) : [""];
   return await new OrphanScan(options, deletes).run(
     prefixes,
-    ({ tenant, fromMs, throughMs }) => deletes.filterOf(tenant, fromMs, throughMs) !== undefined,
+    ({ tenant, fromMs, throughMs }) => deletes.getFilter(tenant, fromMs, throughMs) !== undefined,
   );
 }
 
@@ -128,12 +134,12 @@ class OrphanScan {
     isWanted: (orphan: Orphan) => boolean,
   ): AsyncGenerator<Orphan[]> {
     const { objects, signal } = this.#options;
-    const known = await this.#knownChunks();
+    const referenced = await this.#loadReferencedChunks();
     const batch: Orphan[] = [];
     for (const prefix of prefixes) {
       for await (const { key, modifiedMs = 0 } of objects.list(prefix, signal && { signal })) {
         const name = readChunkName(key)?.name;
-        if (name === undefined || known.has(name)) continue;
+        if (name === undefined || referenced.has(name)) continue;
         const tenant = storedTenant(name.tenant);
         if (tenant === undefined || this.#tablesForChunk(name).length === 0) continue;
         const orphan = { ...name, tenant, key, modifiedMs };
@@ -145,15 +151,15 @@ class OrphanScan {
   }
 
   /** Returns the chunks that are indexed or marked. */
-  async #knownChunks(): Promise<ChunkSet> {
+  async #loadReferencedChunks(): Promise<ChunkSet> {
     const { objects } = this.#options;
-    const known = new ChunkSet();
+    const referenced = new ChunkSet();
     const tenants = this.#deletes?.tenants;
     const days = this.#deletes && spannedDays(this.#deletes.ranges);
     for await (const { key, tenant, deps } of indexFiles(this.#options, days)) {
       if (tenant !== undefined && tenants?.has(tenant) === false) continue;
       for (const series of (await fetchIndex(key, deps)).wholeSeries()) {
-        for (const ref of series.chunks) known.add(series.fingerprint, ref.checksum);
+        for (const ref of series.chunks) referenced.add(series.fingerprint, ref.checksum);
       }
     }
     for await (const { key } of objects.list(MARKS_PREFIX)) {
@@ -161,13 +167,14 @@ class OrphanScan {
         parseKeyTimestamp(MARKS_PREFIX, key) === undefined ? undefined : await objects.get(key);
       try {
         for (const name of bytes ? decodeMarks(bytes) : [])
-          known.add(name.fingerprint, name.checksum);
+          referenced.add(name.fingerprint, name.checksum);
       } catch (error) {
-        // A delete run goes on: the sweep reports the damage, and would never remove these chunks.
+        // A delete run ignores corrupt marks. The sweep reports them, and would never delete their
+        // chunks.
         if (!(error instanceof Corrupt) || this.#deletes === undefined) throw error;
       }
     }
-    return known;
+    return referenced;
   }
 
   /** Returns the tables of this store that should reference a chunk. */
@@ -178,11 +185,12 @@ class OrphanScan {
     const { schema, indexes } = this.#options;
     if (throughMs - fromMs > DAYS_MAX * DAY_MS) return [];
     const tables = tablesFor(schema, fromMs, throughMs);
-    // Such tables stand in for an index that lokits cannot read, and which may name the chunk.
+    // A "late_" table belongs to a period whose real index lokits cannot read. That index may
+    // reference the chunk.
     if (tables.some(({ period }) => period.indexPrefix.endsWith("late_"))) return [];
     return tables.flatMap((table) => {
-      const site = indexes.find(({ ownsTable }) => ownsTable?.(table.name) ?? true);
-      return site ? [{ table, site }] : [];
+      const indexLocation = indexes.find(({ ownsTable }) => ownsTable?.(table.name) ?? true);
+      return indexLocation ? [{ table, site: indexLocation }] : [];
     });
   }
 
@@ -195,17 +203,17 @@ class OrphanScan {
       const entry = await this.#read(orphan);
       if (entry === undefined) return false;
       if (this.#deletes !== undefined) {
-        const filter = this.#deletes.filterOf(orphan.tenant, orphan.fromMs, orphan.throughMs);
+        const filter = this.#deletes.getFilter(orphan.tenant, orphan.fromMs, orphan.throughMs);
         if ((await rewriteSelected(entry, filter, this.#options)).kind === "same") return false;
       }
-      const rest = await rewriteSelected(entry, applied.get(orphan.tenant), this.#options);
-      if (rest.kind === "absent") return false;
-      if (rest.kind === "same") {
+      const rewrite = await rewriteSelected(entry, applied.get(orphan.tenant), this.#options);
+      if (rewrite.kind === "absent") return false;
+      if (rewrite.kind === "same") {
         entries.push(entry);
         return true;
       }
       // The lines may have been pushed again on purpose, or the bucket was copied.
-      const earlier = [...rest.counts.keys()].find(
+      const earlier = [...rewrite.counts.keys()].find(
         (request) => appliedMs(request) < orphan.modifiedMs,
       );
       if (earlier !== undefined && this.#deletes === undefined) {
@@ -216,9 +224,9 @@ class OrphanScan {
         });
         return false;
       }
-      if (rest.kind === "rewritten") {
-        await chunks.put({ ...entry, ref: rest.ref, object: rest.object });
-        entries.push({ ...entry, ref: rest.ref });
+      if (rewrite.kind === "rewritten") {
+        await chunks.put({ ...entry, ref: rewrite.ref, object: rewrite.object });
+        entries.push({ ...entry, ref: rewrite.ref });
       }
       replaced.push(orphan);
       return true;
@@ -231,12 +239,16 @@ class OrphanScan {
       }),
     );
     await this.#index(entries);
-    // Last, because a marked orphan is deleted whether or not its remaining lines are indexed.
+    // Mark the replaced orphans last, because the sweep deletes them even if their replacements are
+    // not indexed.
     await new Marker({ ...this.#options, store: objects }).mark(replaced);
     return results.filter(Boolean).length;
   }
 
-  /** A line counts for the latest request that matches it. */
+  /**
+   * Compiles the applied delete requests, newest first, so that a line is attributed to the latest
+   * request that matches it.
+   */
   async #appliedFilters(): Promise<Map<Tenant, DeleteFilter>> {
     const { appliedDeletes, deletes } = this.#options;
     const requests = await (appliedDeletes?.() ??
@@ -261,28 +273,40 @@ class OrphanScan {
     const { schema, codecs } = this.#options;
     const heads = new Map<IndexLocation, IndexHead>();
     for (const entry of entries) {
-      for (const { table, site } of this.#tablesForChunk(entry.ref))
-        getOrInsert(heads, site, () => new IndexHead()).add(table, entry);
+      for (const { table, site: indexLocation } of this.#tablesForChunk(entry.ref))
+        getOrInsert(heads, indexLocation, () => new IndexHead()).add(table, entry);
     }
-    for (const [site, head] of heads) {
+    for (const [indexLocation, head] of heads) {
       await head.flush(async (tables) => {
         for (const content of tables) {
           const { table } = content;
           const packed = await compressIndexFile(buildHeadFile(content), { table, schema }, codecs);
-          const own = await listKeys(site.store, `${site.prefix}${table.name}/`);
-          await uploadIndex({ table, own, packed }, { ...this.#options, ...site });
+          const existingFiles = await listKeys(
+            indexLocation.store,
+            `${indexLocation.prefix}${table.name}/`,
+          );
+          await uploadIndex(
+            { table, own: existingFiles, packed },
+            { ...this.#options, ...indexLocation },
+          );
         }
       });
     }
   }
 }
 
-/** Loki records only when a request was created. */
+/**
+ * Returns when a request was applied. Loki does not record that, so its requests fall back to their
+ * creation time.
+ */
 function appliedMs({ receipt, createdMs }: DeleteRequest): number {
   return receipt?.processedMs ?? createdMs;
 }
 
-/** Eight bytes per chunk: its checksum and half of its fingerprint. */
+/**
+ * A compact set of chunks. It stores eight bytes for each: the checksum and half of the
+ * fingerprint.
+ */
 class ChunkSet {
   #ids = new BigUint64Array(1024);
   #count = 0;
@@ -316,7 +340,10 @@ function chunkId(fingerprint: bigint, checksum: number): bigint {
   return (BigInt.asUintN(32, fingerprint) << 32n) | BigInt(checksum);
 }
 
-/** Whether a scan is due. It is recorded beforehand, so that one which fails is not repeated by every pass. */
+/**
+ * Returns whether a scan is due. A scan of a large store is recorded in advance, so that a failing
+ * scan is not repeated on every pass.
+ */
 async function claimScan({ objects, clock, random }: OrphanOptions): Promise<boolean> {
   const nowMs = clock.nowMs();
   const earlier = await listKeys(objects, ORPHAN_SCANS_PREFIX);
@@ -333,8 +360,9 @@ async function claimScan({ objects, clock, random }: OrphanOptions): Promise<boo
 }
 
 /**
- * Chunks written before this time may have left the index on purpose and without a mark in the bucket: through Loki's
- * compactor, which uploads its request file while it works, or because old tables are deleted in place of retention.
+ * Returns the time before which unindexed chunks may have been removed on purpose, without a
+ * deletion mark. Either Loki's compactor removed them (it last ran when it uploaded its delete
+ * request file), or the operator deletes old tables instead of enabling retention.
  */
 async function externalRemovalsUntilMs({
   indexes,
@@ -353,7 +381,10 @@ async function externalRemovalsUntilMs({
   return Math.max(untilMs, Math.min(...tables.map(({ fromMs }) => fromMs)));
 }
 
-/** A folder with the index of another installation. Its chunks would all look like orphans. */
+/**
+ * Returns a folder that holds another installation's index, if any. That installation's chunks
+ * would all look like orphans.
+ */
 async function findForeignIndex(options: OrphanOptions, parent = ""): Promise<string | undefined> {
   const { objects, indexes } = options;
   const prefixes = indexes.map(({ prefix }) => prefix);

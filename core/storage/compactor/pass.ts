@@ -1,7 +1,10 @@
 /**
- * One compactor pass over all configured stores: compaction, retention and deletes, then the sweep
- * of marked chunks. A delete request becomes processed once every table has been visited and the
- * replaced chunks are swept.
+ * One compactor pass over all configured stores. In order, it recovers unindexed chunks, compacts
+ * the index, applies retention and deletes, merges and recompresses old chunks, deletes the chunks
+ * marked for deletion (the "sweep"), and updates index segments.
+ *
+ * A delete request becomes processed once every table has been visited and the replaced chunks are
+ * swept.
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
@@ -65,12 +68,13 @@ import { verifyUnknownTables } from "./verify-indexes.ts";
 export interface PassOptions extends MaintenanceOptions {
   readonly random: Random;
   readonly tenantLimits: LimitsProvider;
-  readonly choice: TableSelection;
+  readonly tableSelection: TableSelection;
   readonly retention: RetentionSettings;
-  readonly sweeping: { readonly delayMs: number; readonly workers: number };
-  readonly joining?: ChunkMergeSettings;
-  readonly onJoined?: NonNullable<ChunkMergeOptions["onJoined"]>;
-  readonly packing?: RecompressSettings;
+  /** How long a marked chunk is kept, and how many chunks are deleted concurrently. */
+  readonly sweepSettings: { readonly delayMs: number; readonly workers: number };
+  readonly chunkMerge?: ChunkMergeSettings;
+  readonly onChunksMerged?: NonNullable<ChunkMergeOptions["onChunksMerged"]>;
+  readonly recompression?: RecompressSettings;
   readonly deletes?: {
     readonly requests: DeleteRequests;
     readonly settings: DeleteSettings;
@@ -85,9 +89,9 @@ export interface PassOptions extends MaintenanceOptions {
   readonly search?: ByteSearch;
   readonly preview?: RetentionOptions["preview"];
   /** Also verifies the index files that need no merging. */
-  readonly provesAll?: boolean;
-  /** Called for each table that had files to merge, with the index of its location in `sites`. */
-  readonly onMerged?: (site: number, table: string) => void;
+  readonly verifyAllIndexes?: boolean;
+  /** Called for each table that had files to merge, with the array index of its location. */
+  readonly onMerged?: (indexLocation: number, table: string) => void;
 }
 
 export interface PassReport {
@@ -106,6 +110,7 @@ export interface PassReport {
 
 /** The retention results of all stores. */
 export interface PassRetention extends RetentionReport {
+  /** The data that was removed, or would be in a dry run. */
   readonly losses: RemovalStats;
   /** The data that would be removed if the policy were confirmed. */
   readonly withheld: RemovalStats;
@@ -162,15 +167,17 @@ export async function withSweepOnFullStore<T>(
 }
 
 export async function runCompaction(options: PassOptions): Promise<CompactAllReport> {
-  const { meter, clock, sites, onMerged, ...rest } = options;
+  const { meter, clock, locations, onMerged, ...rest } = options;
   const name = "loki_boltdb_shipper_compact_tables_operation";
   const startMs = clock.ticksMs();
   const reports: CompactAllReport[] = [];
-  for (const [number, { store, prefix }] of [...sites.entries()].toReversed()) {
+  for (const [number, { store, prefix }] of [...locations.entries()].toReversed()) {
     const merged = (table: string) => onMerged?.(number, table);
-    const site = { ...rest, clock, store, prefix, onMerged: merged };
-    const report = await compactAll(site);
-    reports.push(rest.provesAll ? await addUnknownTableFailures(report, site) : report);
+    const indexLocation = { ...rest, clock, store, prefix, onMerged: merged };
+    const report = await compactAll(indexLocation);
+    reports.push(
+      rest.verifyAllIndexes ? await addUnknownTableFailures(report, indexLocation) : report,
+    );
   }
   const report = reports.reduce(sumCompactions);
   const status = report.failures.length === 0 ? "success" : "failure";
@@ -183,20 +190,26 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
 }
 
 export async function runRetention(options: PassOptions): Promise<PassRetention | undefined> {
-  const { retention, sites, deletes: deleteOptions, onMerged: _, ...rest } = options;
+  const { retention, locations, deletes: deleteOptions, onMerged: _, ...rest } = options;
   const isEnabled = retention.enabled || retention.sizeBytes > 0 || deleteOptions !== undefined;
   if (!isEnabled) return undefined;
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options);
-  const tally = { losses: new RemovalStats(), withheld: new RemovalStats() };
+  const removalStats = { losses: new RemovalStats(), withheld: new RemovalStats() };
   const scanFailures: { table: string; error: unknown }[] = [];
   if (deletes !== undefined && !options.dryRun) {
     const { errors } = await scanStores(options, (store) => recoverForDeletes(deletes, store));
     for (const error of errors) scanFailures.push({ table: "orphaned chunks", error });
   }
   const reports: RetentionReport[] = [];
-  for (const site of sites.toReversed()) {
-    const retentionOptions = { ...rest, ...site, ...tally, retention, ...(deletes && { deletes }) };
+  for (const indexLocation of locations.toReversed()) {
+    const retentionOptions = {
+      ...rest,
+      ...indexLocation,
+      ...removalStats,
+      retention,
+      ...(deletes && { deletes }),
+    };
     reports.push(await applyRetention(retentionOptions));
   }
   const sum = reports.reduce(sumRetentions);
@@ -207,7 +220,7 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
     failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
   }
   const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
-  const report = { ...sum, ...tally, failures, finished };
+  const report = { ...sum, ...removalStats, failures, finished };
   reportRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   for (const { request } of finished) {
     const fields = { user: request.tenant, id: request.id, part: request.part };
@@ -232,7 +245,7 @@ async function scanStores(
   let count = 0;
   const errors: unknown[] = [];
   if (options.ignoresOrphans) return { count, errors };
-  for (const indexes of groupBy(options.sites, ({ objects }) => objects).values()) {
+  for (const indexes of groupBy(options.locations, ({ objects }) => objects).values()) {
     try {
       count += await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes });
     } catch (err) {
@@ -252,12 +265,12 @@ export async function runChunkMerge(
   options: PassOptions,
   untilMs = Infinity,
 ): Promise<ChunkMergeReport | undefined> {
-  const { joining, sites, logger } = options;
-  if (joining === undefined || joining.afterMs === 0) return undefined;
-  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, logger });
+  const { chunkMerge, locations, logger } = options;
+  if (chunkMerge === undefined || chunkMerge.afterMs === 0) return undefined;
+  const isBusy = await hasUnfinishedDeletes({ store: locations.at(-1)!.objects, logger });
   const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
-  for (const site of sites)
-    await mergeColdChunks({ ...options, ...site, joining, untilMs, isBusy }, report);
+  for (const indexLocation of locations)
+    await mergeColdChunks({ ...options, ...indexLocation, chunkMerge, untilMs, isBusy }, report);
   return report;
 }
 
@@ -269,14 +282,23 @@ export async function runRecompression(
   options: PassOptions,
   untilMs?: number,
 ): Promise<RecompressReport | undefined> {
-  const { packing, sites, onMerged: _, ...rest } = options;
-  if (packing === undefined || packing.afterMs === 0) return undefined;
+  const { recompression, locations, onMerged: _, ...rest } = options;
+  if (recompression === undefined || recompression.afterMs === 0) return undefined;
   const until = untilMs === undefined ? {} : { untilMs };
   const sum = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
   const failures: TableFailure[] = [];
-  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, logger: rest.logger });
-  for (const site of sites) {
-    const report = await recompressColdChunks({ ...rest, ...site, ...until, packing, isBusy });
+  const isBusy = await hasUnfinishedDeletes({
+    store: locations.at(-1)!.objects,
+    logger: rest.logger,
+  });
+  for (const indexLocation of locations) {
+    const report = await recompressColdChunks({
+      ...rest,
+      ...indexLocation,
+      ...until,
+      recompression,
+      isBusy,
+    });
     failures.push(...report.failures);
     for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += report[name];
   }
@@ -290,7 +312,7 @@ export async function runRecompression(
 export async function runSweep(options: PassOptions): Promise<SweepReport> {
   const reports: SweepReport[] = [];
   const swept = new Set<ObjectStore>();
-  for (const { objects, chunks } of options.sites) {
+  for (const { objects, chunks } of options.locations) {
     if (swept.has(objects)) continue;
     swept.add(objects);
     reports.push(await sweep(createSweepOptions({ objects, chunks }, options)));
@@ -305,8 +327,9 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
 }
 
 /**
- * A request is processed when no mark from before the end of its run is left. Its own marks would not be
- * enough: chunks that joining, packing or retention dropped shortly before may hold its lines too.
+ * Sets requests to processed once all deletion marks from before the end of their run are swept.
+ * Waiting only for the run's own marks is not enough: chunks dropped earlier by merging,
+ * recompression or retention may hold the same lines.
  */
 async function completeDeletes(
   options: PassOptions,
@@ -327,10 +350,12 @@ async function completeDeletes(
 }
 
 export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
-  const { sites, logger } = options;
-  for (const site of new Map(sites.map((location) => [location.objects, location])).values()) {
+  const { locations, logger } = options;
+  for (const indexLocation of new Map(
+    locations.map((location) => [location.objects, location]),
+  ).values()) {
     try {
-      const count = await deleteOrphanSkipFiles(createSweepOptions(site, options));
+      const count = await deleteOrphanSkipFiles(createSweepOptions(indexLocation, options));
       if (count > 0) logger.log("info", "deleted skip files of removed chunks", { count });
     } catch (err) {
       if (!(err instanceof Corrupt)) throw err;
@@ -344,16 +369,16 @@ export function createSweepOptions(
   { objects, chunks }: Pick<IndexLocation, "objects" | "chunks">,
   options: PassOptions,
 ): SweepOptions {
-  const indexes = options.sites.filter((site) => site.objects === objects);
-  return { ...options, ...options.sweeping, objects, chunks, indexes };
+  const indexes = options.locations.filter((indexLocation) => indexLocation.objects === objects);
+  return { ...options, ...options.sweepSettings, objects, chunks, indexes };
 }
 
 /** The run's progress is kept in the store of the newest schema period. */
 async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined> {
-  const { deletes, tenantLimits: limits, sites } = options;
+  const { deletes, tenantLimits: limits, locations } = options;
   if (deletes === undefined) return undefined;
   const { settings, ...deleteDeps } = deletes;
-  const deps = { ...options, ...deleteDeps, limits, store: sites.at(-1)!.objects };
+  const deps = { ...options, ...deleteDeps, limits, store: locations.at(-1)!.objects };
   try {
     return await DeleteRun.begin(deps, settings);
   } catch (error) {
@@ -370,10 +395,10 @@ async function addUnknownTableFailures(
   report: CompactAllReport,
   options: IndexDeps & { readonly schema: Schema },
 ): Promise<CompactAllReport> {
-  const known = new Set((await listSchemaTables(options)).map(({ name }) => name));
+  const schemaTables = new Set((await listSchemaTables(options)).map(({ name }) => name));
   return {
     ...report,
-    failures: [...report.failures, ...(await verifyUnknownTables(known, options))],
+    failures: [...report.failures, ...(await verifyUnknownTables(schemaTables, options))],
   };
 }
 
@@ -390,7 +415,7 @@ function sumRetentions(a: RetentionReport, b: RetentionReport): RetentionReport 
     modified: a.modified + b.modified,
     deleted: a.deleted + b.deleted,
     isFirst: a.isFirst || b.isFirst,
-    shrinkages: [...new Set([...a.shrinkages, ...b.shrinkages])],
+    unconfirmedReductions: [...new Set([...a.unconfirmedReductions, ...b.unconfirmedReductions])],
     oldestMs,
     failures: [...a.failures, ...b.failures],
   };

@@ -21,11 +21,11 @@ async function setUp() {
     { tenant: "t", labels: { app: "x" }, lines: whole },
     { tenant: "t", labels: { app: "y" }, lines: crossing },
   ]);
-  const named = await env.indexedChunks();
-  const { key } = named.find(({ name }) => name.fromMs === crossing[0]!.timeMs)!;
+  const indexed = await env.indexedChunks();
+  const { key } = indexed.find(({ name }) => name.fromMs === crossing[0]!.timeMs)!;
   await requestDelete(env, "00000001", '{app=~"x|y"} |= "secret"');
   await env.clock.advance(25 * HOUR_MS);
-  return { world: env, key, object: (await env.objects.get(key))! };
+  return { env, key, object: (await env.objects.get(key))! };
 }
 
 function requestDelete(env: CompactorTestEnv, id: string, query: string): Promise<void> {
@@ -48,7 +48,7 @@ async function statuses(env: CompactorTestEnv): Promise<Record<string, string>> 
 }
 
 test("a request stays received while a selected chunk is corrupt, and its final receipt is exact", async () => {
-  const { world: env, key, object } = await setUp();
+  const { env, key, object } = await setUp();
   await env.objects.put(key, object.slice(0, object.length - 9));
   for (let run = 0; run < 3; run++) {
     const { logs, finished } = await pass(env);
@@ -78,7 +78,7 @@ test("a request stays received while a selected chunk is corrupt, and its final 
 });
 
 test("a missing chunk does not block a request", async () => {
-  const { world: env, key } = await setUp();
+  const { env, key } = await setUp();
   await env.objects.delete(key);
   const { logs, finished } = await pass(env);
   assert.deepEqual(logs, []);
@@ -89,10 +89,10 @@ test("a missing chunk does not block a request", async () => {
 });
 
 test("a request stays received until the replaced chunks have left the store", async () => {
-  const { world: env, key } = await setUp();
+  const { env, key } = await setUp();
   const options = env.options(
     { enabled: false },
-    { sweeping: { delayMs: 2 * HOUR_MS, workers: 1 } },
+    { sweepSettings: { delayMs: 2 * HOUR_MS, workers: 1 } },
   );
   for (const runs of [1, 0]) {
     assert.equal((await runPass(options)).retention!.finished.length, runs);
@@ -107,9 +107,9 @@ test("a request stays received until the replaced chunks have left the store", a
 });
 
 test("a request also waits for chunks that retention dropped before its run", async () => {
-  const { world: env } = await setUp();
+  const { env } = await setUp();
   env.limit("t", { retentionPeriodMs: DAY_MS });
-  const options = env.options({}, { sweeping: { delayMs: HOUR_MS, workers: 1 } });
+  const options = env.options({}, { sweepSettings: { delayMs: HOUR_MS, workers: 1 } });
   assert.equal((await runPass(options)).retention!.finished[0]!.receipt.linesRemoved, 0);
   assert.deepEqual(await statuses(env), { "00000001": "received" });
   await env.clock.advance(HOUR_MS);

@@ -1,3 +1,7 @@
+/**
+ * Tests that recompressing old chunks saves space and preserves their lines, also across crashes
+ * and corruption.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { zstdCompressSync } from "node:zlib";
@@ -44,7 +48,7 @@ function createOptions(objects: MemoryObjectStore, schema: Schema): RecompressOp
     clock: new SimClock(msToNs(WRITTEN_MS)),
     random,
     logger: NOOP_LOGGER,
-    packing: { afterMs: DAY_MS, codecs },
+    recompression: { afterMs: DAY_MS, codecs },
   };
 }
 
@@ -78,7 +82,7 @@ test("old chunks are recompressed once and keep their lines", async () => {
   const preview = await recompressColdChunks({ ...createOptions(objects, schema), dryRun: true });
   assert.deepEqual([preview.chunks, preview.packed], [4, 0]);
   const report = await recompressColdChunks(createOptions(objects, schema));
-  // The fifth crosses midnight.
+  // The bucket's fifth chunk is skipped because it crosses midnight.
   assert.deepEqual([report.chunks, report.packed], [4, 4]);
   assert.ok(report.bytesAfter < 0.7 * report.bytesBefore);
   assert.deepEqual(await allLines(objects, schema), lines);
@@ -93,7 +97,7 @@ test("recent tables and chunks that would not shrink are skipped", async () => {
   const options = createOptions(objects, schema);
   const young = await recompressColdChunks({
     ...options,
-    packing: { afterMs: 9 * DAY_MS, codecs },
+    recompression: { afterMs: 9 * DAY_MS, codecs },
   });
   assert.equal(young.chunks, 0);
   await recompressColdChunks(options);

@@ -34,7 +34,7 @@ export interface RecompressSettings {
 }
 
 export interface RecompressOptions extends ColdOptions {
-  readonly packing: RecompressSettings;
+  readonly recompression: RecompressSettings;
 }
 
 export interface RecompressReport {
@@ -56,7 +56,7 @@ const CONCURRENT_UPLOADS = 8;
 
 export async function recompressColdChunks(options: RecompressOptions): Promise<RecompressReport> {
   const run = new RecompressRun(options);
-  const { afterMs } = options.packing;
+  const { afterMs } = options.recompression;
   const failures = await visitColdIndexes(
     { verb: "pack", records: RECOMPRESSED_PREFIX, afterMs, visit: run.tenant.bind(run) },
     options,
@@ -107,7 +107,7 @@ class RecompressRun {
 
   /** Returns the new reference, or the original if the chunk is unchanged. */
   async #recompress(table: Table, chunk: Omit<StoredChunk, "object">): Promise<ChunkRef> {
-    const { chunks, packing, signal, dryRun, logger } = this.#options;
+    const { chunks, recompression, signal, dryRun, logger } = this.#options;
     const { ref } = chunk;
     // Another table also references this chunk and would keep using the original.
     if (ref.fromMs < table.fromMs || ref.throughMs > table.throughMs) return ref;
@@ -116,7 +116,7 @@ class RecompressRun {
     if (dryRun) return ref;
     try {
       const object = await chunks.get(chunk, signal);
-      const smaller = object && (await recompressChunk(object.chunk, packing.codecs));
+      const smaller = object && (await recompressChunk(object.chunk, recompression.codecs));
       if (smaller === undefined || smaller.length > SIZE_RATIO_MAX * object!.chunk.length)
         return ref;
       const bytes = encodeObject({ ...object!, chunk: smaller });

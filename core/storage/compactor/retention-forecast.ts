@@ -26,7 +26,9 @@ export interface RetentionForecast {
 }
 
 export interface Preview {
+  /** The data that the pass would remove. */
   readonly losses: RemovalReport;
+  /** The additional data that it would remove if a shortened retention were confirmed. */
   readonly withheld: RemovalReport;
 }
 
@@ -44,11 +46,11 @@ export function createRetentionForecast(
   // A forecast must not appear as a real run in logs or metrics.
   const options = { ...passOptions, logger: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
   const { clock, retention } = options;
-  const stores = new Set(options.sites.map(({ objects }) => objects));
+  const stores = new Set(options.locations.map(({ objects }) => objects));
   const mutex = new Semaphore(1);
   let cached = { untilMs: -Infinity, folders: new Map<string, number>() };
 
-  async function list(signal: AbortSignal): Promise<ReadonlyMap<string, number>> {
+  async function measureFolders(signal: AbortSignal): Promise<ReadonlyMap<string, number>> {
     const startMs = clock.ticksMs();
     if (startMs < cached.untilMs) return cached.folders;
     const folders = new Map<string, number>();
@@ -72,7 +74,7 @@ export function createRetentionForecast(
       const changes = new Set<string>();
       for (const store of stores) {
         const plan = await planRetention(new Set([tenant]), retention, { ...options, store });
-        for (const change of plan.shrinkages) changes.add(change);
+        for (const change of plan.unconfirmedReductions) changes.add(change);
       }
       return [...changes].filter(
         (change) =>
@@ -88,12 +90,12 @@ export function createRetentionForecast(
           cause: failure.error,
         });
       }
-      const toReport = (losses = new RemovalStats()) =>
-        losses.report({ streams: PREVIEW_STREAMS_MAX });
+      const toReport = (removals = new RemovalStats()) =>
+        removals.report({ streams: PREVIEW_STREAMS_MAX });
       return { losses: toReport(report?.losses), withheld: toReport(report?.withheld) };
     },
     async weigh(tenant, signal) {
-      const folders = await mutex.run(() => list(signal), signal);
+      const folders = await mutex.run(() => measureFolders(signal), signal);
       return {
         own: folders.get(tenant) ?? 0,
         all: [...folders.values()].reduce((a, b) => a + b, 0),

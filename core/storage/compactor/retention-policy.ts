@@ -1,6 +1,7 @@
 /**
- * Chooses the retention policy for a run: the configured one, unless it is an unconfirmed
- * reduction.
+ * Chooses the retention policy for a compactor run. The last applied policy is stored in the
+ * bucket, and a configuration that retains less takes effect only after the operator confirms it.
+ * This file also computes the cutoff that keeps the bucket within `retention_size`.
  */
 import {
   decodeVersionedJson,
@@ -40,11 +41,11 @@ export interface RetentionPlan {
   /** The size limit to enforce, in bytes; 0 for none. */
   readonly sizeBytes: number;
   /** The size limit that awaits confirmation; 0 for none. */
-  readonly withheldSizeBytes: number;
+  readonly unconfirmedSizeBytes: number;
   /** No rules were ever applied to this bucket before. */
   readonly isFirst: boolean;
   /** Describes each retention reduction that needs confirmation. */
-  readonly shrinkages: readonly string[];
+  readonly unconfirmedReductions: readonly string[];
 }
 
 export interface RetentionPlanDeps {
@@ -69,9 +70,9 @@ const RETENTION_DISABLED: RetentionPlan = {
   of: () => KEEP_ALL,
   withheld: () => undefined,
   sizeBytes: 0,
-  withheldSizeBytes: 0,
+  unconfirmedSizeBytes: 0,
   isFirst: false,
-  shrinkages: [],
+  unconfirmedReductions: [],
 };
 
 /**
@@ -85,9 +86,9 @@ export async function planRetention(
 ): Promise<RetentionPlan> {
   if (!configured.enabled && configured.sizeBytes <= 0) return RETENTION_DISABLED;
   const { store, clock, tenantLimits, dryRun } = deps;
-  const forEver = { periodMs: 0, streams: [] };
+  const keepForever = { periodMs: 0, streams: [] };
   const rules = (tenant: Tenant) =>
-    configured.enabled ? getRetentionRules(tenantLimits.of(tenant)) : forEver;
+    configured.enabled ? getRetentionRules(tenantLimits.of(tenant)) : keepForever;
   const nowMs = clock.nowMs() + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
   const last = await readAppliedPolicy(store).catch((error) => {
     if (error instanceof Corrupt) return error;
@@ -101,22 +102,22 @@ export async function planRetention(
       of: () => KEEP_ALL,
       withheld: (tenant) => computeCutoffs(rules(tenant), nowMs),
       sizeBytes: 0,
-      withheldSizeBytes: Math.max(0, configured.sizeBytes),
+      unconfirmedSizeBytes: Math.max(0, configured.sizeBytes),
       isFirst: false,
-      shrinkages: [
+      unconfirmedReductions: [
         `${RETENTION_POLICY_KEY} holds the previous policy, and ${last.message}${hint && `: ${hint}`}`,
       ],
     };
   }
   const old = last instanceof Corrupt ? undefined : last;
   // A tenant with no data now may have data again later.
-  const known = new Set([
+  const allTenants = new Set([
     ...(old?.tenants.keys() ?? []),
     ...tenants,
     ...(tenantLimits.overridden?.() ?? []),
   ]);
   const current: AppliedPolicy = {
-    tenants: new Map([...known].map((tenant) => [tenant, rules(tenant)])),
+    tenants: new Map([...allTenants].map((tenant) => [tenant, rules(tenant)])),
     defaults: rules(NO_TENANT),
     sizeBytes: Math.max(0, configured.sizeBytes),
   };
@@ -129,13 +130,14 @@ export async function planRetention(
       of: (tenant) => computeCutoffs(rules(tenant), nowMs),
       withheld: () => undefined,
       sizeBytes: current.sizeBytes,
-      withheldSizeBytes: 0,
+      unconfirmedSizeBytes: 0,
       isFirst: last === undefined,
-      shrinkages: [],
+      unconfirmedReductions: [],
     };
   }
   // Until confirmation, only data that has expired under both policies is removed.
-  const previousRules = (tenant: Tenant) => old!.tenants.get(tenant) ?? old!.defaults ?? forEver;
+  const previousRules = (tenant: Tenant) =>
+    old!.tenants.get(tenant) ?? old!.defaults ?? keepForever;
   const newCutoffs = (tenant: Tenant) => computeCutoffs(rules(tenant), nowMs);
   return {
     of: (tenant) =>
@@ -145,9 +147,9 @@ export async function planRetention(
       old!.sizeBytes === 0 || current.sizeBytes === 0
         ? 0
         : Math.max(old!.sizeBytes, current.sizeBytes),
-    withheldSizeBytes: current.sizeBytes,
+    unconfirmedSizeBytes: current.sizeBytes,
     isFirst: false,
-    shrinkages: reductions,
+    unconfirmedReductions: reductions,
   };
 }
 
@@ -171,9 +173,15 @@ async function readAppliedPolicy(store: ObjectStore): Promise<AppliedPolicy | un
   if (bytes === undefined) return undefined;
   const fields = decodeVersionedJson(bytes);
   const tenants = Object.entries(expectObject(fields["tenants"], "tenants"));
-  const known = tenants.map(([tenant, rules]) => [tenant as Tenant, parseRules(rules)] as const);
+  const tenantRules = tenants.map(
+    ([tenant, rules]) => [tenant as Tenant, parseRules(rules)] as const,
+  );
   const defaults = fields["defaults"] === undefined ? undefined : parseRules(fields["defaults"]);
-  return { tenants: new Map(known), defaults, sizeBytes: readIntegerField(fields, "sizeBytes") };
+  return {
+    tenants: new Map(tenantRules),
+    defaults,
+    sizeBytes: readIntegerField(fields, "sizeBytes"),
+  };
 }
 
 async function writeAppliedPolicy(store: ObjectStore, applied: AppliedPolicy): Promise<void> {
@@ -269,15 +277,15 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
   const { days, total } = await measureBytesByDay(deps);
   if (total <= sizeBytes) return -Infinity;
   const today = Math.floor(deps.clock.nowMs() / DAY_MS);
-  let rest = total;
+  let remainingBytes = total;
   let cutoffMs = -Infinity;
   for (const [day, bytes] of [...days].sort(([a], [b]) => a - b)) {
     // The current day is never removed, since it is still being written.
-    if (rest <= sizeBytes || day >= today) break;
-    rest -= bytes;
+    if (remainingBytes <= sizeBytes || day >= today) break;
+    remainingBytes -= bytes;
     cutoffMs = (day + 1) * DAY_MS;
   }
-  const suffix = rest > sizeBytes ? ", which is not enough without the current day" : "";
+  const suffix = remainingBytes > sizeBytes ? ", which is not enough without the current day" : "";
   deps.logger.log("warn", `bucket is larger than retention_size${suffix}`, {
     bytes: total,
     retention_size: sizeBytes,

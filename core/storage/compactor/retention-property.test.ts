@@ -69,10 +69,12 @@ async function checkSeed(seed: number): Promise<void> {
       ({ id, tenant }) => id === request.id && tenant === request.tenant,
     )!;
     const matched = unexpired.filter((entry) => matches(source, entry));
-    const alone = matched.filter(
+    const matchedExclusively = matched.filter(
       (entry) => !deletes.some((other) => other !== source && matches(other, entry)),
     );
-    assert.ok(receipt.linesMatched >= alone.length && receipt.linesMatched <= matched.length);
+    assert.ok(
+      receipt.linesMatched >= matchedExclusively.length && receipt.linesMatched <= matched.length,
+    );
     assert.equal(receipt.linesMatched, receipt.linesRemoved);
   }
   // With no sweep delay, only indexed chunks remain.
@@ -80,7 +82,7 @@ async function checkSeed(seed: number): Promise<void> {
   assert.equal((await env.chunkKeys()).length, (await env.indexedChunks()).length);
 }
 
-async function fill(world: CompactorTestEnv, random: Random): Promise<TestLine[]> {
+async function fill(testEnv: CompactorTestEnv, random: Random): Promise<TestLine[]> {
   const all: TestLine[] = [];
   let batch: Parameters<CompactorTestEnv["store"]>[0][number][] = [];
   while (all.length < LINES) {
@@ -99,7 +101,7 @@ async function fill(world: CompactorTestEnv, random: Random): Promise<TestLine[]
     batch.push({ tenant, labels: { app, env }, lines });
     all.push(...lines.map((line) => ({ tenant, app, env, throughMs: timeMs, ...line })));
     if (batch.length < 40 && all.length < LINES) continue;
-    await world.store(batch);
+    await testEnv.store(batch);
     batch = [];
   }
   return all;

@@ -19,7 +19,7 @@ function lines(fromMs: number, count: number, text = "line"): Line[] {
 }
 
 async function sweepAll(env: CompactorTestEnv, delayMs = 0) {
-  return await runSweep(env.options({}, { sweeping: { delayMs, workers: 4 } }));
+  return await runSweep(env.options({}, { sweepSettings: { delayMs, workers: 4 } }));
 }
 
 async function applyRetention(options: PassOptions) {
@@ -36,16 +36,20 @@ test("a chunk expires when its last line is older than its stream's retention pe
       { selector: [{ name: "env", op: "=", value: "prod" }], priority: 2, periodMs: 0 },
     ],
   });
-  const one = (day: number, labels: Record<string, string>) => ({
+  const chunkOnDay = (day: number, labels: Record<string, string>) => ({
     tenant: "t",
     labels,
     lines: lines(DAY_0 + day * DAY_MS, 3, `day ${day}`),
   });
   await env.store([
-    ...[one(19, { app: "x" }), one(21, { app: "x" })],
-    ...[one(38, { app: "debug" }), one(39, { app: "debug" }), one(40, { app: "debug" })],
-    ...[one(36, { app: "dull" }), one(38, { app: "dull" })],
-    ...[one(1, { app: "debug", env: "prod" })],
+    ...[chunkOnDay(19, { app: "x" }), chunkOnDay(21, { app: "x" })],
+    ...[
+      chunkOnDay(38, { app: "debug" }),
+      chunkOnDay(39, { app: "debug" }),
+      chunkOnDay(40, { app: "debug" }),
+    ],
+    ...[chunkOnDay(36, { app: "dull" }), chunkOnDay(38, { app: "dull" })],
+    ...[chunkOnDay(1, { app: "debug", env: "prod" })],
     { tenant: "u", labels: { app: "x" }, lines: lines(DAY_0, 3, "kept for ever") },
   ]);
   const report = await applyRetention(env.options());
@@ -131,8 +135,8 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
     const options = env.options({ confirmed: true });
     const preview = await applyRetention({ ...options, dryRun: true });
     const applied = await applyRetention(options);
-    for (const { losses } of [preview, applied]) {
-      const { total, days } = losses.report({ streams: 0 });
+    for (const { losses: removals } of [preview, applied]) {
+      const { total, days } = removals.report({ streams: 0 });
       assert.deepEqual(total, { chunks: 2, lines: 14, bytes: 2048 });
       assert.deepEqual(
         days.map(({ day, lines }) => [day, lines]),
@@ -239,23 +243,23 @@ test("reduced retention awaits confirmation and reports what it would remove", a
       { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + day * DAY_MS, 10) },
     ]);
   }
-  assert.deepEqual((await applyRetention(env.options())).shrinkages, []);
+  assert.deepEqual((await applyRetention(env.options())).unconfirmedReductions, []);
   assert.equal((await env.lines()).length, 20);
   env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
   const report = await applyRetention(env.options());
-  assert.deepEqual(report.shrinkages, ["tenant t: 720h becomes 240h"]);
+  assert.deepEqual(report.unconfirmedReductions, ["tenant t: 720h becomes 240h"]);
   assert.equal(report.withheld.total.lines, 10);
   assert.equal((await env.lines()).length, 20);
   await applyRetention(env.options({ confirmed: true }));
   assert.equal((await env.lines()).length, 10);
   const sized = await applyRetention(env.options({ sizeBytes: 100 }));
-  assert.deepEqual(sized.shrinkages, ["retention_size: no limit becomes 100 bytes"]);
+  assert.deepEqual(sized.unconfirmedReductions, ["retention_size: no limit becomes 100 bytes"]);
   assert.equal(sized.withheld.total.lines, 10);
   assert.equal((await env.lines()).length, 10);
-  assert.deepEqual((await applyRetention(env.options())).shrinkages, []);
+  assert.deepEqual((await applyRetention(env.options())).unconfirmedReductions, []);
 });
 
-test("the oldest line kept is known before index files are merged, in a dry run too", async () => {
+test("the oldest retained timestamp is reported for uncompacted tables, also in a dry run", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   const keptMs = DAY_0 + 38 * DAY_MS + 3 * HOUR_MS;
   for (const [tenant, fromMs] of [
@@ -313,9 +317,9 @@ test("a dry run reports what would be removed and writes nothing", async () => {
     return found;
   };
   const before = await keys();
-  const { losses } = await applyRetention({ ...env.options(), dryRun: true });
+  const { losses: removals } = await applyRetention({ ...env.options(), dryRun: true });
   assert.deepEqual(await keys(), before);
-  assert.equal(losses.total.lines, 11);
+  assert.equal(removals.total.lines, 11);
 });
 
 test("a corrupt index file fails its table and keeps delete requests pending", async () => {

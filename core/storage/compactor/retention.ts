@@ -49,8 +49,11 @@ export interface RetentionOptions extends CompactOptions {
   readonly deletes?: DeleteRun;
   /** Limits a dry run to one tenant and evaluates it `aheadMs` in the future. */
   readonly preview?: { readonly tenant: Tenant; readonly aheadMs: number } | undefined;
-  /** `losses` counts removed data; `withheld` counts data whose removal awaits confirmation. */
+  /** Accumulates statistics about the removed data. */
   readonly losses: RemovalStats;
+  /**
+   * Accumulates statistics about data whose removal awaits confirmation of a shortened retention.
+   */
   readonly withheld: RemovalStats;
 }
 
@@ -61,7 +64,7 @@ export interface RetentionReport {
   /** No rules were ever applied to this bucket before. */
   readonly isFirst: boolean;
   /** Describes each retention reduction that needs confirmation. */
-  readonly shrinkages: readonly string[];
+  readonly unconfirmedReductions: readonly string[];
   /** The oldest retained timestamp of each tenant, in Unix milliseconds. */
   readonly oldestMs: ReadonlyMap<Tenant, number>;
   readonly failures: readonly { readonly table: string; readonly error: unknown }[];
@@ -91,14 +94,17 @@ class RetentionRun {
     const tenants = new Set(listed.flatMap((entry) => entry.tenants));
     const stateOptions = { ...this.#options, store: this.#options.objects };
     const plan = await planRetention(tenants, retention, stateOptions);
-    const sizeMs = await computeSizeCutoff(plan.sizeBytes, stateOptions);
-    const withheldMs = await computeSizeCutoff(plan.withheldSizeBytes, stateOptions);
-    const cutoffs = (tenant: Tenant) => withMinimumCutoff(plan.of(tenant), sizeMs);
-    const withheld = (tenant: Tenant) => {
+    const sizeCutoffMs = await computeSizeCutoff(plan.sizeBytes, stateOptions);
+    const unconfirmedSizeCutoffMs = await computeSizeCutoff(
+      plan.unconfirmedSizeBytes,
+      stateOptions,
+    );
+    const cutoffs = (tenant: Tenant) => withMinimumCutoff(plan.of(tenant), sizeCutoffMs);
+    const unconfirmed = (tenant: Tenant) => {
       const rules = plan.withheld(tenant);
-      return rules && withMinimumCutoff(rules, withheldMs);
+      return rules && withMinimumCutoff(rules, unconfirmedSizeCutoffMs);
     };
-    const tenantCutoffs = { cutoffs, withheld };
+    const tenantCutoffs = { cutoffs, withheld: unconfirmed };
     for (const [index, { table, files, tenants }] of listed.entries()) {
       const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
       await this.#tryTable(table, () => visit.run(files, tenants));
@@ -108,7 +114,7 @@ class RetentionRun {
       modified: this.#actions.modified,
       deleted: this.#actions.deleted,
       isFirst: plan.isFirst,
-      shrinkages: plan.shrinkages,
+      unconfirmedReductions: plan.unconfirmedReductions,
       failures: this.#failures,
       oldestMs: await this.oldest.resolve(this.#options),
     };
@@ -129,25 +135,29 @@ class RetentionRun {
   }
 
   /**
-   * Multi-tenant files can remain in a dry run, in a table excluded from compaction, or after a
-   * recent upload.
+   * Lists a table's files and tenants. Multi-tenant files must be read to find their tenants; they
+   * exist in a dry run, in a table excluded from compaction, or after a recent upload.
    */
   async #list(table: Table): Promise<ListedTable> {
     const { store, prefix, logger } = this.#options;
     const files = await listTable(store, prefix, table.name, logger);
     const tenants = new Set(files.own.keys());
-    for (const key of files.common) {
+    for (const key of files.multiTenantFiles) {
       for (const id of (await fetchIndex(key, this.#options)).labelValues(TENANT_LABEL)) {
         const tenant = storedTenant(id);
         if (tenant !== undefined) tenants.add(tenant);
       }
     }
-    const only = this.#options.preview?.tenant;
-    return { table, files, tenants: [...tenants].filter((tenant) => tenant === (only ?? tenant)) };
+    const previewTenant = this.#options.preview?.tenant;
+    return {
+      table,
+      files,
+      tenants: [...tenants].filter((tenant) => tenant === (previewTenant ?? tenant)),
+    };
   }
 
   /** Records the result and metrics for one tenant's index. */
-  visited(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void {
+  recordResult(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void {
     const { meter } = this.#options;
     this.#actions[expired.action]++;
     this.oldest.record(tenant, expired.oldestMs);
@@ -175,9 +185,10 @@ interface TenantCutoffs {
 
 interface VisitRecorder {
   readonly oldest: OldestRetained;
-  visited(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void;
+  recordResult(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void;
 }
 
+/** Applies retention and deletes to every tenant of one table. */
 class TableVisit {
   readonly #options: RetentionOptions;
   readonly #table: Table;
@@ -196,7 +207,7 @@ class TableVisit {
     this.#run = run;
   }
 
-  async run(listed: TableFiles, known: readonly Tenant[]): Promise<void> {
+  async run(listed: TableFiles, listedTenants: readonly Tenant[]): Promise<void> {
     const { clock, retention, dryRun } = this.#options;
     const startMs = clock.ticksMs();
     const checkTime = () => {
@@ -208,8 +219,9 @@ class TableVisit {
       }
     };
     let files = listed;
-    let tenants = known;
-    const isCompact = files.common.length === 0 && [...files.own.values()].every(isSingleFile);
+    let tenants = listedTenants;
+    const isCompact =
+      files.multiTenantFiles.length === 0 && [...files.own.values()].every(isSingleFile);
     if (!isCompact && !dryRun && tenants.some((tenant) => this.#isDue(tenant, files))) {
       files = await this.#compact();
       tenants = [...files.own.keys()];
@@ -226,16 +238,16 @@ class TableVisit {
   }
 
   #isDue(tenant: Tenant, files: TableFiles): boolean {
-    const { cutoffs, withheld } = this.#cutoffs;
-    const latestMs = Math.max(cutoffs(tenant).latestMs, withheld(tenant)?.latestMs ?? -Infinity);
+    const { cutoffs, withheld: unconfirmed } = this.#cutoffs;
+    const latestMs = Math.max(cutoffs(tenant).latestMs, unconfirmed(tenant)?.latestMs ?? -Infinity);
     if (this.#table.fromMs < latestMs) return true;
     const { fromMs, throughMs } = boundsFromFileNames(this.#table, files, tenant);
-    return this.#options.deletes?.filterOf(tenant, fromMs, throughMs) !== undefined;
+    return this.#options.deletes?.getFilter(tenant, fromMs, throughMs) !== undefined;
   }
 
   async #compact(): Promise<TableFiles> {
     const { store, prefix, logger } = this.#options;
-    await compactTable({ ...this.#options, provesAll: false, table: this.#table.name });
+    await compactTable({ ...this.#options, verifyAllIndexes: false, table: this.#table.name });
     return await listTable(store, prefix, this.#table.name, logger);
   }
 
@@ -244,24 +256,24 @@ class TableVisit {
     const { cutoffs } = this.#cutoffs;
     const startMs = clock.ticksMs();
     const table = this.#table;
-    const own = files.own.get(tenant) ?? [];
+    const tenantFiles = files.own.get(tenant) ?? [];
     const reader = await readTenantIndex(
-      { table, tenant, common: files.common, own },
+      { table, tenant, multiTenantFiles: files.multiTenantFiles, own: tenantFiles },
       this.#options,
     );
     if (reader === undefined) return;
-    const withheld = this.#cutoffs.withheld(tenant);
+    const unconfirmed = this.#cutoffs.withheld(tenant);
     const marker = new Marker({ ...this.#options, store: this.#options.objects });
     const job = {
       table,
       tenant,
-      own,
+      own: tenantFiles,
       reader,
       cutoffs: cutoffs(tenant),
-      ...(withheld && { withheld: { cutoffs: withheld, losses: this.#options.withheld } }),
+      ...(unconfirmed && { withheld: { cutoffs: unconfirmed, losses: this.#options.withheld } }),
     };
     const expired = await expireTenant(job, { ...this.#options, marker, checkTime });
-    this.#run.visited(table, tenant, expired, clock.ticksMs() - startMs);
+    this.#run.recordResult(table, tenant, expired, clock.ticksMs() - startMs);
   }
 }
 
@@ -275,18 +287,18 @@ function isSingleFile(files: readonly string[]): boolean {
  */
 function boundsFromFileNames(
   table: Table,
-  { own, common }: TableFiles,
+  { own: tenantFiles, multiTenantFiles }: TableFiles,
   tenant: Tenant,
 ): { fromMs: number; throughMs: number } {
   let fromMs = Infinity;
   let throughMs = -Infinity;
-  for (const key of own.get(tenant) ?? []) {
+  for (const key of tenantFiles.get(tenant) ?? []) {
     const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
     if (name?.kind !== "compacted") return { fromMs: -Infinity, throughMs: Infinity };
     fromMs = Math.min(fromMs, name.fromMs);
     throughMs = Math.max(throughMs, name.throughMs);
   }
-  if (common.length > 0) return { fromMs: -Infinity, throughMs: Infinity };
+  if (multiTenantFiles.length > 0) return { fromMs: -Infinity, throughMs: Infinity };
   return fromMs <= throughMs ? { fromMs, throughMs } : table;
 }
 
@@ -330,11 +342,11 @@ class OldestRetained {
   }
 
   async #read(
-    { common, own }: TableFiles,
+    { multiTenantFiles, own: tenantFiles }: TableFiles,
     tenants: readonly Tenant[],
     deps: IndexDeps,
   ): Promise<void> {
-    for (const key of tenants.length > 0 ? common : []) {
+    for (const key of tenants.length > 0 ? multiTenantFiles : []) {
       const reader = await fetchIndex(key, deps);
       for (const tenant of tenants) {
         for (const { chunks } of reader.wholeSeries([tenantMatcher(tenant)])) {
@@ -343,7 +355,7 @@ class OldestRetained {
       }
     }
     for (const tenant of tenants) {
-      for (const key of own.get(tenant) ?? []) {
+      for (const key of tenantFiles.get(tenant) ?? []) {
         this.record(tenant, (await fetchIndex(key, deps)).fromMs);
       }
     }

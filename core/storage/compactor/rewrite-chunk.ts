@@ -14,6 +14,10 @@ import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { roundToKb } from "../store/index/estimate-volume.ts";
 import type { ChunkLocation, IndexEntry } from "../store/sink.ts";
 
+/**
+ * "same": no line matched. "absent": the chunk is not in the store. "gone": every line matched.
+ * "rewritten": the result holds a new chunk with the remaining lines.
+ */
 export type RewriteResult =
   | { readonly kind: "same" }
   | { readonly kind: "absent" }

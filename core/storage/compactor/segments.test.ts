@@ -32,7 +32,7 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
     ...settings,
   });
   const { segments, segmentWriter } = bucket;
-  const options = { ...base, sites: [{ ...base.sites[0]!, segments, segmentWriter }] };
+  const options = { ...base, locations: [{ ...base.locations[0]!, segments, segmentWriter }] };
   const maintenance = new SegmentMaintenance();
   const access = { stats: newScanStats() };
   const keys = () => Array.fromAsync(env.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
@@ -55,7 +55,10 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
     flush: (...chunks: ReturnType<typeof chunk>[]) => env.store(chunks, bucket),
     maintain: (policy: Partial<MaintenancePolicy> = {}) =>
       maintenance.run(options, { graceMs: HOUR_MS, merges: true, catchUpDays: 7, ...policy }),
-    /** A text search works because the test codecs do not compress. */
+    /**
+     * Whether any segment contains the word. A text search works because the test codecs do not
+     * compress.
+     */
     mentions: async (word: string) => {
       for (const key of await keys())
         if (fromUtf8((await env.objects.get(key))!).includes(word)) return true;
@@ -105,7 +108,7 @@ test("a damaged section is noticed by a query and repaired by another process", 
   assert.deepEqual([await rows(reader), (await keys()).length], [[4], 1]);
 });
 
-test("a trickle of flushes yields few segments, and all of it is covered in the end", async () => {
+test("many small flushes are batched into few segments that cover every chunk", async () => {
   const { env, bucket, flush, keys, rows, maintain } = setUp({ inBackground: true });
   for (let i = 0; i < 20; i++) await flush(chunk(`app${i}`));
   assert.equal((await maintain()).written, 0, "catch-up leaves pending chunks to the writer");
@@ -142,7 +145,7 @@ test("a server catches up after a crash and after a failed build, and reports co
   await compactor.stop();
 });
 
-test("catch-up goes newest first, within its days and its time", async () => {
+test("catch-up indexes the newest days first and respects its day and time limits", async () => {
   const { env, rows, maintain } = setUp();
   await env.store([chunk("a", -1), chunk("a"), chunk("a", 1)]);
   const { missing, made } = await maintain({ catchUpDays: 2, untilMs: 0 });
@@ -163,7 +166,7 @@ test("a pass builds segments for the tables it merges, except in a dry run or wh
   assert.deepEqual(await rows(), [4, 4, 4]);
 });
 
-test("an open day is merged in tiers and a finished one whole; inputs stay for one more run", async () => {
+test("segments are merged in batches during the day and fully afterwards; inputs are deleted one run later", async () => {
   const { env, flush, keys, maintain } = setUp();
   const afterRun = async () => (await maintain()) && (await keys()).length;
   for (let i = 0; i < 7; i++) await flush(chunk(`app${i}`, 1));
@@ -176,7 +179,7 @@ test("an open day is merged in tiers and a finished one whole; inputs stay for o
   assert.deepEqual([await afterRun(), await afterRun(), await afterRun()], [3, 1, 1]);
 });
 
-test("retention removes segments, also where none can be built", async () => {
+test("retention removes segments even when the compactor has no segment writer", async () => {
   const { env, flush, keys, rows } = setUp();
   await flush(chunk("old", -5), chunk("new"));
   await runPass(env.limit("t", { retentionPeriodMs: 3 * DAY_MS }).options());

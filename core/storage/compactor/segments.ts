@@ -1,4 +1,8 @@
-/** The compactor's maintenance of index segments: reconciles each tenant and day with the index, newest first. */
+/**
+ * Maintains index segments, the search indexes over the contents of chunks. For each tenant and
+ * day, newest first, it compares the segments with the chunk index, then builds missing segments,
+ * merges small ones and removes stale ones.
+ */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -31,7 +35,7 @@ import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
 
 export interface MaintenanceOptions {
   /** At least one location, ordered from the oldest schema period. */
-  readonly sites: readonly IndexLocation[];
+  readonly locations: readonly IndexLocation[];
   readonly schema: Schema;
   readonly codecs: Codecs;
   readonly clock: Clock;
@@ -79,8 +83,9 @@ interface Run {
   isOutOfTime: boolean;
 }
 
+/** A day that needed no more work. It is skipped until its signature changes. */
 interface SettledDay {
-  /** The keys of its index files and segments. */
+  /** The concatenated keys of the day's index files and segments. */
   readonly signature: string;
   readonly counts: SegmentCounts;
 }
@@ -89,36 +94,44 @@ const CONCURRENT_REQUESTS = 8;
 
 export class SegmentMaintenance {
   readonly #mergedTables = new Set<string>();
-  /** By site number and day. */
+  /** Keyed by location number and day. */
   readonly #settled = new Map<string, SettledDay>();
-  /** `problemCount` at the start of the last run, if that had time for everything. */
+  /**
+   * The result of `problemCount` at the start of the last run; undefined if that run ran out of
+   * time.
+   */
   #handledProblems: number | undefined;
 
-  readonly onMerged = (_site: number, table: string): void => {
+  readonly onMerged = (_locationNumber: number, table: string): void => {
     this.#mergedTables.add(table);
   };
 
-  /** Whether chunks may be uncovered: after a start, a run that ran out of time, damage or a failed build. */
-  hasBacklog(sites: readonly IndexLocation[]): boolean {
+  /**
+   * Whether some chunks may lack a segment. That is so after startup, an unfinished run, corruption
+   * or a failed build.
+   */
+  hasBacklog(locations: readonly IndexLocation[]): boolean {
     return (
-      sites.some((site) => site.segmentWriter) && this.#handledProblems !== problemCount(sites)
+      locations.some((indexLocation) => indexLocation.segmentWriter) &&
+      this.#handledProblems !== problemCount(locations)
     );
   }
 
   /** A failure aborts only its own day and is reported. */
   async run(options: MaintenanceOptions, policy: MaintenancePolicy): Promise<SegmentReport> {
-    const { sites, logger, signal } = options;
+    const { locations, logger, signal } = options;
     const run: Run = {
       options,
       policy,
       report: { ...emptyCounts(), failures: [] },
       isOutOfTime: false,
     };
-    const problems = problemCount(sites);
-    for (const [number, site] of [...sites.entries()].toReversed()) {
-      // Sites that share a store share its segments.
-      if (site !== sites.findLast(({ objects }) => objects === site.objects)) continue;
-      const days = await this.#chooseDays(site, run);
+    const problems = problemCount(locations);
+    for (const [number, indexLocation] of [...locations.entries()].toReversed()) {
+      // Locations that share a store also share its segments, so process only one of them.
+      if (indexLocation !== locations.findLast(({ objects }) => objects === indexLocation.objects))
+        continue;
+      const days = await this.#chooseDays(indexLocation, run);
       for (const [done, day] of days.entries()) {
         options.onTable?.(done, days.length, "indexed");
         try {
@@ -138,11 +151,11 @@ export class SegmentMaintenance {
     return run.report;
   }
 
-  async #chooseDays(site: IndexLocation, { options, policy }: Run): Promise<Day[]> {
-    const { objects } = site;
+  async #chooseDays(indexLocation: IndexLocation, { options, policy }: Run): Promise<Day[]> {
+    const { objects } = indexLocation;
     const listed = await listSegments(SEGMENTS_PREFIX, { objects, signal: options.signal });
     const segments = listed.filter(({ tenant }) => policy.tenants?.has(tenant) ?? true);
-    const catchesUp = builder(site, options) !== undefined && !policy.onlyPurges;
+    const catchesUp = getSegmentBuilder(indexLocation, options) !== undefined && !policy.onlyPurges;
     if (segments.length === 0 && !catchesUp) return [];
     const days = new Map<number, Day>();
     const day = (number: number): Day => {
@@ -150,7 +163,7 @@ export class SegmentMaintenance {
       return days.get(number)!;
     };
     for (const file of segments) day(file.day).segments.push(file);
-    for (const other of options.sites.filter((other) => other.objects === objects)) {
+    for (const other of options.locations.filter((other) => other.objects === objects)) {
       for (const table of await listTables(other)) {
         for (const number of daysInTable(table, options)) day(number).tables.push(table);
       }
@@ -162,10 +175,10 @@ export class SegmentMaintenance {
       .filter((day, rank) => day.segments.length > 0 || (catchesUp && isNew(day, rank)));
   }
 
-  async #visit(siteNumber: number, day: Day, run: Run): Promise<SegmentCounts> {
+  async #visit(locationNumber: number, day: Day, run: Run): Promise<SegmentCounts> {
     const { options, policy } = run;
-    const site = options.sites[siteNumber]!;
-    const key = `${siteNumber} ${day.number}`;
+    const indexLocation = options.locations[locationNumber]!;
+    const key = `${locationNumber} ${day.number}`;
     const signature = [
       ...day.tables.flatMap(indexKeys),
       ...day.segments.map((file) => `${file.key} ${file.size} ${file.isMarkedDamaged}`),
@@ -173,11 +186,11 @@ export class SegmentMaintenance {
     const settled = this.#settled.get(key);
     if (settled?.signature === signature) return settled.counts;
 
-    const common = await openFiles(day, (table) => table.common, options);
+    const multiTenantFiles = await openFiles(day, (table) => table.multiTenantFiles, options);
     const tenants = new Set([
       ...day.segments.map(({ tenant }) => tenant),
-      ...day.tables.flatMap(({ own }) => [...own.keys()]),
-      ...common.flatMap((reader) => reader.labelValues(TENANT_LABEL)),
+      ...day.tables.flatMap(({ own: tenantFiles }) => [...tenantFiles.keys()]),
+      ...multiTenantFiles.flatMap((reader) => reader.labelValues(TENANT_LABEL)),
     ]);
     const counts = emptyCounts();
     let isSettled = true;
@@ -186,30 +199,35 @@ export class SegmentMaintenance {
       const tenant = storedTenant(name);
       if (tenant === undefined || policy.tenants?.has(tenant) === false) continue;
       const partition = { tenant, day: day.number };
-      const own = await openFiles(day, (table) => table.own.get(tenant) ?? [], options);
+      const tenantFiles = await openFiles(day, (table) => table.own.get(tenant) ?? [], options);
       const invalidate = () => {
-        for (const { segments } of options.sites) segments?.invalidate(partition);
+        for (const { segments } of options.locations) segments?.invalidate(partition);
       };
       const relistIndex = async () => {
-        const countBefore = common.length + own.length;
+        const countBefore = multiTenantFiles.length + tenantFiles.length;
         if (omitted === undefined) {
-          omitted = await listOmittedFiles(day, site, options);
-          common.push(...(await openFiles(omitted, (table) => table.common, options)));
+          omitted = await listOmittedFiles(day, indexLocation, options);
+          multiTenantFiles.push(
+            ...(await openFiles(omitted, (table) => table.multiTenantFiles, options)),
+          );
         }
-        own.push(...(await openFiles(omitted, (table) => table.own.get(tenant) ?? [], options)));
-        return common.length + own.length > countBefore;
+        tenantFiles.push(
+          ...(await openFiles(omitted, (table) => table.own.get(tenant) ?? [], options)),
+        );
+        return multiTenantFiles.length + tenantFiles.length > countBefore;
       };
       const result = await reconcile(partition, {
         ...options,
         ...policy,
-        objects: site.objects,
-        chunks: site.chunks,
-        startBuild: builder(site, options),
+        objects: indexLocation.objects,
+        chunks: indexLocation.chunks,
+        startBuild: getSegmentBuilder(indexLocation, options),
         // The remaining days still count towards the coverage.
         dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
-        indexedChunks: () => indexedChunks(partition, { common, own }, options),
+        indexedChunks: () =>
+          indexedChunks(partition, { common: multiTenantFiles, own: tenantFiles }, options),
         relistIndex,
-        pending: site.segmentWriter?.pending(partition) ?? new Set(),
+        pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
         onWritten: () => {
           invalidate();
           run.isOutOfTime = options.clock.ticksMs() >= (policy.untilMs ?? Number.POSITIVE_INFINITY);
@@ -225,25 +243,30 @@ export class SegmentMaintenance {
   }
 }
 
-/** Removes from the segments of these tenants every trace of chunks that the index no longer names. */
+/** Removes all data about chunks that are no longer indexed from these tenants' segments. */
 export async function purgeSegments(
   options: MaintenanceOptions,
   tenants: ReadonlySet<string>,
 ): Promise<SegmentReport> {
   const policy = { graceMs: 0, merges: false, onlyPurges: true, catchUpDays: 0, tenants };
   // A queued segment may describe chunks that have just been removed.
-  for (const { segmentWriter } of options.sites) await segmentWriter?.drain();
+  for (const { segmentWriter } of options.locations) await segmentWriter?.drain();
   return await new SegmentMaintenance().run(options, policy);
 }
 
-function builder(site: IndexLocation, { buildsSegments = true }: MaintenanceOptions) {
-  return buildsSegments ? site.segmentWriter?.startBuild : undefined;
+function getSegmentBuilder(
+  indexLocation: IndexLocation,
+  { buildsSegments = true }: MaintenanceOptions,
+) {
+  return buildsSegments ? indexLocation.segmentWriter?.startBuild : undefined;
 }
 
-function problemCount(sites: readonly IndexLocation[]): number {
-  return sites.reduce(
-    (sum, site) =>
-      sum + (site.segments?.damagedCount ?? 0) + (site.segmentWriter?.droppedChunks ?? 0),
+function problemCount(locations: readonly IndexLocation[]): number {
+  return locations.reduce(
+    (sum, indexLocation) =>
+      sum +
+      (indexLocation.segments?.damagedCount ?? 0) +
+      (indexLocation.segmentWriter?.droppedChunks ?? 0),
     0,
   );
 }
@@ -254,46 +277,60 @@ function addCounts(sum: SegmentCounts, counts: SegmentCounts): void {
 
 /** Includes tables outside the schema, because their chunks are still stored. */
 async function listTables(
-  site: IndexLocation,
+  indexLocation: IndexLocation,
   isWanted: (table: string) => boolean = () => true,
 ): Promise<ListedTable[]> {
-  const { folders } = await site.store.folders(site.prefix);
+  const { folders } = await indexLocation.store.folders(indexLocation.prefix);
   const names = folders.filter((name) => tableNumber(name) !== undefined && isWanted(name));
   return await mapConcurrent(names, CONCURRENT_REQUESTS, async (name) => {
-    return { site, name, ...(await listTable(site.store, site.prefix, name, NOOP_LOGGER)) };
+    return {
+      site: indexLocation,
+      name,
+      ...(await listTable(indexLocation.store, indexLocation.prefix, name, NOOP_LOGGER)),
+    };
   });
 }
 
-/** Lists a day's tables again, and returns the day with only the files that it did not have. */
+/** Lists a day's tables again, and returns only the files that the first listing omitted. */
 async function listOmittedFiles(
   day: Day,
   { objects }: IndexLocation,
   options: MaintenanceOptions,
 ): Promise<Day> {
-  const known = new Set(day.tables.flatMap(indexKeys));
-  const isNew = (key: string) => !known.has(key);
-  // Older indexes also have tables of a week.
+  const listedKeys = new Set(day.tables.flatMap(indexKeys));
+  const isNew = (key: string) => !listedKeys.has(key);
+  // Older indexes may use weekly tables.
   const numbers = [day.number, Math.floor(day.number / 7)];
   const tables: ListedTable[] = [];
-  for (const site of options.sites.filter((site) => site.objects === objects)) {
-    for (const table of await listTables(site, (name) => numbers.includes(tableNumber(name)!))) {
-      const own = new Map(Array.from(table.own, ([tenant, keys]) => [tenant, keys.filter(isNew)]));
-      tables.push({ ...table, common: table.common.filter(isNew), own });
+  for (const indexLocation of options.locations.filter(
+    (indexLocation) => indexLocation.objects === objects,
+  )) {
+    for (const table of await listTables(indexLocation, (name) =>
+      numbers.includes(tableNumber(name)!),
+    )) {
+      const tenantFiles = new Map(
+        Array.from(table.own, ([tenant, keys]) => [tenant, keys.filter(isNew)]),
+      );
+      tables.push({
+        ...table,
+        multiTenantFiles: table.multiTenantFiles.filter(isNew),
+        own: tenantFiles,
+      });
     }
   }
   return { ...day, tables };
 }
 
-function indexKeys({ common, own }: TableFiles): string[] {
-  return [common, ...own.values()].flat();
+function indexKeys({ multiTenantFiles, own: tenantFiles }: TableFiles): string[] {
+  return [multiTenantFiles, ...tenantFiles.values()].flat();
 }
 
 function daysInTable(table: ListedTable, { schema }: MaintenanceOptions): number[] {
   const number = tableNumber(table.name)!;
   const days = tableDays(indexKeys(table)[0] ?? "", number);
-  const known = tableNamed(schema, table.name);
-  const first = known ? Math.floor(known.fromMs / DAY_MS) : number * days;
-  const length = known ? partitionDay(known) - first + 1 : days;
+  const schemaTable = tableNamed(schema, table.name);
+  const first = schemaTable ? Math.floor(schemaTable.fromMs / DAY_MS) : number * days;
+  const length = schemaTable ? partitionDay(schemaTable) - first + 1 : days;
   return Array.from({ length }, (_, i) => first + i);
 }
 
@@ -305,19 +342,19 @@ function openFiles(
   const files = day.tables.flatMap((table) =>
     keys(table).map((key) => ({ key, site: table.site })),
   );
-  return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, site }) =>
-    fetchIndex(key, { ...options, ...site }),
+  return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, site: indexLocation }) =>
+    fetchIndex(key, { ...options, ...indexLocation }),
   );
 }
 
 async function* indexedChunks(
   { tenant, day }: { readonly tenant: Tenant; readonly day: number },
-  { common, own }: Record<"common" | "own", readonly IndexReader[]>,
+  { common: multiTenantFiles, own: tenantFiles }: Record<"common" | "own", readonly IndexReader[]>,
   options: MaintenanceOptions,
 ): AsyncGenerator<SourceChunk> {
   const pacer = new Pacer(options.clock, options.signal, "background");
-  for (const reader of [...own, ...common]) {
-    const matchers = own.includes(reader) ? [] : [tenantMatcher(tenant)];
+  for (const reader of [...tenantFiles, ...multiTenantFiles]) {
+    const matchers = tenantFiles.includes(reader) ? [] : [tenantMatcher(tenant)];
     for (const series of reader.series(matchers, day * DAY_MS, (day + 1) * DAY_MS)) {
       const labels = withoutTenant(series.labels);
       for (const ref of series.chunks) {

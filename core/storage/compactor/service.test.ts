@@ -24,7 +24,7 @@ function setUp() {
   };
   const make = (holder: string, overrides: Partial<CompactorOptions> = {}) =>
     new Compactor({
-      ...env.options({}, { logger, meter, sweeping: { delayMs: 2 * HOUR_MS, workers: 2 } }),
+      ...env.options({}, { logger, meter, sweepSettings: { delayMs: 2 * HOUR_MS, workers: 2 } }),
       holder,
       compactionIntervalMs: 10 * MINUTE_MS,
       retentionIntervalMs: 0,

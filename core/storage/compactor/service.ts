@@ -1,7 +1,8 @@
 /**
- * The compactor's background loop: periodic passes with sweeps in between, each under the lease. Of
- * several servers on one bucket, one compacts and another takes over if it dies. Failures are
- * logged and retried on the next pass; they never stop the server.
+ * The compactor's background loop. It runs periodic passes, and between them deletes the chunks
+ * whose deletion delay has passed (a "sweep"). All work happens under a lease, so only one of
+ * several servers compacts a bucket, and another takes over if it dies. Failures are logged and
+ * retried on the next pass; they never stop the server.
  */
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { IndexLocation } from "./compact-table.ts";
@@ -35,17 +36,20 @@ const CLEANUP_PASSES = 36;
  */
 const FIRST_CATCH_UP_MS = 20_000;
 const CATCH_UP_DAYS = 14;
-/** With the default interval this outlasts the period of an ingester's index uploads. */
+/**
+ * A segment may refer to unindexed chunks for this many passes. At the default interval, that is
+ * longer than an ingester takes to upload its index.
+ */
 const SEGMENT_GRACE_PASSES = 3;
 
-const RUNNING = "loki_boltdb_shipper_compactor_running";
+const RUNNING_METRIC = "loki_boltdb_shipper_compactor_running";
 
 export interface CompactorOptions extends Omit<PassOptions, "signal" | "dryRun" | "provesAll"> {
   /**
    * Whether this instance is the elected compactor. Needed because Loki's compactors ignore the
    * lease.
    */
-  readonly isChosen?: () => boolean;
+  readonly isLeader?: () => boolean;
   /** Identifies this process in the lease. */
   readonly holder: string;
   readonly compactionIntervalMs: number;
@@ -81,16 +85,16 @@ export class Compactor {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#loop;
-    this.#options.meter.gauge(RUNNING, 0);
+    this.#options.meter.gauge(RUNNING_METRIC, 0);
     if (this.#hasWorked) await leaveLeases(this.#options);
   }
 
   async #run(): Promise<void> {
     const { clock, compactionIntervalMs } = this.#options;
     const { signal } = this.#stopping;
-    this.#options.meter.gauge(RUNNING, 0);
+    this.#options.meter.gauge(RUNNING_METRIC, 0);
     let passMs = clock.ticksMs() + compactionIntervalMs;
-    let tickMs = this.#segments.hasBacklog(this.#options.sites) ? FIRST_CATCH_UP_MS : SWEEP_MS;
+    let tickMs = this.#segments.hasBacklog(this.#options.locations) ? FIRST_CATCH_UP_MS : SWEEP_MS;
     while (!signal.aborted) {
       const waitMs = Math.max(0, passMs - clock.ticksMs());
       await clock.sleep(Math.min(tickMs, waitMs), signal);
@@ -102,34 +106,38 @@ export class Compactor {
     }
   }
 
-  /** A pass, or between passes a sweep and a catch-up of index segments if they are due. */
+  /**
+   * Runs a full pass if `isPass` is set. Otherwise it only sweeps and builds missing index
+   * segments, as needed.
+   */
   async #attempt(isPass: boolean): Promise<void> {
-    const { logger, meter, compactionIntervalMs, isChosen } = this.#options;
+    const { logger, meter, compactionIntervalMs, isLeader } = this.#options;
     const { signal } = this.#stopping;
-    if (isChosen?.() === false) return;
+    if (isLeader?.() === false) return;
     try {
-      const sweeps = isPass || (await this.#hasMarks());
-      const catchesUp = this.#segments.hasBacklog(this.#options.sites);
-      if (!sweeps && !catchesUp) return;
+      const shouldSweep = isPass || (await this.#hasMarks());
+      const hasSegmentBacklog = this.#segments.hasBacklog(this.#options.locations);
+      if (!shouldSweep && !hasSegmentBacklog) return;
       const twoPassesMs = 2 * compactionIntervalMs;
-      // After a crash the last holder is this server's predecessor, so a catch-up does not defer to it.
+      // Ignore the last holder's reservation when building missing segments: after a crash, that
+      // holder is this server's previous process.
       const leaseOptions = {
-        yieldMs: catchesUp && !isPass ? 0 : twoPassesMs,
-        unreadMs: twoPassesMs,
+        reservationMs: hasSegmentBacklog && !isPass ? 0 : twoPassesMs,
+        unreadableTermMs: twoPassesMs,
       };
       const otherHolder = await withLease(
         { ...this.#options, signal, ...leaseOptions },
         async (options) => {
           this.#hasWorked = true;
-          meter.gauge(RUNNING, 1);
+          meter.gauge(RUNNING_METRIC, 1);
           if (isPass) return await this.#pass(options);
-          if (sweeps) await runSweep(options);
-          if (catchesUp) await this.#updateSegments(options, { merges: false });
+          if (shouldSweep) await runSweep(options);
+          if (hasSegmentBacklog) await this.#updateSegments(options, { merges: false });
         },
       );
       if (otherHolder === undefined) return;
-      meter.gauge(RUNNING, 0);
-      logger.log(sweeps ? "info" : "debug", "another compactor holds the lease", {
+      meter.gauge(RUNNING_METRIC, 0);
+      logger.log(shouldSweep ? "info" : "debug", "another compactor holds the lease", {
         holder: otherHolder.holder,
         until: new Date(otherHolder.endMs).toISOString(),
       });
@@ -140,9 +148,9 @@ export class Compactor {
   }
 
   async #hasMarks(): Promise<boolean> {
-    const { sites, clock, sweeping } = this.#options;
-    const dueMs = clock.nowMs() - sweeping.delayMs;
-    for (const { objects } of sites) if (await isSweepDue(objects, dueMs)) return true;
+    const { locations, clock, sweepSettings } = this.#options;
+    const dueMs = clock.nowMs() - sweepSettings.delayMs;
+    for (const { objects } of locations) if (await isSweepDue(objects, dueMs)) return true;
     return false;
   }
 
@@ -155,7 +163,7 @@ export class Compactor {
     const untilMs = clock.ticksMs() + compactionIntervalMs / 2;
     await withSweepOnFullStore(options, async () => {
       const { onMerged } = this.#segments;
-      await runCompaction({ ...options, onMerged, provesAll: !this.#hasVerified });
+      await runCompaction({ ...options, onMerged, verifyAllIndexes: !this.#hasVerified });
       this.#hasVerified = true;
       const nowMs = clock.ticksMs();
       if (nowMs - this.#lastRetentionMs < retentionIntervalMs) return;
@@ -187,7 +195,7 @@ export class Compactor {
       untilMs: clock.ticksMs() + compactionIntervalMs / 2,
     });
     const uncovered = missing - made;
-    if (options.sites.some((site) => site.segmentWriter))
+    if (options.locations.some((indexLocation) => indexLocation.segmentWriter))
       meter.gauge("lokits_segment_coverage_ratio", 1 - uncovered / Math.max(1, chunks));
     if (written + removed > 0)
       logger.log("info", "updated index segments", { written, removed, uncovered });
@@ -199,25 +207,29 @@ export class Compactor {
  * another process holds a lease, returns that holder without running `work`.
  */
 export async function withLease(
-  options: PassOptions & Pick<LeaseDeps, "holder" | "yieldMs" | "unreadMs">,
+  options: PassOptions & Pick<LeaseDeps, "holder" | "reservationMs" | "unreadableTermMs">,
   work: (options: PassOptions) => Promise<void>,
 ): Promise<LeaseHolder | undefined> {
-  const { clock, logger, holder, yieldMs = 0, unreadMs } = options;
+  const { clock, logger, holder, reservationMs = 0, unreadableTermMs } = options;
   const leases: Lease[] = [];
   let deletedForSpace = 0;
   try {
-    for (const site of onePerStore(options.sites)) {
-      const leaseOptions = { holder, yieldMs, ...(unreadMs !== undefined && { unreadMs }) };
-      const deps = { store: site.objects, clock, logger, ...leaseOptions };
+    for (const indexLocation of onePerStore(options.locations)) {
+      const leaseOptions = {
+        holder,
+        reservationMs,
+        ...(unreadableTermMs !== undefined && { unreadableTermMs }),
+      };
+      const deps = { store: indexLocation.objects, clock, logger, ...leaseOptions };
       const { lease, deleted } = await acquireLeaseOnFullStore(
         deps,
-        createSweepOptions(site, options),
+        createSweepOptions(indexLocation, options),
       );
       if (!(lease instanceof Lease)) return lease;
       leases.push(lease);
       deletedForSpace += deleted;
     }
-    const leasedOptions = { ...options, sites: guardLocations(options, leases) };
+    const leasedOptions = { ...options, locations: guardLocations(options, leases) };
     if (deletedForSpace > 0) await freeSpace(leasedOptions, deletedForSpace);
     await work(leasedOptions);
     return undefined;
@@ -228,17 +240,19 @@ export async function withLease(
 
 /** Gives up this holder's reservation in every store. The leases must already be released. */
 export async function leaveLeases(
-  options: Pick<PassOptions, "sites" | "clock" | "logger"> & Pick<LeaseDeps, "holder">,
+  options: Pick<PassOptions, "locations" | "clock" | "logger"> & Pick<LeaseDeps, "holder">,
 ): Promise<void> {
-  for (const { objects: store } of onePerStore(options.sites)) {
+  for (const { objects: store } of onePerStore(options.locations)) {
     await Lease.leave({ ...options, store }).catch((err) =>
       options.logger.log("warn", "failed to end the lease reservation", { err }),
     );
   }
 }
 
-function onePerStore(sites: readonly IndexLocation[]): IndexLocation[] {
-  return [...new Map(sites.map((site) => [site.objects, site])).values()];
+function onePerStore(locations: readonly IndexLocation[]): IndexLocation[] {
+  return [
+    ...new Map(locations.map((indexLocation) => [indexLocation.objects, indexLocation])).values(),
+  ];
 }
 
 /** A store that was too full for the lease is too full for a pass, so it is swept first. */
@@ -263,7 +277,7 @@ function guardLocations(options: PassOptions, leases: readonly Lease[]): IndexLo
     guards.set(store, wrapper);
     return wrapper;
   };
-  return options.sites.map(({ store, objects, chunks, ...rest }) => {
+  return options.locations.map(({ store, objects, chunks, ...rest }) => {
     const guardedObjects = guard(objects);
     return {
       ...rest,

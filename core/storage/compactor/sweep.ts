@@ -1,7 +1,8 @@
 /**
- * Deletes the chunks whose marks are older than the delay, unless the current index references
- * them. A mark alone is not enough: the compactor may have crashed after writing it, a chunk that
- * crosses midnight is in two tables, and new chunks are marked before upload.
+ * The sweep deletes chunks that were marked for deletion (see marks.ts) longer ago than the
+ * configured delay, unless the index still references them. The index must be checked because the
+ * compactor may have crashed after writing a mark, a chunk that crosses midnight is in two tables,
+ * and new chunks are marked before upload.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -45,13 +46,15 @@ const MARKS_PER_BATCH = 200_000;
 const CONCURRENT_MARK_READS = 4;
 /** A chunk that spans more days is searched for in every table. */
 export const DAYS_MAX = 400;
-/** A listing may omit a file, so a chunk is unindexed only if this many agree. */
+/**
+ * A listing may omit an index file, so a chunk counts as unindexed only after this many listings.
+ */
 const LISTINGS = 2;
 
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const { objects, meter } = options;
   const listed = await listDue(options);
-  let left = listed.young.length;
+  let left = listed.notDue.length;
   const report = { markFiles: 0, chunksDeleted: 0, chunksNamed: 0 };
   for await (const { keys, deletable, indexed, damaged } of readDueBatches(listed, options)) {
     left += damaged;
@@ -74,20 +77,20 @@ export async function* dueChunks(options: SweepOptions): AsyncGenerator<ChunkNam
 /** The keys of mark files that are due, and not yet due. */
 interface MarkKeys {
   readonly due: string[];
-  readonly young: readonly string[];
+  readonly notDue: readonly string[];
 }
 
 async function listDue({ objects, clock, delayMs }: SweepOptions): Promise<MarkKeys> {
   const dueMs = clock.nowMs() - delayMs;
   const due: string[] = [];
-  const young: string[] = [];
+  const notDue: string[] = [];
   for await (const { key } of objects.list(MARKS_PREFIX)) {
     const stampMs = parseKeyTimestamp(MARKS_PREFIX, key);
     if (stampMs === undefined) continue;
     if (stampMs <= dueMs) due.push(key);
-    else young.push(key);
+    else notDue.push(key);
   }
-  return { due, young };
+  return { due, notDue };
 }
 
 interface DueBatch {
@@ -100,35 +103,38 @@ interface DueBatch {
 }
 
 async function* readDueBatches(
-  { due, young }: MarkKeys,
+  { due, notDue }: MarkKeys,
   options: SweepOptions,
 ): AsyncGenerator<DueBatch> {
   while (due.length > 0) {
     options.signal?.throwIfAborted();
     const { keys, chunks, damaged } = await nextBatch(due, options);
     const indexed = await findIndexedChunks(chunks, options);
-    if (indexed.size < chunks.size) await dropMarkedAgain(chunks, young, options.objects);
-    const deletable = [...chunks].filter(([text]) => !indexed.has(text)).map(([, name]) => name);
+    if (indexed.size < chunks.size) await dropMarkedAgain(chunks, notDue, options.objects);
+    const deletable = [...chunks]
+      .filter(([chunkKey]) => !indexed.has(chunkKey))
+      .map(([, name]) => name);
     yield { keys, deletable, indexed: indexed.size, damaged };
   }
 }
 
 /**
- * The delay counts from a chunk's latest mark. An earlier one may be from when it was written, or from an
- * interrupted run, and readers may still have the index that named it until a moment ago.
+ * Removes from `chunks` those that also have a recent mark, because the delay counts from the
+ * latest mark. An older mark may date from the chunk's upload or from an interrupted run, while
+ * readers still use an index that references the chunk.
  */
 async function dropMarkedAgain(
   chunks: Map<string, ChunkName>,
-  young: readonly string[],
+  notDue: readonly string[],
   objects: ObjectStore,
 ): Promise<void> {
-  await mapConcurrent(young, CONCURRENT_MARK_READS, async (key) => {
+  await mapConcurrent(notDue, CONCURRENT_MARK_READS, async (key) => {
     const bytes = await objects.get(key);
     try {
       for (const name of bytes === undefined ? [] : decodeMarks(bytes))
         chunks.delete(formatChunkName(name));
     } catch (error) {
-      // It is reported when it is due.
+      // A corrupt mark file is reported later, when it becomes due.
       if (!(error instanceof Corrupt)) throw error;
     }
   });
@@ -202,7 +208,7 @@ export async function findIndexedChunks(
   if (chunks.size === 0) return indexed;
   const days = spannedDays(chunks.values());
   const tenants = new Set([...chunks.values()].map(({ tenant }) => tenant as Tenant));
-  const recordIfCandidate = (text: string) => chunks.has(text) && indexed.add(text);
+  const recordIfCandidate = (chunkKey: string) => chunks.has(chunkKey) && indexed.add(chunkKey);
   const read = new Map<ObjectStore, Set<string>>();
   for (let round = 0; round < LISTINGS && indexed.size < chunks.size; round++) {
     for await (const { key, tenant, deps } of indexFiles(options, days)) {
@@ -215,12 +221,15 @@ export async function findIndexedChunks(
   return indexed;
 }
 
-/** The files of the tables that may cover one of the days, or of all tables. A common file has no tenant. */
+/**
+ * Yields the index files of the tables that may cover `days`, or of all tables. `tenant` is absent
+ * for a multi-tenant file.
+ */
 export async function* indexFiles(
   options: SweepOptions,
   days?: ReadonlySet<number>,
 ): AsyncGenerator<{ key: string; tenant?: Tenant; deps: IndexDeps }> {
-  // Older indexes also have tables of a week.
+  // Older indexes may use weekly tables.
   const numbers = days && new Set([...days].flatMap((day) => [day, Math.floor(day / 7)]));
   for (const index of options.indexes) {
     const deps = { ...options, ...index };
@@ -230,7 +239,7 @@ export async function* indexFiles(
       if (number === undefined || numbers?.has(number) === false) continue;
       const files = await listTable(index.store, index.prefix, table, options.logger);
       for (const [tenant, keys] of files.own) for (const key of keys) yield { key, tenant, deps };
-      for (const key of files.common) yield { key, deps };
+      for (const key of files.multiTenantFiles) yield { key, deps };
     }
   }
 }
@@ -253,7 +262,7 @@ async function forEachIndexedChunk(
   key: string,
   tenants: Tenant | ReadonlySet<Tenant>,
   deps: IndexDeps,
-  visit: (text: string) => void,
+  visit: (chunkKey: string) => void,
 ): Promise<void> {
   const reader = await fetchIndex(key, deps);
   const visitAll = (tenant: Tenant, matchers: Parameters<typeof reader.wholeSeries>[0]) => {

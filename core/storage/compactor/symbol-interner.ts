@@ -1,14 +1,14 @@
 /**
- * Interns the symbols of many index files. Symbol tables are sorted and change little between an
- * ingester's files, so each is compared bytewise with the previous one, and only new symbols are
- * decoded.
+ * Assigns shared IDs to the symbols (label names and values) of many index files. Symbol tables are
+ * sorted and change little between an ingester's files, so each table is compared bytewise with the
+ * previous one, and only new symbols are decoded.
  */
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexVersion } from "../tsdb/layout.ts";
 
-/** A file's symbols and their numbers. */
+/** The byte range and interned ID of each symbol in one file. */
 interface SymbolTable {
   readonly bytes: Uint8Array;
   readonly starts: Uint32Array;
@@ -22,14 +22,14 @@ export type SymbolResolver = (reference: number) => number;
 export class SymbolInterner {
   /** The symbols, indexed by ID. */
   readonly texts: string[] = [];
-  readonly #numbers = new Map<string, number>();
+  readonly #ids = new Map<string, number>();
   #previous: SymbolTable | undefined;
 
   intern(text: string): number {
-    let number = this.#numbers.get(text);
+    let number = this.#ids.get(text);
     if (number === undefined) {
       number = this.texts.length;
-      this.#numbers.set(text, number);
+      this.#ids.set(text, number);
       this.texts.push(text);
     }
     return number;
@@ -78,13 +78,13 @@ function readTable(cursor: ByteCursor): {
   const bytes = cursor.bytes.slice(base, cursor.end);
   const count = cursor.u32();
   if (count > cursor.left) throw new Corrupt(`${count} symbols claimed in ${cursor.left} bytes`);
-  const [starts, ends, lengths] = [0, 1, 2].map(() => new Uint32Array(count)) as [
+  const [starts, ends, lengthOffsets] = [0, 1, 2].map(() => new Uint32Array(count)) as [
     Uint32Array,
     Uint32Array,
     Uint32Array,
   ];
   for (let index = 0; index < count; index++) {
-    lengths[index] = cursor.at;
+    lengthOffsets[index] = cursor.at;
     const size = cursor.uvarint();
     starts[index] = cursor.at - base;
     cursor.skip(size);
@@ -92,11 +92,11 @@ function readTable(cursor: ByteCursor): {
   }
   if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after ${count} symbols at ${base}`);
   const table = { bytes, starts, ends, numbers: new Uint32Array(count) };
-  return { table, lengthsAt: offsetEntries(lengths) };
+  return { table, lengthsAt: offsetEntries(lengthOffsets) };
 }
 
-function* offsetEntries(lengths: Uint32Array): Generator<[number, number]> {
-  for (const [index, at] of lengths.entries()) yield [at, index];
+function* offsetEntries(lengthOffsets: Uint32Array): Generator<[number, number]> {
+  for (const [index, at] of lengthOffsets.entries()) yield [at, index];
 }
 
 function compare(a: SymbolTable, left: number, b: SymbolTable, right: number): number {

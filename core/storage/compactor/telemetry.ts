@@ -25,9 +25,9 @@ export function reportRetention(
     if (!Number.isFinite(fromMs)) continue;
     meter.gauge("lokits_retention_oldest_kept_timestamp_seconds", fromMs / 1000, { user });
   }
-  meter.gauge("lokits_retention_unconfirmed", report.shrinkages.length);
+  meter.gauge("lokits_retention_unconfirmed", report.unconfirmedReductions.length);
   const { lines, bytes } = report.withheld.total;
-  for (const change of report.shrinkages) {
+  for (const change of report.unconfirmedReductions) {
     logger.log("error", "retention would keep less than before and is not confirmed", {
       change,
       would_lose_lines: lines,

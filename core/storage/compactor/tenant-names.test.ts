@@ -1,4 +1,4 @@
-/** An unusual tenant name must not prevent the compaction of other tenants. */
+/** Tests that an unusual tenant name does not prevent the compaction of other tenants. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,8 +18,12 @@ import { IndexWriter } from "../tsdb/writer.ts";
 import { compactAll } from "./compact-table.ts";
 
 const DAY = 19_658;
-/** A common file in which every tenant has one series. */
-async function putCommon(store: MemoryObjectStore, seconds: number, tenants: readonly string[]) {
+/** Uploads a multi-tenant index file with one series per tenant. */
+async function putMultiTenantFile(
+  store: MemoryObjectStore,
+  seconds: number,
+  tenants: readonly string[],
+) {
   const writer = new IndexWriter({ version: 3 });
   for (const tenant of tenants) {
     const labels = createLabels({ app: `${seconds}` });
@@ -55,7 +59,7 @@ async function compact(store: MemoryObjectStore) {
 test("compactAll() merges every tenant name that a push accepts", async () => {
   const tenants = ["jo@example.org", "team a|b", "team:b", "victim"];
   const store = new MemoryObjectStore();
-  for (const seconds of [11, 12]) await putCommon(store, seconds, tenants);
+  for (const seconds of [11, 12]) await putMultiTenantFile(store, seconds, tenants);
   const { failures, logs, files } = await compact(store);
   assert.deepEqual([failures, logs], [[], []]);
   assert.deepEqual(files, Object.fromEntries(tenants.map((tenant) => [tenant, ["11", "12"]])));
@@ -64,7 +68,7 @@ test("compactAll() merges every tenant name that a push accepts", async () => {
 test("compactAll() keeps series whose tenant is not a valid folder name, and merges the others", async () => {
   const store = new MemoryObjectStore();
   const long = "x".repeat(300);
-  for (const seconds of [11, 12]) await putCommon(store, seconds, ["victim", "a/b", long]);
+  for (const seconds of [11, 12]) await putMultiTenantFile(store, seconds, ["victim", "a/b", long]);
   const first = await compact(store);
   assert.deepEqual(first.failures, []);
   assert.equal(first.logs.length, 1);
@@ -73,7 +77,7 @@ test("compactAll() keeps series whose tenant is not a valid folder name, and mer
   // Later files are merged too, and the skipped series are not rewritten on every run.
   const again = await compact(store);
   assert.deepEqual(again, first);
-  await putCommon(store, 13, ["victim"]);
+  await putMultiTenantFile(store, 13, ["victim"]);
   const third = await compact(store);
   assert.deepEqual(third.files, { victim: ["11", "12", "13"], "": ["11", "12", "a/b", long] });
 });

@@ -1,3 +1,4 @@
+/** Tests that the compactor reports corruption in index files that it has no need to merge. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
@@ -33,7 +34,7 @@ for (const [name, damage] of Object.entries(damages)) {
   test(`real and dry passes report a tenant's only index file when it is ${name}`, async () => {
     const { env, key } = await setUp(damage);
     for (const dryRun of [true, false]) {
-      const options = env.options({ enabled: false }, { dryRun, provesAll: true });
+      const options = env.options({ enabled: false }, { dryRun, verifyAllIndexes: true });
       const { failures, tables } = (await runPass(options)).compaction;
       assert.equal(tables, 0);
       assert.deepEqual(
@@ -51,7 +52,7 @@ test("a table outside the schema is skipped, and reported if corrupt", async () 
   const bytes = (await env.objects.get(key))!;
   const foreign = key.replace("index_", "other_");
   await env.objects.put(foreign, bytes);
-  const options = env.options({ enabled: false }, { provesAll: true });
+  const options = env.options({ enabled: false }, { verifyAllIndexes: true });
   assert.deepEqual((await runPass(options)).compaction.failures, []);
   await env.objects.put(foreign, bytes.slice(1));
   const { failures } = (await runPass(options)).compaction;
@@ -65,7 +66,7 @@ test("a corrupt file does not block compaction for other tenants", async () => {
   const { env } = await setUp(() => new Uint8Array(3));
   const later = { timeMs: DAY_0 + 1, line: "later" };
   await env.store([{ tenant: "u", labels: { app: "x" }, lines: [later] }]);
-  const report = await runPass(env.options({ enabled: false }, { provesAll: true }));
+  const report = await runPass(env.options({ enabled: false }, { verifyAllIndexes: true }));
   assert.equal(report.compaction.failures.length, 1);
   const { objects, folders } = await env.objects.folders("index/index_19658/");
   assert.deepEqual([objects, folders], [[], ["t", "u"]]);

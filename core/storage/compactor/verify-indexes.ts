@@ -34,19 +34,24 @@ export async function verifyIndexes(keys: readonly string[], deps: IndexDeps): P
  * all corrupt, so it would be mistaken for another installation's.
  */
 export async function verifyUnknownTables(
-  known: ReadonlySet<string>,
+  schemaTables: ReadonlySet<string>,
   deps: IndexDeps,
 ): Promise<{ table: string; error: Corrupt }[]> {
   const { store, prefix, logger } = deps;
   const failures: { table: string; error: Corrupt }[] = [];
   // Tables of older index types are logged together, because there may be years of them.
-  const older: string[] = [];
+  const unsupportedTables: string[] = [];
   for (const table of (await store.folders(prefix)).folders) {
-    if (known.has(table) || tableNumber(table) === undefined) continue;
-    const { common, own } = await listTable(store, prefix, table, NOOP_LOGGER);
-    const keys = [...common, ...[...own.values()].flat()];
+    if (schemaTables.has(table) || tableNumber(table) === undefined) continue;
+    const { multiTenantFiles, own: tenantFiles } = await listTable(
+      store,
+      prefix,
+      table,
+      NOOP_LOGGER,
+    );
+    const keys = [...multiTenantFiles, ...[...tenantFiles.values()].flat()];
     if (keys.length === 0) {
-      older.push(table);
+      unsupportedTables.push(table);
       continue;
     }
     try {
@@ -60,11 +65,11 @@ export async function verifyUnknownTables(
       failures.push({ table, error });
     }
   }
-  if (older.length > 0) {
+  if (unsupportedTables.length > 0) {
     logger.log("info", "skipped tables without a supported index file", {
-      tables: older.length,
-      first: older[0],
-      last: older.at(-1),
+      tables: unsupportedTables.length,
+      first: unsupportedTables[0],
+      last: unsupportedTables.at(-1),
     });
   }
   return failures;

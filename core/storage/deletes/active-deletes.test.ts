@@ -1,3 +1,6 @@
+/**
+ * Tests the cache of delete requests that queries use: reloading, invalidation and store failures.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -10,7 +13,7 @@ import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { ActiveDeletes } from "./active-deletes.ts";
 
-const [A, OFF] = ["a", "off"] as [Tenant, Tenant];
+const [TENANT, DISABLED_TENANT] = ["a", "off"] as [Tenant, Tenant];
 
 function request(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): DeleteRequest {
   return {
@@ -37,7 +40,7 @@ function setUp() {
   const limits = {
     of: (tenant: Tenant) => ({
       ...DEFAULT_LIMITS,
-      deletionMode: tenant === OFF ? ("disabled" as const) : ("filter-only" as const),
+      deletionMode: tenant === DISABLED_TENANT ? ("disabled" as const) : ("filter-only" as const),
     }),
   };
   const requests = {
@@ -54,64 +57,68 @@ function setUp() {
 
 test("of() is undefined for tenants without requests, and for those that may not delete", async () => {
   const { state, active } = setUp();
-  state.list = [request(A), request(OFF)];
-  assert.ok((await active.of(A)) !== undefined);
+  state.list = [request(TENANT), request(DISABLED_TENANT)];
+  assert.ok((await active.of(TENANT)) !== undefined);
   assert.equal(await active.of("other" as Tenant), undefined);
-  assert.equal(await active.of(OFF), undefined);
+  assert.equal(await active.of(DISABLED_TENANT), undefined);
   assert.equal(state.reads, 1);
 });
 
 test("problemsOf() reports only the tenant's corrupt and unparsable requests", async () => {
   const { state, active } = setUp();
-  state.list = [{ ...request(A), query: '{app="a"} | later_stage' }];
-  state.unread = [A, OFF].map((tenant) => ({ tenant, id: "x", why: `${tenant} is damaged` }));
-  const [damaged, unknown, ...more] = await active.problemsOf(A);
-  assert.equal(damaged, `${A} is damaged`);
+  state.list = [{ ...request(TENANT), query: '{app="a"} | later_stage' }];
+  state.unread = [TENANT, DISABLED_TENANT].map((tenant) => ({
+    tenant,
+    id: "x",
+    why: `${tenant} is damaged`,
+  }));
+  const [damaged, unknown, ...otherProblems] = await active.problemsOf(TENANT);
+  assert.equal(damaged, `${TENANT} is damaged`);
   assert.match(unknown!, /^delete request .*parse error/);
-  assert.deepEqual([more, await active.problemsOf("other" as Tenant)], [[], []]);
-  assert.deepEqual(await active.problemsOf(OFF), []);
+  assert.deepEqual([otherProblems, await active.problemsOf("other" as Tenant)], [[], []]);
+  assert.deepEqual(await active.problemsOf(DISABLED_TENANT), []);
 });
 
 test("the list is reloaded periodically, and unchanged requests are not recompiled", async () => {
   const { state, clock, active } = setUp();
-  state.list = [request(A)];
-  const filter = await active.of(A);
+  state.list = [request(TENANT)];
+  const filter = await active.of(TENANT);
   await clock.advance(9_000);
-  assert.equal(await active.of(A), filter);
+  assert.equal(await active.of(TENANT), filter);
   assert.equal(state.reads, 1);
   await clock.advance(2_000);
   // The reload runs in the background, so this query may still use the previous list.
-  state.list = [request(A), request(A, { id: "2" })];
-  await active.of(A);
+  state.list = [request(TENANT), request(TENANT, { id: "2" })];
+  await active.of(TENANT);
   await settle();
   assert.equal(state.reads, 2);
-  const newer = await active.of(A);
+  const newer = await active.of(TENANT);
   assert.notEqual(newer, filter);
   await clock.advance(11_000);
-  await active.of(A);
+  await active.of(TENANT);
   await settle();
-  assert.equal(await active.of(A), newer);
+  assert.equal(await active.of(TENANT), newer);
   // After a long idle period, the query waits for the reload.
   await clock.advance(120_000);
   state.list = [];
-  assert.equal(await active.of(A), undefined);
+  assert.equal(await active.of(TENANT), undefined);
 });
 
 test("changed(): the next query waits for a list that was read after the change", async () => {
   const { state, active } = setUp();
-  assert.equal(await active.of(A), undefined);
-  const early = active.of(A);
-  state.list = [request(A)];
+  assert.equal(await active.of(TENANT), undefined);
+  const early = active.of(TENANT);
+  state.list = [request(TENANT)];
   active.changed();
-  const late = active.of(A);
-  state.list = [request(A), request(A, { id: "2" })];
+  const late = active.of(TENANT);
+  state.list = [request(TENANT), request(TENANT, { id: "2" })];
   active.changed();
   await early;
   await late;
-  assert.equal((await active.listOf(A)).length, 2);
+  assert.equal((await active.listOf(TENANT)).length, 2);
   state.list = [];
   active.changed();
-  assert.equal(await active.of(A), undefined);
+  assert.equal(await active.of(TENANT), undefined);
 });
 
 test("a processed request keeps filtering for an hour, for readers with a stale index", async () => {
@@ -123,16 +130,16 @@ test("a processed request keeps filtering for an hour, for readers with a stale 
     chunksRemoved: 1,
     chunksRewritten: 0,
   };
-  state.list = [request(A, { status: "processed", receipt })];
-  assert.equal((await active.listOf(A)).length, 1);
+  state.list = [request(TENANT, { status: "processed", receipt })];
+  assert.equal((await active.listOf(TENANT)).length, 1);
   assert.deepEqual(active.pending(), []);
   await clock.advance(3_600_000);
-  assert.equal((await active.listOf(A)).length, 0);
+  assert.equal((await active.listOf(TENANT)).length, 0);
 });
 
 test("pending() returns the cached list and reloads it in the background", async () => {
   const { state, clock, active } = setUp();
-  state.list = [request(A)];
+  state.list = [request(TENANT)];
   assert.deepEqual(active.pending(), []);
   await settle();
   assert.equal(active.pending().length, 1);
@@ -151,25 +158,25 @@ test("pending() returns the cached list and reloads it in the background", async
 test("queries fail if the list was never loaded, and fall back to a stale one otherwise", async () => {
   const { state, clock, active } = setUp();
   state.fails = true;
-  await assert.rejects(active.of(A), { name: "Unavailable" });
+  await assert.rejects(active.of(TENANT), { name: "Unavailable" });
   state.fails = false;
-  state.list = [request(A)];
-  assert.ok((await active.of(A)) !== undefined);
+  state.list = [request(TENANT)];
+  assert.ok((await active.of(TENANT)) !== undefined);
   state.fails = true;
   for (const ms of [11_000, 600_000]) {
     await clock.advance(ms);
-    assert.ok((await active.of(A)) !== undefined);
+    assert.ok((await active.of(TENANT)) !== undefined);
     await settle();
   }
 });
 
 test("after a local change, queries fail rather than use a list without the new request", async () => {
   const { state, active } = setUp();
-  assert.equal(await active.of(A), undefined);
-  state.list = [request(A)];
+  assert.equal(await active.of(TENANT), undefined);
+  state.list = [request(TENANT)];
   active.changed();
   state.fails = true;
-  await assert.rejects(active.of(A), { name: "Unavailable" });
+  await assert.rejects(active.of(TENANT), { name: "Unavailable" });
   state.fails = false;
-  assert.ok((await active.of(A)) !== undefined);
+  assert.ok((await active.of(TENANT)) !== undefined);
 });

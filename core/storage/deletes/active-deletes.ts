@@ -38,6 +38,7 @@ const LOAD_ATTEMPTS_METRIC = "loki_compactor_load_pending_requests_attempts_tota
 
 interface TenantFilter {
   readonly requests: readonly DeleteRequest[];
+  /** The concatenated request IDs, used to detect changes. */
   readonly key: string;
   /** Compiled with the first query. */
   filter: DeleteFilter | undefined;
@@ -48,7 +49,7 @@ export class ActiveDeletes implements DeleteFilters {
   #byTenant = new Map<Tenant, TenantFilter>();
   #generations = new Map<Tenant, string>();
   #pending: readonly DeleteRequest[] = [];
-  #unread: readonly UnreadableDeleteRequest[] = [];
+  #unreadable: readonly UnreadableDeleteRequest[] = [];
   #loadedAt: number | undefined;
   #loading: Promise<void> | undefined;
   /** Counts local changes, to discard a list that was loaded concurrently with one. */
@@ -71,10 +72,10 @@ export class ActiveDeletes implements DeleteFilters {
   async problemsOf(tenant: Tenant): Promise<readonly string[]> {
     const filter = await this.of(tenant);
     if (this.#deps.limits.of(tenant).deletionMode === "disabled") return [];
-    const unread = this.#unread
+    const unreadable = this.#unreadable
       .filter((request) => request.tenant === tenant)
       .map(({ why }) => why);
-    return [...unread, ...(filter?.problems ?? [])];
+    return [...unreadable, ...(filter?.problems ?? [])];
   }
 
   /** Returns the requests that currently filter the tenant's queries. */
@@ -91,7 +92,10 @@ export class ActiveDeletes implements DeleteFilters {
     );
   };
 
-  /** A digest of the tenants' requests, equal in all processes that have read the same list; "" without any. */
+  /**
+   * Returns a digest of the tenants' requests, or "" if they have none. Processes that have loaded
+   * the same list return the same digest.
+   */
   async generation(tenants: readonly Tenant[]): Promise<string> {
     await this.#refresh();
     return tenants
@@ -100,7 +104,7 @@ export class ActiveDeletes implements DeleteFilters {
       .join();
   }
 
-  /** To be called after a change in this process: the next query waits for the new list. */
+  /** Invalidates the cache after a local change, so that the next query waits for a reload. */
   changed(): void {
     this.#changes++;
     this.#loadedAt = undefined;
@@ -148,7 +152,7 @@ export class ActiveDeletes implements DeleteFilters {
       meter.count(LOAD_ATTEMPTS_METRIC, 1, { status: "success" });
       if (changes !== this.#changes) return;
       this.#update(list);
-      this.#unread = requests.unread();
+      this.#unreadable = requests.unread();
       this.#loadedAt = clock.ticksMs();
     } catch (error) {
       meter.count(LOAD_ATTEMPTS_METRIC, 1, { status: "failure" });

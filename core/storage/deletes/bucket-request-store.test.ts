@@ -1,4 +1,7 @@
-/** Runs the store contract against the bucket, plus faults, concurrent writers and corruption. */
+/**
+ * Tests the delete request store that is kept in the bucket: the shared store contract, failed
+ * writes, concurrent writers and corruption.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -102,10 +105,10 @@ test("a corrupt object is logged once and affects only its own request", async (
   await objects.put("lokits/deletes/t/a/request.json", utf8('{"at":"1","query":"{}"'));
   await objects.put("lokits/deletes/t/b/done-1.json", utf8("{}"));
   await objects.put("lokits/deletes/t/README", utf8("not ours"));
-  const later = createStore(objects, {
+  const reopened = createStore(objects, {
     log: (_level, _message, fields) => loggedKeys.push(fields?.["key"]),
   });
-  const list = await later.list();
+  const list = await reopened.list();
   // A corrupt receipt still marks its part as processed.
   assert.deepEqual(
     list.map(({ id, part, status, receipt }) => [id, part, status, receipt?.linesMatched]),
@@ -114,17 +117,17 @@ test("a corrupt object is logged once and affects only its own request", async (
       ["b", 1, "processed", undefined],
     ],
   );
-  await later.list();
+  await reopened.list();
   assert.deepEqual(loggedKeys, [
     "lokits/deletes/t/a/request.json",
     "lokits/deletes/t/b/done-1.json",
   ]);
-  const unread = later.unread().map(({ id, why }) => [id, why.slice(0, 31)]);
+  const unread = reopened.unread().map(({ id, why }) => [id, why.slice(0, 31)]);
   assert.deepEqual(unread, [["a", "lokits/deletes/t/a/request.json"]]);
   // Cancelling an unreadable request clears the problem.
   await objects.put("lokits/deletes/t/a/cancelled.json", utf8('{"at":"1"}'));
-  await later.list();
-  assert.deepEqual(later.unread(), []);
+  await reopened.list();
+  assert.deepEqual(reopened.unread(), []);
 });
 
 test("list() reads each object once, with bounded concurrency", async () => {
@@ -134,19 +137,19 @@ test("list() reads each object once, with bounded concurrency", async () => {
   await writer.process(TENANT, "r7", 0, RECEIPT);
   await writer.cancel(TENANT, "r8");
   const get = objects.get.bind(objects);
-  let asked = 0;
-  let open = 0;
-  let most = 0;
+  let reads = 0;
+  let inFlight = 0;
+  let peakConcurrency = 0;
   objects.get = async (key, options) => {
-    asked++;
-    most = Math.max(most, ++open);
+    reads++;
+    peakConcurrency = Math.max(peakConcurrency, ++inFlight);
     const bytes = await get(key, options);
-    open--;
+    inFlight--;
     return bytes;
   };
   const reader = createStore(objects);
   const listed = await reader.list();
   await reader.list();
-  assert.deepEqual({ asked, most }, { asked: 102, most: 16 });
+  assert.deepEqual({ reads, peakConcurrency }, { reads: 102, peakConcurrency: 16 });
   assert.deepEqual(listed, await writer.list());
 });

@@ -42,7 +42,7 @@ export interface RequestState {
   /** Undefined if `request.json` is corrupt or missing. */
   readonly parts: readonly DeleteRequest[] | undefined;
   /** The error from reading `request.json`. */
-  readonly damage: string | undefined;
+  readonly readError: string | undefined;
   readonly isCancelled: boolean;
   /** Receipts of the parts whose chunks are replaced. */
   readonly rewritten: ReadonlyMap<number, StoredReceipt | undefined>;
@@ -54,7 +54,7 @@ interface RequestObjects {
   readonly tenant: Tenant;
   readonly id: string;
   request?: StoredRequest | undefined;
-  damage?: string | undefined;
+  readError?: string | undefined;
   cancelledAt?: bigint | undefined;
   readonly rewritten: Map<number, StoredReceipt | undefined>;
   readonly done: Map<number, StoredReceipt | undefined>;
@@ -69,7 +69,7 @@ export class BucketDeleteRequests implements DeleteRequests {
   readonly #cache = new Map<string, unknown>();
   /** Decoding errors by key. These objects are reread each time in case they were restored. */
   readonly #errors = new Map<string, string>();
-  #unread: readonly UnreadableDeleteRequest[] = [];
+  #unreadable: readonly UnreadableDeleteRequest[] = [];
 
   constructor(parts: BucketRequestStoreDeps) {
     this.#deps = parts;
@@ -89,12 +89,12 @@ export class BucketDeleteRequests implements DeleteRequests {
 
   async list(tenant?: Tenant): Promise<DeleteRequest[]> {
     const states = await this.listStates(tenant);
-    if (tenant === undefined) this.#unread = findUnreadable(states);
+    if (tenant === undefined) this.#unreadable = findUnreadable(states);
     return states.flatMap(({ parts }) => parts ?? []).sort(byAge);
   }
 
   unread(): readonly UnreadableDeleteRequest[] {
-    return this.#unread;
+    return this.#unreadable;
   }
 
   async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
@@ -109,7 +109,8 @@ export class BucketDeleteRequests implements DeleteRequests {
   async markRewritten({ tenant, id, part }: DeleteRequest, receipt: DeleteReceipt): Promise<void> {
     const { objects, clock } = this.#deps;
     const key = formatRequestKey({ tenant, id, name: { kind: "rewritten", part } });
-    // A damaged record makes the compactor run the request again, and is then replaced.
+    // Overwrite a corrupt record. The compactor has rerun the request because it could not read
+    // that record.
     await objects.put(key, encodeReceipt(receipt, clock.now()), {
       ifAbsent: !this.#errors.has(key),
     });
@@ -175,7 +176,7 @@ export class BucketDeleteRequests implements DeleteRequests {
     switch (parsedKey.name.kind) {
       case "request":
         found.request = await this.#readObject(key, (bytes) => decodeRequest(parsedKey, bytes));
-        found.damage = this.#errors.get(key);
+        found.readError = this.#errors.get(key);
         return;
       case "rewritten":
         found.rewritten.set(parsedKey.name.part, await this.#readObject(key, decodeReceipt));
@@ -232,9 +233,13 @@ export class BucketDeleteRequests implements DeleteRequests {
   }
 }
 
-/** The requests whose lines the index no longer has. Throws Corrupt if a request cannot be read. */
+/**
+ * Returns the requests whose lines have been removed from the index. Throws Corrupt if a request
+ * cannot be read.
+ */
 export async function appliedRequests(requests: DeleteRequests): Promise<DeleteRequest[]> {
-  // In this order, so that a request which is processed meanwhile is not missed.
+  // Read in this order, so that a request that becomes processed between the two calls is not
+  // missed.
   const rewritten = await requests.rewritten();
   const all = await requests.list();
   const [damaged] = requests.unread();
@@ -252,8 +257,8 @@ export function byAge(a: DeleteRequest, b: DeleteRequest): number {
 
 /** Cancelled requests are excluded, because they delete nothing. */
 export function findUnreadable(states: readonly RequestState[]): UnreadableDeleteRequest[] {
-  return states.flatMap(({ tenant, id, damage, isCancelled }) =>
-    damage === undefined || isCancelled ? [] : [{ tenant, id, why: damage }],
+  return states.flatMap(({ tenant, id, readError, isCancelled }) =>
+    readError === undefined || isCancelled ? [] : [{ tenant, id, why: readError }],
   );
 }
 
@@ -261,7 +266,7 @@ function toRequestState({
   tenant,
   id,
   request,
-  damage,
+  readError,
   cancelledAt,
   rewritten,
   done,
@@ -274,5 +279,5 @@ function toRequestState({
     const receipt = done.get(part.part)?.receipt;
     return [{ ...part, status: "processed", ...(receipt && { receipt }) }];
   });
-  return { tenant, id, parts, damage, isCancelled, rewritten, changedAt };
+  return { tenant, id, parts, readError, isCancelled, rewritten, changedAt };
 }

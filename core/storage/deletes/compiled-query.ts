@@ -19,7 +19,7 @@ export class CompiledQuery {
   readonly matchesAllLines: boolean;
   readonly #readsTextOnly: boolean;
   readonly #matchers: readonly CompiledMatcher[];
-  readonly #machine: StageRunner | undefined;
+  readonly #runner: StageRunner | undefined;
 
   /** Throws BadRequest unless this is a log query that evaluates each line independently. */
   constructor(query: string, search: ByteSearch) {
@@ -29,7 +29,7 @@ export class CompiledQuery {
     this.#matchers = matchers.map(compileMatcher);
     this.#readsTextOnly = lineStages.every(({ kind }) => kind === "line-filter");
     this.matchesAllLines = lineStages.length === 0;
-    this.#machine = this.matchesAllLines
+    this.#runner = this.matchesAllLines
       ? undefined
       : new StageRunner(new NameTable(), lineStages, logHints(lineStages), { search });
   }
@@ -40,22 +40,23 @@ export class CompiledQuery {
 
   /** Returns the row matcher for a stream, or undefined if every row matches. */
   forStream(labels: Labels): RowMatcher | undefined {
-    return this.#machine && new RowMatcher(this.#machine, labels, this.#readsTextOnly);
+    return this.#runner && new RowMatcher(this.#runner, labels, this.#readsTextOnly);
   }
 }
 
+/** Runs the query's pipeline on the rows of one stream. */
 export class RowMatcher {
-  readonly #machine: StageRunner;
-  readonly #base: BaseLabels;
+  readonly #runner: StageRunner;
+  readonly #streamLabels: BaseLabels;
   readonly #readsTextOnly: boolean;
 
-  constructor(machine: StageRunner, labels: Labels, readsTextOnly: boolean) {
+  constructor(runner: StageRunner, labels: Labels, readsTextOnly: boolean) {
     this.#readsTextOnly = readsTextOnly;
-    this.#machine = machine;
-    this.#base = new BaseLabels(labels, machine.names);
+    this.#runner = runner;
+    this.#streamLabels = new BaseLabels(labels, runner.names);
   }
 
-  /** False only if the query yields no row with this text, whatever its metadata. */
+  /** Returns false only if no row with this line can match, regardless of its metadata. */
   mayMatch(text: Uint8Array): boolean {
     if (!this.#readsTextOnly) return true;
     const block = {
@@ -74,18 +75,18 @@ export class RowMatcher {
 
   /** Calls `onMatch` for each matching row of the range, in order. */
   run(block: Block, range: RowRange, onMatch: (row: number) => void): void {
-    const machine = this.#machine;
-    const base = this.#base;
-    machine.trim();
-    base.refresh();
-    const selection = machine.select(block, range, base);
+    const runner = this.#runner;
+    const streamLabels = this.#streamLabels;
+    runner.trim();
+    streamLabels.refresh();
+    const selection = runner.select(block, range, streamLabels);
     if (selection.count === 0) return;
     // If the result cannot depend on the individual row, evaluating one row is enough.
-    const isUniform = machine.work.length === 0 || (machine.labelsOnly && !block.metadata);
-    if (isUniform && !machine.process(block, selection.row(0), base)) return;
+    const isUniform = runner.work.length === 0 || (runner.labelsOnly && !block.metadata);
+    if (isUniform && !runner.process(block, selection.row(0), streamLabels)) return;
     for (let index = 0; index < selection.count; index++) {
       const row = selection.row(index);
-      if (isUniform || machine.process(block, row, base)) onMatch(row);
+      if (isUniform || runner.process(block, row, streamLabels)) onMatch(row);
     }
   }
 }

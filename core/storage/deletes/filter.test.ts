@@ -1,3 +1,4 @@
+/** Tests which streams and lines a DeleteFilter removes, and how it counts them per request. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -19,7 +19,10 @@ import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
 import { CompiledQuery, type RowMatcher } from "./compiled-query.ts";
 
-/** Lines that a request matched. A line that several match counts for the first of them. */
+/**
+ * The number of lines deleted by each request. A line that matches several requests is attributed
+ * to the first.
+ */
 export type DeleteCounts = Map<DeleteRequest, number>;
 
 interface CompiledRequest {
@@ -34,7 +37,7 @@ export class DeleteFilter {
   /** An error message for each invalid request. Invalid requests delete nothing. */
   readonly problems: readonly string[];
   /** The invalid requests. */
-  readonly broken: readonly DeleteRequest[];
+  readonly invalidRequests: readonly DeleteRequest[];
   /** All requests, valid or not. */
   readonly requests: readonly DeleteRequest[];
   readonly #compiled: readonly CompiledRequest[];
@@ -45,13 +48,13 @@ export class DeleteFilter {
     const queries = new Map<string, CompiledQuery | string>();
     const compiled: CompiledRequest[] = [];
     const problems: string[] = [];
-    const broken: DeleteRequest[] = [];
+    const invalidRequests: DeleteRequest[] = [];
     for (const request of requests) {
       const query = queries.get(request.query) ?? compile(request.query, search);
       queries.set(request.query, query);
       if (typeof query === "string") {
         problems.push(`delete request ${request.id}: ${query}`);
-        broken.push(request);
+        invalidRequests.push(request);
       } else {
         const start = msToNs(request.startMs);
         const end = msToNs(request.endMs + 1);
@@ -59,7 +62,7 @@ export class DeleteFilter {
       }
     }
     this.problems = problems;
-    this.broken = broken;
+    this.invalidRequests = invalidRequests;
     this.requests = requests;
     this.#compiled = compiled;
   }
@@ -70,14 +73,14 @@ export class DeleteFilter {
    */
   of(labels: Labels, from: bigint, through: bigint): StreamDeletes | undefined {
     const found: StreamRequest[] = [];
-    const tests = new Map<CompiledQuery, RowMatcher | undefined>();
+    const matchers = new Map<CompiledQuery, RowMatcher | undefined>();
     for (const { request, query, start, end } of this.#compiled) {
       if (start > through || end <= from) continue;
-      if (!tests.has(query)) {
+      if (!matchers.has(query)) {
         if (!query.selects(labels)) continue;
-        tests.set(query, query.forStream(labels));
+        matchers.set(query, query.forStream(labels));
       }
-      found.push({ request, start, end, test: tests.get(query) });
+      found.push({ request, start, end, matcher: matchers.get(query) });
     }
     return found.length === 0 ? undefined : new StreamDeletes(found);
   }
@@ -95,9 +98,10 @@ interface StreamRequest {
   readonly start: bigint;
   readonly end: bigint;
   /** Undefined if every row matches. */
-  readonly test: RowMatcher | undefined;
+  readonly matcher: RowMatcher | undefined;
 }
 
+/** The delete requests that apply to one stream. */
 export class StreamDeletes {
   readonly #requests: readonly StreamRequest[];
 
@@ -119,13 +123,13 @@ export class StreamDeletes {
    */
   findCoveringRequest(from: bigint, through: bigint): DeleteRequest | undefined {
     return this.#requests.find(
-      ({ start, end, test }) => test === undefined && start <= from && through < end,
+      ({ start, end, matcher }) => matcher === undefined && start <= from && through < end,
     )?.request;
   }
 
   /** Whether a line with this text may be deleted, whatever its time and metadata. */
   mayMatch(line: Uint8Array): boolean {
-    return this.#requests.some(({ test }) => test?.mayMatch(line) ?? true);
+    return this.#requests.some(({ matcher }) => matcher?.mayMatch(line) ?? true);
   }
 
   /**
@@ -135,7 +139,7 @@ export class StreamDeletes {
   apply(block: Block, counts?: DeleteCounts): Block {
     let deleted: Uint8Array | undefined;
     let total = 0;
-    for (const { request, start, end, test } of this.#requests) {
+    for (const { request, start, end, matcher } of this.#requests) {
       const range = rowsWithin(block, start, end);
       if (range.first === range.end) continue;
       const marks = (deleted ??= new Uint8Array(block.rows));
@@ -144,7 +148,7 @@ export class StreamDeletes {
         if (marks[row] === 0) total++;
         marks[row] = 1;
       };
-      if (test !== undefined) test.run(block, range, mark);
+      if (matcher !== undefined) matcher.run(block, range, mark);
       else for (let row = range.first; row < range.end; row++) mark(row);
       if (total > before) counts?.set(request, (counts.get(request) ?? 0) + total - before);
     }

@@ -1,3 +1,7 @@
+/**
+ * Tests that queries hide the lines of pending delete requests, both in ingesters and in the
+ * bucket.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -86,8 +86,8 @@ export class StreamView {
   readonly #last: bigint;
 
   /**
-   * `requests` accompany span data that is decoded elsewhere. They are all of the tenant's, so
-   * streams can share them.
+   * `requests` are attached to span data that is decoded and filtered elsewhere. The list has all
+   * of the tenant's requests, so that streams can share it.
    */
   constructor(
     deletes: StreamDeletes,
@@ -131,7 +131,10 @@ export class StreamView {
     return { minTime, maxTime, rows, bytes, read };
   }
 
-  /** Only the part inside the queried range matters. */
+  /**
+   * Returns how much of a time range is deleted, considering only the part inside the queried
+   * range.
+   */
   #effectOn({ minTime, maxTime }: TimeBounds): "all" | "some" | "none" {
     const from = minTime > this.#from ? minTime : this.#from;
     const last = maxTime < this.#last ? maxTime : this.#last;

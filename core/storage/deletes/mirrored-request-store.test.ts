@@ -1,5 +1,6 @@
 /**
- * Runs the store contract against the mirrored store, plus disk loss, multiple nodes and crashes.
+ * Tests the delete request store that mirrors the bucket on local disk: the shared store contract,
+ * disk loss, multiple nodes and crashes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +13,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { BucketDeleteRequests } from "./bucket-request-store.ts";
 import { MirroredDeleteRequests } from "./mirrored-request-store.ts";
 
-const T = "t" as Tenant;
+const TENANT = "t" as Tenant;
 const RECEIPT: DeleteReceipt = {
   processedMs: 5,
   linesMatched: 1,
@@ -23,7 +24,7 @@ const RECEIPT: DeleteReceipt = {
 
 function createRequest(id: string): DeleteRequest[] {
   return [0, 1].map((part) => ({
-    tenant: T,
+    tenant: TENANT,
     id,
     part,
     query: '{a="b"}',
@@ -39,8 +40,8 @@ function createNode(objects: MemoryObjectStore, disk = new MemoryObjectStore()) 
   const clock = new SimClock();
   const bucket = new BucketDeleteRequests({ objects, clock, logger: NOOP_LOGGER });
   const local = new BucketDeleteRequests({ objects: disk, clock, logger: NOOP_LOGGER });
-  const home = new MirroredDeleteRequests({ local, bucket, clock, logger: NOOP_LOGGER });
-  return { home, local, clock };
+  const mirrored = new MirroredDeleteRequests({ local, bucket, clock, logger: NOOP_LOGGER });
+  return { home: mirrored, local, clock };
 }
 
 deleteRequestsContract("mirrored", async () => {
@@ -54,15 +55,15 @@ deleteRequestsContract("mirrored", async () => {
 
 test("a lost local store is restored from the bucket", async () => {
   const objects = new MemoryObjectStore();
-  const { home } = createNode(objects);
-  for (const id of ["1", "2", "3"]) await home.add(createRequest(id));
-  await home.process(T, "1", 1, RECEIPT);
-  await home.cancel(T, "2");
-  await home.process(T, "3", 0, RECEIPT);
-  await home.cancel(T, "3");
-  const { home: later, local } = createNode(objects);
-  assert.deepEqual(await later.list(), await home.list());
-  assert.deepEqual(await local.list(), await home.list());
+  const { home: mirrored } = createNode(objects);
+  for (const id of ["1", "2", "3"]) await mirrored.add(createRequest(id));
+  await mirrored.process(TENANT, "1", 1, RECEIPT);
+  await mirrored.cancel(TENANT, "2");
+  await mirrored.process(TENANT, "3", 0, RECEIPT);
+  await mirrored.cancel(TENANT, "3");
+  const { home: restored, local } = createNode(objects);
+  assert.deepEqual(await restored.list(), await mirrored.list());
+  assert.deepEqual(await local.list(), await mirrored.list());
 });
 
 test("another node's changes appear after the sync interval", async () => {
@@ -72,8 +73,8 @@ test("another node's changes appear after the sync interval", async () => {
   await one.home.add(createRequest("1"));
   await one.home.add(createRequest("2"));
   assert.equal((await two.home.list()).length, 4);
-  await two.home.cancel(T, "1");
-  await two.home.process(T, "2", 0, RECEIPT);
+  await two.home.cancel(TENANT, "1");
+  await two.home.process(TENANT, "2", 0, RECEIPT);
   assert.equal((await one.home.list()).length, 4);
   await one.clock.advance(30_000);
   assert.deepEqual(await one.home.list(), await two.home.list());
@@ -81,14 +82,14 @@ test("another node's changes appear after the sync interval", async () => {
 
 test("during a bucket outage reads succeed, but writes and the first sync fail", async () => {
   const objects = new MemoryObjectStore();
-  const { home, clock } = createNode(objects);
-  await home.add(createRequest("1"));
+  const { home: mirrored, clock } = createNode(objects);
+  await mirrored.add(createRequest("1"));
   objects.faults.add({ op: "list" });
   objects.faults.add({ op: "put" });
   await clock.advance(60_000);
-  assert.deepEqual(await home.list(), createRequest("1"));
-  await assert.rejects(home.add(createRequest("2")), { name: "Unavailable" });
-  assert.deepEqual(await home.list(), createRequest("1"));
+  assert.deepEqual(await mirrored.list(), createRequest("1"));
+  await assert.rejects(mirrored.add(createRequest("2")), { name: "Unavailable" });
+  assert.deepEqual(await mirrored.list(), createRequest("1"));
   await assert.rejects(createNode(objects).home.list(), { name: "Unavailable" });
 });
 
@@ -96,14 +97,14 @@ test("a change is atomic across a restart when its bucket or disk write fails", 
   for (const where of ["bucket", "disk"]) {
     const objects = new MemoryObjectStore();
     const disk = new MemoryObjectStore();
-    const { home } = createNode(objects, disk);
-    await home.add(createRequest("1"));
-    await home.add(createRequest("2"));
+    const { home: mirrored } = createNode(objects, disk);
+    await mirrored.add(createRequest("1"));
+    await mirrored.add(createRequest("2"));
     (where === "bucket" ? objects : disk).faults.add({ op: "put" });
     const changes = [
-      home.add(createRequest("3")),
-      home.process(T, "1", 0, RECEIPT),
-      home.cancel(T, "2"),
+      mirrored.add(createRequest("3")),
+      mirrored.process(TENANT, "1", 0, RECEIPT),
+      mirrored.cancel(TENANT, "2"),
     ].map((change) =>
       change.then(
         () => true,

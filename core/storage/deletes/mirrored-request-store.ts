@@ -38,7 +38,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
   readonly #deps: MirroredRequestStoreDeps;
   #syncedAt: number | undefined;
   /** The requests that are corrupt in the bucket and have no local copy. */
-  #unread: readonly UnreadableDeleteRequest[] = [];
+  #unreadable: readonly UnreadableDeleteRequest[] = [];
   #hasSynced = false;
   #syncing: Promise<void> | undefined;
   #queue: Promise<unknown> = Promise.resolve();
@@ -60,7 +60,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 
   unread(): readonly UnreadableDeleteRequest[] {
-    return this.#unread;
+    return this.#unreadable;
   }
 
   async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
@@ -142,7 +142,9 @@ export class MirroredDeleteRequests implements DeleteRequests {
     const { local, bucket, logger } = this.#deps;
     const localRequests = groupBy(await local.list(), requestKey);
     const states = await bucket.listStates();
-    this.#unread = findUnreadable(states.filter((state) => !localRequests.has(requestKey(state))));
+    this.#unreadable = findUnreadable(
+      states.filter((state) => !localRequests.has(requestKey(state))),
+    );
     for (const state of states) {
       const name = requestKey(state);
       await this.#syncRequest(state, localRequests.get(name));

@@ -1,6 +1,6 @@
 /**
- * Delete requests that the compactor processed while an ingester was down with lines in its WAL. The ingester
- * files them again, so that those lines are hidden and removed like any others.
+ * Handles delete requests that the compactor processed while an ingester was down. Matching lines
+ * in that ingester's WAL escaped deletion, so the ingester resubmits the requests after replay.
  */
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -9,6 +9,7 @@ import { msToNs } from "../../model/time.ts";
 import { filtersByTenant } from "./filter.ts";
 import { requestId } from "./request.ts";
 
+/** The time range of the lines that WAL replay restored to one stream. */
 export interface ReplayedRange {
   readonly tenant: Tenant;
   readonly labels: Labels;
@@ -16,20 +17,23 @@ export interface ReplayedRange {
   readonly maxTime: bigint;
 }
 
-/** New requests for those of `missed` that select replayed lines. One WAL state always gives the same ids. */
+/**
+ * Returns a new request for each missed request that selects replayed lines. IDs derive from the
+ * WAL's write time, so replaying the same WAL again creates no duplicates.
+ */
 export function repeatedRequests(
   missed: readonly DeleteRequest[],
   replayed: Iterable<ReplayedRange>,
   walWrittenMs: number,
 ): DeleteRequest[] {
   const filters = filtersByTenant(missed);
-  const selecting = new Set<DeleteRequest>();
+  const matching = new Set<DeleteRequest>();
   for (const { tenant, labels, minTime, maxTime } of replayed) {
     const deletes = filters.get(tenant)?.of(labels, minTime, maxTime);
-    for (const request of deletes?.requests ?? []) selecting.add(request);
+    for (const request of deletes?.requests ?? []) matching.add(request);
   }
   const repeated = new Map<string, DeleteRequest>();
-  for (const { tenant, query, startMs, endMs, createdMs } of selecting) {
+  for (const { tenant, query, startMs, endMs, createdMs } of matching) {
     const id = requestId(tenant, msToNs(walWrittenMs), `${startMs} ${endMs} ${query}`);
     repeated.set(id, { tenant, id, part: 0, query, startMs, endMs, createdMs, status: "received" });
   }

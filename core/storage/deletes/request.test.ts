@@ -1,3 +1,4 @@
+/** Tests the validation of new delete requests, their splitting by time, and their IDs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Tenant } from "../../model/tenant.ts";
@@ -99,7 +100,7 @@ test("newRequest() splits by max_interval, else by the setting, without a gap or
 });
 
 test("requestId() is FNV-1 over tenant, little-endian nanoseconds and query", () => {
-  // The definition, spelled out with BigInt.
+  // Compute the expected FNV-1 hash independently, with BigInt.
   const bytes = [...new TextEncoder().encode("fake"), 1, 2, 3, 4, 5, 6, 7, 8, 0x7b, 0x7d];
   let want = 2166136261n;
   for (const byte of bytes) want = ((want * 16777619n) % 2n ** 32n) ^ BigInt(byte);

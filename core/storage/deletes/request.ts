@@ -34,7 +34,7 @@ const PARTS_MAX = 1000;
 
 const SECOND_MS = 1000;
 
-/** The parts of a new request, in the order of time. Throws BadRequest. */
+/** Validates the parameters and returns the request's parts in time order. Throws BadRequest. */
 export function newRequest(params: DeleteParams, context: NewRequestContext): DeleteRequest[] {
   const { tenant, now } = context;
   checkQuery(params.query);

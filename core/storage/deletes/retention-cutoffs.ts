@@ -72,27 +72,30 @@ export function withMinimumCutoff(cutoffs: Cutoffs, minCutoffMs: number): Cutoff
  * does not analyse overlapping selectors. The compactor counts the affected lines.
  */
 export function reducesRetention(old: RetentionRules, current: RetentionRules): boolean {
-  const length = (periodMs: number) => (periodMs > 0 ? periodMs : Infinity);
+  const effectivePeriod = (periodMs: number) => (periodMs > 0 ? periodMs : Infinity);
   const longest = [old.periodMs, ...old.streams.map(({ periodMs }) => periodMs)]
-    .map(length)
+    .map(effectivePeriod)
     .reduce((a, b) => Math.max(a, b));
   const shortest = [current.periodMs, ...current.streams.map(({ periodMs }) => periodMs)]
-    .map(length)
+    .map(effectivePeriod)
     .reduce((a, b) => Math.min(a, b));
-  // Fast path: nothing is kept for a shorter time than anything was before.
+  // Fast path: even the shortest new period is at least as long as the longest old one.
   if (shortest >= longest) return false;
-  if (length(current.periodMs) < length(old.periodMs)) return true;
+  if (effectivePeriod(current.periodMs) < effectivePeriod(old.periodMs)) return true;
   const oldRules = new Map(old.streams.map((rule) => [ruleKey(rule), rule]));
   const removed = new Set(oldRules.keys());
   for (const rule of current.streams) {
     const before = oldRules.get(ruleKey(rule));
     removed.delete(ruleKey(rule));
     // A new rule may capture streams that had the longest period.
-    if (length(rule.periodMs) < (before === undefined ? longest : length(before.periodMs)))
+    if (
+      effectivePeriod(rule.periodMs) <
+      (before === undefined ? longest : effectivePeriod(before.periodMs))
+    )
       return true;
   }
   // The streams of a removed rule may fall to the shortest period.
-  return [...removed].some((text) => length(oldRules.get(text)!.periodMs) > shortest);
+  return [...removed].some((text) => effectivePeriod(oldRules.get(text)!.periodMs) > shortest);
 }
 
 function ruleKey({ selector, priority }: RetentionRule): string {

@@ -40,10 +40,10 @@ export interface AzureSettings extends RemoteSettings {
 
 export type AzureIdentity =
   | { readonly kind: "key"; readonly key: string }
-  /** A shared access signature: a query without its "?". */
+  /** A shared access signature, as a query string without the leading "?". */
   | { readonly kind: "sas"; readonly query: string }
   | { readonly kind: "managed"; readonly clientId: string | undefined }
-  /** Whichever of the others the environment describes. */
+  /** Chooses one of the other methods based on the environment. */
   | { readonly kind: "default"; readonly authority: string }
   | { readonly kind: "federated"; readonly authority: string }
   | {
@@ -63,10 +63,10 @@ const CLOUDS: Readonly<Record<string, readonly [suffix: string, authority: strin
 };
 
 /** The well-known account of Azurite and other emulators. */
-const DEVELOPMENT =
+const EMULATOR_CONNECTION_STRING =
   "AccountName=devstoreaccount1;AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==;BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1";
 
-const SILENCE_MS = 30_000;
+const STALL_TIMEOUT_MS = 30_000;
 const TRIES_MAX = 10;
 
 /** Throws BadRequest. Error messages never contain a secret. */
@@ -91,7 +91,7 @@ export function readAzureSettings(options: AzureOptions): AzureSettings {
     endpoint: (connection.get("BlobEndpoint") ?? `https://${account}.${suffix}`).replace(/\/$/, ""),
     identity: selectIdentity(options, connection, options.active_directory_endpoint || cloud[1]),
     chunkDelimiter: options.chunk_delimiter || "-",
-    http: { timeoutMs: options.request_timeout || Infinity, silenceMs: SILENCE_MS },
+    http: { timeoutMs: options.request_timeout || Infinity, stallTimeoutMs: STALL_TIMEOUT_MS },
     backoff: {
       minMs: options.min_retry_delay || 100,
       maxMs: options.max_retry_delay || 3000,
@@ -100,9 +100,9 @@ export function readAzureSettings(options: AzureOptions): AzureSettings {
   };
 }
 
-/** `AccountName=…;AccountKey=…`, whose values may have a "=" too. */
+/** Parses a connection string such as `AccountName=…;AccountKey=…`. Values may contain "=". */
 function parseConnectionString(text: string): ReadonlyMap<string, string> {
-  const whole = /^UseDevelopmentStorage=true/i.test(text) ? DEVELOPMENT : text;
+  const whole = /^UseDevelopmentStorage=true/i.test(text) ? EMULATOR_CONNECTION_STRING : text;
   const pairs = whole.split(";").map((part) => /^([^=]+)=(.*)$/s.exec(part.trim()));
   return new Map(pairs.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!] as const])));
 }

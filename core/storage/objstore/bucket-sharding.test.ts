@@ -1,10 +1,13 @@
+/**
+ * Tests how keys are assigned to one of several buckets, and how the buckets' listings are merged.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ObjectInfo } from "../../ports/object-store.ts";
 import { mergeListings, selectBucket } from "./bucket-sharding.ts";
 
 test("selectBucket() uses 32-bit FNV-1a", () => {
-  // Of the reference vectors of FNV: "" 811c9dc5, "a" e40c292c, "foobar" bf9cf968.
+  // The expected hashes are the published FNV-1a test vectors.
   const buckets = Array.from({ length: 1000 }, (_, index) => String(index));
   assert.equal(selectBucket("", buckets), String(0x811c9dc5 % 1000));
   assert.equal(selectBucket("a", buckets), String(0xe40c292c % 1000));

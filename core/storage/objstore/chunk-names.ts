@@ -1,44 +1,46 @@
 /**
- * Translates chunk names under `chunk_delimiter`, which Azure always uses:
- * `fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54`. Names must start with the tenant. Other
- * object names are unchanged.
+ * Converts between chunk keys and stored object names when `chunk_delimiter` replaces the colons in
+ * keys, as it always does on Azure. For example, `tenant/c3a8/18bc:18bd:bfe0` is stored as
+ * `tenant/c3a8/18bc-18bd-bfe0`. Names must start with the tenant. Names of other objects pass
+ * through unchanged.
  */
 
-const CHUNK = /^([^/]+\/[0-9a-f]{1,16})([/:])(-?[0-9a-f]+):(-?[0-9a-f]+):([0-9a-f]{1,8})$/;
+const CHUNK_KEY_PATTERN =
+  /^([^/]+\/[0-9a-f]{1,16})([/:])(-?[0-9a-f]+):(-?[0-9a-f]+):([0-9a-f]{1,8})$/;
 
 export class ChunkNames {
   readonly #delimiter: string;
-  readonly #stored: RegExp;
+  readonly #storedPattern: RegExp;
 
   constructor(delimiter: string) {
     const escaped = delimiter.replaceAll(/[^\w]/g, "\\$&");
     this.#delimiter = delimiter;
-    this.#stored = new RegExp(
+    this.#storedPattern = new RegExp(
       `^([^/]+/[0-9a-f]{1,16})(/|${escaped})(-?[0-9a-f]+)${escaped}(-?[0-9a-f]+)${escaped}([0-9a-f]{1,8})$`,
     );
   }
 
-  stored(key: string): string {
-    const chunk = CHUNK.exec(key);
+  toStoredName(key: string): string {
+    const chunk = CHUNK_KEY_PATTERN.exec(key);
     if (chunk === null) return key;
     const [, stream, separator, ...rest] = chunk;
     return stream + (separator === "/" ? "/" : this.#delimiter) + rest.join(this.#delimiter);
   }
 
-  /** As `key`, for a name that may have folders before the tenant. */
-  keyWithPrefix(stored: string): string {
+  /** Converts a stored name to a key, allowing extra folders before the tenant. */
+  toKeyWithPrefix(stored: string): string {
     const parts = stored.split("/");
     // From schema v12 on a chunk's name has three parts, before that two.
     for (const count of [3, 2]) {
       const name = parts.slice(-count).join("/");
-      const key = this.key(name);
+      const key = this.toKey(name);
       if (key !== name) return stored.slice(0, -name.length) + key;
     }
     return stored;
   }
 
-  key(stored: string): string {
-    const chunk = this.#stored.exec(stored);
+  toKey(stored: string): string {
+    const chunk = this.#storedPattern.exec(stored);
     if (chunk === null) return stored;
     const [, stream, separator, ...rest] = chunk;
     return stream + (separator === "/" ? "/" : ":") + rest.join(":");

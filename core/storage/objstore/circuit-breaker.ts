@@ -1,7 +1,7 @@
 /**
- * A circuit breaker for queries. Writes bypass it and retry for minutes. It opens when the service
- * has not responded for a while; then one call per second probes the service, and the others share
- * its outcome.
+ * A circuit breaker that makes queries fail fast while the object store is unreachable. The breaker
+ * opens when the store has not responded for a while. One call per second then probes the store,
+ * and the other calls share its outcome. Writes bypass the breaker and retry for minutes.
  */
 
 import { deferred } from "../../lib/concurrency/deferred.ts";
@@ -11,7 +11,7 @@ import { setDeadline } from "./stall-timeout.ts";
 
 /** The breaker opens after this long without a response. S3 normally responds within 100 ms. */
 const OPEN_AFTER_MS = 5000;
-/** It opens sooner after this many consecutive failures over at least FAILING_MS. */
+/** The breaker opens sooner after this many consecutive failures over at least FAILING_MS. */
 const FAILURES_MAX = 5;
 const FAILING_MS = 1000;
 const PROBE_EVERY_MS = 1000;

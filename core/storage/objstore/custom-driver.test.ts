@@ -1,5 +1,6 @@
 /**
- * Shows that a new object store needs only a driver and the provider-neutral part of this folder.
+ * Tests that supporting a new object store requires only a driver. "Shelf" is a fictional provider
+ * that exists for this purpose.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -14,7 +15,7 @@ import { openRemote } from "./open.ts";
 
 const SETTINGS = {
   buckets: ["one", "two"],
-  http: { timeoutMs: Number.POSITIVE_INFINITY, silenceMs: 30_000 },
+  http: { timeoutMs: Number.POSITIVE_INFINITY, stallTimeoutMs: 30_000 },
   backoff: { minMs: 100, maxMs: 3000, triesMax: 10 },
 };
 

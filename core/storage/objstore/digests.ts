@@ -1,4 +1,7 @@
-/** Digests in plain JavaScript, for runtimes without synchronous native ones. */
+/**
+ * The hash functions that object store clients need for signing and checksums, in plain JavaScript.
+ * They are used on runtimes without synchronous native implementations.
+ */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { md5 } from "../../lib/bytes/md5.ts";

@@ -66,7 +66,7 @@ export interface Payload {
 }
 
 export interface DriverReadOptions {
-  /** As HTTP writes it: `bytes=0-99`. */
+  /** The value of the Range header, such as `bytes=0-99`. */
   readonly range: string | undefined;
   /** Ask for the checksum that the service keeps (x-amz-checksum-mode). */
   readonly checksum: boolean;
@@ -86,7 +86,7 @@ export interface DriverWriteOptions {
 
 /** The checksums that a response reports, if any. */
 export interface WriteResult {
-  /** Without its quotes. */
+  /** The ETag, without its surrounding quotes. */
   readonly etag?: string | undefined;
   /** The base64 checksum of the whole object. Composite checksums (`…-3`) are omitted. */
   readonly crc32c?: string | undefined;
@@ -118,7 +118,7 @@ export interface ListQuery {
 
 export interface ListPage {
   readonly objects: readonly { key: string; size: number; modifiedMs?: number }[];
-  /** Common prefixes, whole and with their delimiter. */
+  /** The listing's common prefixes (folders), as full paths that end with the delimiter. */
   readonly prefixes: readonly string[];
   /** More pages follow, even if there is no token. */
   readonly truncated?: boolean;

@@ -7,10 +7,13 @@ export const NO_RESPONSE = 0;
 /** The code for a complete body with a wrong checksum. */
 export const CHECKSUM_MISMATCH = "ChecksumMismatch";
 
-/** The store itself said that there is no such object. Adapters translate their service's code to this one. */
+/**
+ * The code for an object that the store reports as missing. Drivers translate their provider's code
+ * to this one.
+ */
 export const ABSENT = "NoSuchKey";
 
-/** The request was not sent, because there was nothing to authenticate it with. */
+/** The code for a request that was not sent because no credentials were available. */
 export const NO_CREDENTIALS = "NoCredentials";
 
 export class RemoteFailure extends Error {
@@ -68,17 +71,26 @@ export function decideRetry({ code, status }: RemoteFailure): RetryDecision {
   return status >= 500 && status !== 501 ? "retry" : "none";
 }
 
-/** The status alone proves nothing: a proxy without a route and a missing bucket give 404 too. */
+/**
+ * Whether the object does not exist. Status 404 is not enough, since a misrouted proxy or a missing
+ * bucket also returns it.
+ */
 export function isAbsent(error: unknown): boolean {
   return error instanceof RemoteFailure && error.status === 404 && error.code === ABSENT;
 }
 
-/** The code of a response that names none. A response to HEAD has no body, so its status has to do. */
+/**
+ * Returns a fallback code for a response without one. A HEAD response has no body, so its 404 is
+ * taken to mean a missing object.
+ */
 export function codeForStatus(method: string, status: number): string {
   return method === "HEAD" && status === 404 ? ABSENT : `HTTP${status}`;
 }
 
-/** Hides a token service's code and status, which must never be read as a statement about an object. */
+/**
+ * Creates the failure for a failed credential fetch. The token service's own status is dropped, so
+ * that its 404 is not mistaken for a missing object.
+ */
 export function credentialFailure(message: string, isTransient: boolean): RemoteFailure {
   return new RemoteFailure(NO_CREDENTIALS, isTransient ? NO_RESPONSE : 401, message);
 }
@@ -92,7 +104,7 @@ export function isConflict(error: unknown): error is RemoteFailure {
   return error instanceof RemoteFailure && error.status === 409;
 }
 
-/** A range that begins past the end. */
+/** Whether the requested range starts past the end of the object. */
 export function isPastEnd(error: unknown): boolean {
   return error instanceof RemoteFailure && error.status === 416;
 }

@@ -23,7 +23,7 @@ export interface GcsSettings extends RemoteSettings {
 }
 
 const DEFAULT_ENDPOINT = "https://storage.googleapis.com";
-const SILENCE_MS = 30_000;
+const STALL_TIMEOUT_MS = 30_000;
 const TRIES_MAX = 10;
 
 /** Throws BadRequest. Error messages never contain a secret. */
@@ -34,12 +34,14 @@ export function readGcsSettings(options: GcsOptions): GcsSettings {
     buckets: [bucket],
     endpoint: normalizeEndpoint(endpoint || DEFAULT_ENDPOINT),
     credentials: account ? parseGoogleCredentials(account) : undefined,
-    http: { timeoutMs: options.request_timeout || Infinity, silenceMs: SILENCE_MS },
+    http: { timeoutMs: options.request_timeout || Infinity, stallTimeoutMs: STALL_TIMEOUT_MS },
     backoff: { minMs: 100, maxMs: 3000, triesMax: options.max_retries || TRIES_MAX },
   };
 }
 
-/** Loki takes the address of the whole API too, `https://storage.googleapis.com/storage/v1/`. */
+/**
+ * Adds a missing scheme and strips the `/storage/v1/` suffix, which Loki's configuration allows.
+ */
 function normalizeEndpoint(text: string): string {
   const address = /^https?:\/\//.test(text) ? text : `https://${text}`;
   return address.replace(/\/(storage\/v1\/?)?$/, "");

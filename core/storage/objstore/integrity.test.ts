@@ -1,3 +1,6 @@
+/**
+ * Tests that corrupted or truncated object store transfers are detected by size, CRC-32C or ETag.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { md5 } from "../../lib/bytes/md5.ts";

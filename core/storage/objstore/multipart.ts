@@ -88,7 +88,7 @@ async function sendParts(
 ): Promise<string[]> {
   const partSize = Math.max(PART_SIZE, Math.ceil(bytes.length / (driver.partsMax ?? PARTS_MAX)));
   const count = Math.ceil(bytes.length / partSize);
-  // The first part that fails ends the others.
+  // The first failure aborts the other parts.
   const failed = new AbortController();
   const combinedSignal = signal ? AbortSignal.any([signal, failed.signal]) : failed.signal;
   const numbers = Array.from({ length: count }, (_, index) => index + 1);

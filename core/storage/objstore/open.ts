@@ -18,10 +18,10 @@ export interface RemoteSettings {
   /** Replaces the colons in chunk names. */
   readonly chunkDelimiter?: string | undefined;
   readonly http: {
-    /** For a whole request; infinite for no limit. */
+    /** The timeout for a whole request, or Infinity for none. */
     readonly timeoutMs: number;
-    /** How long the server may send nothing. */
-    readonly silenceMs: number;
+    /** A request is aborted if the server sends nothing for this long. */
+    readonly stallTimeoutMs: number;
   };
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly triesMax: number };
 }
@@ -31,11 +31,11 @@ export interface RemoteStoreDeps {
   readonly random: Random;
   readonly observe?: ObserveRequest;
   readonly requestsMax?: number;
-  /** Overrides the settings. */
+  /** Overrides `backoff.triesMax` of the settings. */
   readonly triesMax?: number;
   /** Defaults to the global `fetch`. */
   readonly fetch?: Fetch;
-  /** Native ones, where the runtime has them. */
+  /** Native hash functions, if the runtime has them. */
   readonly digests?: Digests;
   /** Logs features that the service turns out not to support. */
   readonly logger?: Logger;
@@ -52,7 +52,7 @@ export function openRemote(
     delayMinMs: backoff.minMs,
     delayMaxMs: backoff.maxMs,
     triesMax: deps.triesMax ?? backoff.triesMax,
-    timeouts: { silenceMs: http.silenceMs, totalMs: http.timeoutMs },
+    timeouts: { stallTimeoutMs: http.stallTimeoutMs, totalMs: http.timeoutMs },
   };
   return new RemoteStore({
     driver,

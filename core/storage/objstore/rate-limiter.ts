@@ -22,11 +22,14 @@ interface PrefixState {
   rate: number;
   /** The rate at the last cut. */
   cutRate: number;
-  cutMs: number;
-  increasedMs: number;
+  lastCutMs: number;
+  lastIncreaseMs: number;
   /** When the next request may be sent. */
   nextMs: number;
-  /** Requests since `countMs`, to know the rate at which the first SlowDown came. */
+  /**
+   * The number of requests since `countMs`, used to estimate the rate when the first SlowDown
+   * arrives.
+   */
   count: number;
   countMs: number;
 }
@@ -59,14 +62,14 @@ export class AdaptiveRateLimiter {
   slowDown(prefix: string): void {
     const state = this.#getState(prefix);
     const nowMs = this.#clock.ticksMs();
-    if (nowMs - state.cutMs < CUT_EVERY_MS) return;
+    if (nowMs - state.lastCutMs < CUT_EVERY_MS) return;
     // Prefer to overestimate: a high rate is soon cut again, but a low one would persist.
     const seconds = Math.max(0.01, (nowMs - state.countMs) / 1000);
     const rate = state.rate === Number.POSITIVE_INFINITY ? state.count / seconds : state.rate;
     state.rate = Math.max(RATE_MIN, rate * CUT_FACTOR);
     state.cutRate = state.rate;
-    state.cutMs = nowMs;
-    state.increasedMs = nowMs;
+    state.lastCutMs = nowMs;
+    state.lastIncreaseMs = nowMs;
   }
 
   /** Returns requests per second; infinite if unlimited. */
@@ -80,8 +83,8 @@ export class AdaptiveRateLimiter {
       state = {
         rate: Number.POSITIVE_INFINITY,
         cutRate: 0,
-        cutMs: Number.NEGATIVE_INFINITY,
-        increasedMs: 0,
+        lastCutMs: Number.NEGATIVE_INFINITY,
+        lastIncreaseMs: 0,
         nextMs: 0,
         count: 0,
         countMs: this.#clock.ticksMs(),
@@ -103,8 +106,8 @@ export class AdaptiveRateLimiter {
 
 function increaseRate(state: PrefixState, nowMs: number): void {
   if (state.rate === Number.POSITIVE_INFINITY) return;
-  const seconds = (nowMs - state.increasedMs) / 1000;
-  state.increasedMs = nowMs;
+  const seconds = (nowMs - state.lastIncreaseMs) / 1000;
+  state.lastIncreaseMs = nowMs;
   state.rate += seconds * Math.max(INCREASE_MIN, state.rate * INCREASE_FACTOR);
   if (state.rate >= UNLIMITED_FACTOR * state.cutRate) state.rate = Number.POSITIVE_INFINITY;
 }

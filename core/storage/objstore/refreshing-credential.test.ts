@@ -1,3 +1,7 @@
+/**
+ * Tests the caching and renewal of an expiring credential, including a token service that fails or
+ * hangs.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../sim/clock.ts";
@@ -13,11 +17,11 @@ function setup() {
     await service.fault();
     return { value, lifeMs: 60 * MINUTE };
   });
-  return { clock, service, renewed: credential };
+  return { clock, service, credential };
 }
 
 test("a credential is shared, refreshed five minutes early, and replaced once when rejected", async () => {
-  const { clock, renewed: credential } = setup();
+  const { clock, credential } = setup();
   assert.deepEqual(await Promise.all([credential.get(), credential.get()]), [1, 1]);
   await clock.advance(54 * MINUTE);
   assert.equal(await credential.get(), 1);
@@ -30,7 +34,7 @@ test("a credential is shared, refreshed five minutes early, and replaced once wh
 });
 
 test("the cached credential is used until expiry while refreshes fail", async () => {
-  const { clock, service, renewed: credential } = setup();
+  const { clock, service, credential } = setup();
   await credential.get();
   service.fault = () => Promise.reject(new Error("down"));
   await clock.advance(56 * MINUTE);
@@ -40,7 +44,7 @@ test("the cached credential is used until expiry while refreshes fail", async ()
 });
 
 test("a renewal that hangs delays one caller by a second, and is given up", async () => {
-  const { clock, service, renewed: credential } = setup();
+  const { clock, service, credential } = setup();
   await credential.get();
   service.fault = () => new Promise(() => {});
   await clock.advance(55 * MINUTE);

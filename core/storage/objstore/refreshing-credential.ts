@@ -14,7 +14,10 @@ export interface Issued<T> {
 const RENEW_BEFORE_MS = 5 * 60_000;
 /** The interval between renewal attempts. */
 const RETRY_MS = 5000;
-/** How long the caller that starts a renewal waits for it. In an edge worker it would end with that request. */
+/**
+ * How long the caller that starts a renewal waits for it. Some waiting is needed because an edge
+ * worker cancels background work when its request ends.
+ */
 const WAIT_MS = 1000;
 /** A renewal that takes this long is abandoned. */
 const ABANDON_MS = 2 * 60_000;

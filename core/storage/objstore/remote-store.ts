@@ -66,12 +66,12 @@ export class RemoteStore implements ObjectStore {
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Uint8Array | undefined> {
-    const { signal, named = false } = options;
+    const { signal, named: mustExist = false } = options;
     signal?.throwIfAborted();
     const location = this.#locate(key);
     for (let tries = 1; ; tries++) {
       const bytes = await this.#get(location, options);
-      if (bytes !== undefined || !named || tries === NOT_FOUND_TRIES_MAX) return bytes;
+      if (bytes !== undefined || !mustExist || tries === NOT_FOUND_TRIES_MAX) return bytes;
       await this.#retrier.backOff(tries, signal);
       signal?.throwIfAborted();
     }
@@ -150,7 +150,7 @@ export class RemoteStore implements ObjectStore {
   #locate(key: string): ObjectLocation {
     assert(key !== "" && !key.startsWith("/"), `key "${key}" names no object`);
     // Loki chooses the bucket before it replaces the colons.
-    return { bucket: selectBucket(this.#names?.keyWithPrefix(key) ?? key, this.#buckets), key };
+    return { bucket: selectBucket(this.#names?.toKeyWithPrefix(key) ?? key, this.#buckets), key };
   }
 
   async *#listOne(
@@ -169,7 +169,8 @@ export class RemoteStore implements ObjectStore {
   async *#pages(bucket: string, query: ListQuery, options: CallOptions): AsyncGenerator<ListPage> {
     const location = { bucket, key: query.prefix };
     const { startAfter } = query;
-    // Azure and old S3 services cannot start in the middle. Consoles create empty objects to stand for folders.
+    // Apply `startAfter` here too, since Azure and old S3 services do not support it. Also drop the
+    // empty objects that web consoles create as folder placeholders.
     const isWanted = ({ key, size }: ObjectInfo) =>
       (size > 0 || !key.endsWith("/")) && (!startAfter || compareText(key, startAfter) > 0);
     for (let next: ListQuery | undefined = query; next !== undefined; ) {
@@ -187,7 +188,10 @@ export class RemoteStore implements ObjectStore {
   }
 }
 
-/** Undefined after the last page. Throws when a listing is incomplete and cannot be continued. */
+/**
+ * Returns the query for the next page, or undefined after the last. Throws if a truncated listing
+ * cannot be continued.
+ */
 function nextQuery(
   { token, marker = "", ...query }: ListQuery,
   page: ListPage,

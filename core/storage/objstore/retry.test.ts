@@ -1,4 +1,7 @@
-/** These tests use a simulated clock, which `run` advances until the work is done. */
+/**
+ * Tests retries, throttling, timeouts and the circuit breaker for object store requests. The `run`
+ * helper advances a simulated clock until the work is done.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt, StoreUnreachable, Unavailable } from "../../model/errors.ts";
@@ -14,7 +17,7 @@ const POLICY = {
   delayMinMs: 100,
   delayMaxMs: 3000,
   triesMax: 5,
-  timeouts: { silenceMs: 10_000, totalMs: 60_000 },
+  timeouts: { stallTimeoutMs: 10_000, totalMs: 60_000 },
 };
 
 function setup(policy: Partial<typeof POLICY> = {}) {
@@ -171,35 +174,35 @@ function createFailFastCall(setup: ReturnType<typeof setupWithManyRetries>) {
 }
 const setupWithManyRetries = () => setup({ triesMax: 20 });
 
-const OUTAGES: Record<string, { trouble: () => Promise<never>; firstMs: number }> = {
+const OUTAGES: Record<string, { failingRequest: () => Promise<never>; firstMs: number }> = {
   refuses: {
-    trouble: async () => Promise.reject(new RemoteFailure("ECONNREFUSED", NO_RESPONSE)),
+    failingRequest: async () => Promise.reject(new RemoteFailure("ECONNREFUSED", NO_RESPONSE)),
     firstMs: 3000,
   },
-  hangs: { trouble: () => new Promise(() => {}), firstMs: 5100 },
-  "says 503": { trouble: async () => Promise.reject(slowDown()), firstMs: 5100 },
+  hangs: { failingRequest: () => new Promise(() => {}), firstMs: 5100 },
+  "says 503": { failingRequest: async () => Promise.reject(slowDown()), firstMs: 5100 },
   "says 500": {
-    trouble: async () => Promise.reject(new RemoteFailure("InternalError", 500)),
+    failingRequest: async () => Promise.reject(new RemoteFailure("InternalError", 500)),
     firstMs: 3000,
   },
 };
-for (const [what, { trouble, firstMs }] of Object.entries(OUTAGES)) {
-  test(`the circuit breaker opens when the service ${what}, fails fast, and closes on recovery`, async () => {
+for (const [behavior, { failingRequest, firstMs }] of Object.entries(OUTAGES)) {
+  test(`the circuit breaker opens when the service ${behavior}, fails fast, and closes on recovery`, async () => {
     const fixture = setupWithManyRetries();
     const failFastCall = createFailFastCall(fixture);
     assert.deepEqual(await failFastCall(async () => "well"), ["well", 10]);
-    const first = await failFastCall(trouble);
+    const first = await failFastCall(failingRequest);
     assert.ok(first[0] === "away" && first[1] <= firstMs, `${first}`);
     const next = await Promise.all([
-      failFastCall(trouble),
-      failFastCall(trouble),
-      failFastCall(trouble),
+      failFastCall(failingRequest),
+      failFastCall(failingRequest),
+      failFastCall(failingRequest),
     ]);
     for (const [result, ms] of next) assert.ok(result === "away" && ms <= 520, `${result} ${ms}`);
     await fixture.clock.advance(1000);
-    const back = await Promise.all([1, 2, 3].map(() => failFastCall(async () => "back")));
+    const recovered = await Promise.all([1, 2, 3].map(() => failFastCall(async () => "back")));
     assert.deepEqual(
-      back.map(([result]) => result),
+      recovered.map(([result]) => result),
       ["back", "back", "back"],
     );
   });

@@ -20,6 +20,7 @@ import { AdaptiveRateLimiter } from "./rate-limiter.ts";
 import { type RequestTimeouts, withStallTimeout } from "./stall-timeout.ts";
 
 export interface RetryPolicy {
+  /** The maximum number of concurrent requests. */
   readonly requestsMax: number;
   readonly delayMinMs: number;
   readonly delayMaxMs: number;
@@ -74,8 +75,8 @@ export class Retrier {
   }
 
   /**
-   * Throws the final RemoteFailure for the caller to inspect; `toStoreError` converts it for higher
-   * layers.
+   * Runs a request with retries. If it finally fails, throws the RemoteFailure, which
+   * `toStoreError` can convert for higher layers.
    */
   async call<T>(
     operation: Operation,
@@ -98,7 +99,7 @@ export class Retrier {
     operation: Operation,
     location: ObjectLocation,
     request: (attempt: Attempt) => Promise<T>,
-    { signal, size = 0, impatient = false }: RetryCallOptions,
+    { signal, size = 0, impatient: failFast = false }: RetryCallOptions,
   ): Promise<T> {
     const prefix = getRateLimitKey(location);
     let failures = 0;
@@ -119,7 +120,7 @@ export class Retrier {
           slowdowns++;
         } else {
           failures++;
-          if (impatient && decision === "retry") this.#breaker.recordFailure(error.code);
+          if (failFast && decision === "retry") this.#breaker.recordFailure(error.code);
         }
         if (
           decision === "none" ||
@@ -145,8 +146,8 @@ export class Retrier {
     size: number,
     signal: AbortSignal | undefined,
   ): Promise<T> {
-    const { silenceMs, totalMs } = this.#policy.timeouts;
-    const timeouts = { silenceMs: silenceMs + size / UPLOAD_BYTES_PER_MS, totalMs };
+    const { stallTimeoutMs, totalMs } = this.#policy.timeouts;
+    const timeouts = { stallTimeoutMs: stallTimeoutMs + size / UPLOAD_BYTES_PER_MS, totalMs };
     const startMs = this.#clock.ticksMs();
     const observe = (status: number) =>
       this.#observe(operation, status, this.#clock.ticksMs() - startMs);

@@ -2,9 +2,12 @@
 import type { StaticKeys } from "./s3-url.ts";
 
 export interface AwsCredentials {
-  /** Rejects with a credential failure. */
+  /** Returns the current keys. Rejects with a RemoteFailure if none can be obtained. */
   keys(): Promise<StaticKeys>;
-  /** The service no longer accepts these keys, so the next ones must be new. */
+  /**
+   * Reports that the service rejected these keys as expired, so that the next call fetches new
+   * ones.
+   */
   expired(keys: StaticKeys): void;
 }
 

@@ -1,3 +1,4 @@
+/** Tests the parsing and validation of the S3 configuration block, including `s3://` URLs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../../model/errors.ts";
@@ -19,7 +20,7 @@ test("readS3Settings() accepts the Helm chart's block, which has no endpoint or 
   );
 });
 
-test("readS3Settings() takes a URL of a region", () => {
+test("readS3Settings() parses a URL whose host is an AWS region", () => {
   const { endpoint, region, buckets, keys } = parse({ s3: "s3://KEY:SECRET@eu-west-1/logs" });
   assert.deepEqual(
     { endpoint, region, buckets, keys },
@@ -32,7 +33,7 @@ test("readS3Settings() takes a URL of a region", () => {
   );
 });
 
-test("readS3Settings() takes a URL of an endpoint, over http unless it says https", () => {
+test("readS3Settings() parses a URL whose host is an endpoint, defaulting to HTTP", () => {
   const read = (s3: string, defaultRegion?: string) => {
     const { endpoint, region, buckets } = parse({ s3 }, defaultRegion);
     return [endpoint, region, ...buckets];
@@ -55,13 +56,13 @@ test("readS3Settings() takes a URL of an endpoint, over http unless it says http
   assert.deepEqual(read("s3:///logs"), [undefined, undefined, "logs"]);
 });
 
-test("readS3Settings() undoes the escapes of keys in a URL, and takes a bare slash", () => {
+test("readS3Settings() percent-decodes credentials in a URL and accepts an unescaped slash", () => {
   const keys = (s3: string) => parse({ s3 }).keys?.secretAccessKey;
   assert.equal(keys("s3://KEY:a%2Fb%2Bc%40@eu-west-1/logs"), "a/b+c@");
   assert.equal(keys("s3://KEY:a/b+c@eu-west-1/logs"), "a/b+c");
 });
 
-test("readS3Settings() lets the other settings win over the URL", () => {
+test("readS3Settings() prefers explicit settings to values from the URL", () => {
   const settings = parse({
     s3: "s3://KEY:SECRET@eu-west-1/logs",
     bucketnames: "one, two",
@@ -82,7 +83,7 @@ test("readS3Settings() lets the other settings win over the URL", () => {
   });
 });
 
-test("readS3Settings() puts the bucket in the path where a host cannot have its name", () => {
+test("readS3Settings() uses path-style addressing when the bucket cannot be part of the host name", () => {
   const pathStyle = (options: S3Options) => parse({ bucketnames: "logs", ...options }).pathStyle;
   assert.equal(pathStyle({}), false);
   assert.equal(pathStyle({ s3forcepathstyle: true }), true);
@@ -106,7 +107,7 @@ test("readS3Settings() reads encryption", () => {
 test("readS3Settings() treats a timeout of 0 as none, but keeps the stall timeout", () => {
   const { http, backoff } = parse({ bucketnames: "logs", http_config: { timeout: 0 } });
   assert.equal(http.timeoutMs, Number.POSITIVE_INFINITY);
-  assert.equal(http.silenceMs, 30_000);
+  assert.equal(http.stallTimeoutMs, 30_000);
   assert.deepEqual(backoff, { minMs: 100, maxMs: 3000, triesMax: 10 });
 });
 

@@ -40,22 +40,22 @@ export interface S3Options {
 export interface S3Settings {
   /** Never empty. */
   readonly buckets: readonly string[];
-  /** With its scheme, without a path; undefined for AWS itself. */
+  /** The endpoint's scheme and host, or undefined to use AWS. */
   readonly endpoint: string | undefined;
-  /** Undefined when nothing names it. */
+  /** Undefined if no region is configured or can be inferred. */
   readonly region: string | undefined;
   /** The bucket is in the path, not in the host's name. */
   readonly pathStyle: boolean;
   /** Use HTTP if the endpoint has no scheme. */
   readonly insecure: boolean;
-  /** Undefined: look for them in the environment. */
+  /** If undefined, credentials are taken from the environment. */
   readonly keys: StaticKeys | undefined;
   readonly encryption: Encryption | undefined;
   /** Undefined uses the bucket's default. */
   readonly storageClass: string | undefined;
-  /** What replaces the colons in the names of chunks. */
+  /** The character that replaces the colons in chunk names. */
   readonly chunkDelimiter?: string;
-  /** Where a web identity is exchanged for keys, if not at AWS. */
+  /** A custom STS endpoint for exchanging a web identity token for keys. */
   readonly stsEndpoint?: string;
   readonly http: HttpClientSettings;
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly triesMax: number };
@@ -66,16 +66,17 @@ export type Encryption =
   | {
       readonly kind: "kms";
       readonly keyId: string | undefined;
-      /** Base64 of JSON, as the header has it. */
+      /** The encryption context as base64-encoded JSON, ready for the request header. */
       readonly context: string | undefined;
     };
 
 export interface HttpClientSettings {
-  /** For a whole request; infinite for no limit. */
+  /** The timeout for a whole request, or Infinity for none. */
   readonly timeoutMs: number;
-  /** How long the server may send nothing. */
-  readonly silenceMs: number;
+  /** A request is aborted if the server sends nothing for this long. */
+  readonly stallTimeoutMs: number;
   readonly idleMs: number;
+  /** Whether to verify the server's TLS certificate. */
   readonly verify: boolean;
   readonly caFile: string | undefined;
   readonly clientCertificate?: { readonly certFile: string; readonly keyFile: string };
@@ -83,7 +84,7 @@ export interface HttpClientSettings {
 }
 
 /** Loki sets no limit, which would hang forever on a lost connection. */
-const SILENCE_MS = 30_000;
+const STALL_TIMEOUT_MS = 30_000;
 const IDLE_MS = 90_000;
 /** Loki tries reads five times and retries nothing else. More attempts survive a short outage. */
 const TRIES_MAX = 10;
@@ -121,8 +122,9 @@ const AMAZON_ENDPOINT =
   /^(https?):\/\/s3(\.dualstack)?(?:-external-1|[.-]((?:us-gov|[a-z]{2})-[a-z]+-\d+))?\.amazonaws\.com(?:\.cn)?(?::443|:80)?$/;
 
 /**
- * Parses Amazon's global and regional endpoints. Only the host of a bucket's region serves it reliably, so that host
- * replaces them. Undefined for other services, and for FIPS, PrivateLink and acceleration, which are used as written.
+ * Parses a standard global or regional AWS endpoint, which the client replaces with the host of the
+ * bucket's actual region. Returns undefined for endpoints that are used as written: other
+ * providers, FIPS, PrivateLink and transfer acceleration.
  */
 export function parseAmazonEndpoint(endpoint = "") {
   const match = AMAZON_ENDPOINT.exec(endpoint.toLowerCase());
@@ -133,7 +135,8 @@ export function parseAmazonEndpoint(endpoint = "") {
 /** The scheme and host that serve a bucket in this region. */
 export function resolveS3Origin({ endpoint, insecure }: S3Settings, region: string): string {
   const amazon = parseAmazonEndpoint(endpoint);
-  // A placeholder such as "auto" names no host; Amazon's response corrects it.
+  // No host can be derived from a placeholder region such as "auto". AWS reports the real region in
+  // its response.
   if (endpoint !== undefined && (amazon === undefined || !/-\d+$/.test(region))) return endpoint;
   const scheme = (amazon?.insecure ?? insecure) ? "http" : "https";
   const service = amazon?.dualStack ? "s3.dualstack" : "s3";
@@ -154,9 +157,9 @@ function validateEnums({
   }
   if (version === "v2") throw new BadRequest("signature version v2 is not supported, want v4");
   if (storageClass && !S3_STORAGE_CLASSES.includes(storageClass)) {
-    const known = S3_STORAGE_CLASSES.join(", ");
+    const supported = S3_STORAGE_CLASSES.join(", ");
     throw new BadRequest(
-      `unsupported S3 storage class: ${storageClass}. Supported values: ${known}`,
+      `unsupported S3 storage class: ${storageClass}. Supported values: ${supported}`,
     );
   }
 }
@@ -178,8 +181,8 @@ function parseKeys(options: S3Options, url: S3Url | undefined): StaticKeys | und
   return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
 }
 
-function parseEncryption({ sse, sse_encryption: old }: S3Options): Encryption | undefined {
-  const type = sse?.type || (old ? "SSE-S3" : "");
+function parseEncryption({ sse, sse_encryption: legacySse }: S3Options): Encryption | undefined {
+  const type = sse?.type || (legacySse ? "SSE-S3" : "");
   if (type === "") return undefined;
   if (type === "SSE-S3") return { kind: "s3" };
   if (type !== "SSE-KMS") throw new BadRequest("unsupported S3 SSE type");
@@ -191,7 +194,7 @@ function parseEncryption({ sse, sse_encryption: old }: S3Options): Encryption | 
   };
 }
 
-/** The header is base64 of a JSON object of texts. */
+/** Validates a KMS encryption context and encodes it as a base64 header value. */
 function contextHeader(json: string): string {
   let pairs: unknown;
   try {
@@ -212,7 +215,7 @@ function parseHttpSettings({ http_config: http = {} }: S3Options): HttpClientSet
     throw new BadRequest("an S3 client certificate needs both the certificate and its key");
   return {
     timeoutMs: http.timeout || Number.POSITIVE_INFINITY,
-    silenceMs: http.response_header_timeout || SILENCE_MS,
+    stallTimeoutMs: http.response_header_timeout || STALL_TIMEOUT_MS,
     idleMs: http.idle_conn_timeout || IDLE_MS,
     verify: !http.insecure_skip_verify,
     caFile: http.ca_file || undefined,

@@ -23,13 +23,16 @@ export interface S3Url {
   readonly keys: StaticKeys | undefined;
 }
 
-/** The region of an endpoint that has none. */
+/** The placeholder region for a custom endpoint when none is configured. */
 const DUMMY_REGION = "dummy";
 
 /** The credentials end at the last "@", because secrets often contain an unescaped "/". */
 const URL_PATTERN = /^([a-z][a-z0-9+.-]*):\/\/(?:(.*)@)?([^@/?#]*)(?:\/([^?#]*))?/i;
 
-/** Throws BadRequest, without the text: it may hold a secret. */
+/**
+ * Parses a bucket URL. Throws BadRequest; the message omits the URL because it may contain a
+ * secret.
+ */
 export function readS3Url(text: string, defaultRegion?: string): S3Url {
   const [, scheme = "", user, host = "", path = ""] = text.match(URL_PATTERN) ?? [];
   const lowerScheme = scheme.toLowerCase();

@@ -4,8 +4,8 @@ import type { Clock } from "../../ports/clock.ts";
 import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
 export interface RequestTimeouts {
-  /** How long a server may send nothing. */
-  readonly silenceMs: number;
+  /** A request is aborted if the server sends nothing for this long. */
+  readonly stallTimeoutMs: number;
   /** The limit for the whole request; infinite for none. */
   readonly totalMs: number;
 }
@@ -16,12 +16,12 @@ export interface RequestControl {
 }
 
 /**
- * Runs a request under a signal of its own, which the caller's signal aborts too. Rejects in time even when
- * the request does not heed its signal.
+ * Runs a request with a signal that aborts on a timeout or when the caller's signal aborts. The
+ * result rejects promptly even if the request ignores its signal.
  */
 export async function withStallTimeout<T>(
   clock: Clock,
-  { silenceMs, totalMs }: RequestTimeouts,
+  { stallTimeoutMs, totalMs }: RequestTimeouts,
   request: (control: RequestControl) => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
@@ -39,7 +39,7 @@ export async function withStallTimeout<T>(
     lastProgressMs = clock.ticksMs();
   };
   const deadline = {
-    dueMs: () => Math.min(lastProgressMs + silenceMs, startMs + totalMs),
+    dueMs: () => Math.min(lastProgressMs + stallTimeoutMs, startMs + totalMs),
     expire: () => {
       const text = `no answer within ${Math.round(clock.ticksMs() - startMs)} ms`;
       fail(new RemoteFailure("Timeout", NO_RESPONSE, text));
@@ -59,7 +59,10 @@ export async function withStallTimeout<T>(
 // The deadline of a request in flight. Each has its own timer: an edge worker cannot share one between requests.
 
 export interface Deadline {
-  /** On the monotonic clock. It may move later, never earlier. */
+  /**
+   * Returns the deadline on the monotonic clock. Later calls may return a later time, but never an
+   * earlier one.
+   */
   dueMs(): number;
   expire(): void;
 }
@@ -68,7 +71,7 @@ export interface Deadline {
 export function setDeadline(clock: Clock, deadline: Deadline): () => void {
   const timer = new AbortController();
   void wait(clock, deadline, timer.signal);
-  // Without a reason the runtime would build an exception.
+  // Passing a reason saves the runtime from constructing an AbortError.
   return () => timer.abort(null);
 }
 

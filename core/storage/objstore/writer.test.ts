@@ -1,6 +1,6 @@
 /**
- * Several writers race to create one object on a service without conditional writes, with delays
- * and lost responses. At most one may succeed.
+ * Tests create-if-absent on a store without conditional writes. Several writers race to create one
+ * object, with delays and lost responses, and at most one may succeed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,10 +20,11 @@ interface Scenario {
   readonly delaysMs: readonly number[];
   /** The percentage of responses that are lost. */
   readonly lost: number;
+  /** How the simulated store treats the If-None-Match header. */
   readonly conditions: "refused" | "ignored";
 }
 
-/** Implements only PUT and HEAD, which is all that claims use. */
+/** Creates a driver with only PUT and HEAD, which is all that these writes use. */
 function createDriver({
   clock,
   random,
@@ -65,7 +66,7 @@ async function race(scenario: Scenario, writers: number): Promise<(boolean | und
     delayMinMs: 100,
     delayMaxMs: 3000,
     triesMax: 10,
-    timeouts: { silenceMs: 30_000, totalMs: Number.POSITIVE_INFINITY },
+    timeouts: { stallTimeoutMs: 30_000, totalMs: Number.POSITIVE_INFINITY },
   };
   const writes = Array.from({ length: writers }, async () => {
     const retrier = new Retrier({ clock, random, policy });

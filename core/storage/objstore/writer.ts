@@ -33,13 +33,13 @@ export interface WriterDeps {
 }
 
 interface Write {
-  readonly place: ObjectLocation;
+  readonly location: ObjectLocation;
   readonly bytes: Uint8Array;
   readonly id: string;
   readonly signal: AbortSignal | undefined;
   /**
-   * How overwriting is prevented: "refused" by If-None-Match, "asked" by a preceding existence
-   * check.
+   * How overwriting is prevented. "refused": the store rejects the write because of If-None-Match.
+   * "asked": the writer first checks whether the object exists. Undefined allows overwriting.
    */
   readonly ifAbsent: "refused" | "asked" | undefined;
 }
@@ -54,7 +54,7 @@ export class Writer {
   /** Returns false if `ifAbsent` is set and the key exists. Throws RemoteFailure. */
   async put(location: ObjectLocation, bytes: Uint8Array, options: PutOptions): Promise<boolean> {
     const { capabilities, random, clock } = this.#deps;
-    const write = { place: location, bytes, id: toHex(random.bytes(16)), signal: options.signal };
+    const write = { location, bytes, id: toHex(random.bytes(16)), signal: options.signal };
     if (!options.ifAbsent) return await this.#send({ ...write, ifAbsent: undefined });
     if (capabilities.conditionalWrites === false) return await this.#claim(write);
     const checkedMs = clock.ticksMs();
@@ -97,11 +97,11 @@ export class Writer {
     const metadata = { [WHOLE_CRC]: part.crc32c, [WRITE_ID]: write.id };
     const repeatPut = (attempt: Attempt) =>
       capabilities.withChecksum((checksum) =>
-        driver.put(write.place, part, { ifAbsent: true, checksum, metadata }, attempt),
+        driver.put(write.location, part, { ifAbsent: true, checksum, metadata }, attempt),
       );
     const options = { signal: write.signal, size: write.bytes.length };
     try {
-      await retrier.call("put", write.place, repeatPut, options);
+      await retrier.call("put", write.location, repeatPut, options);
     } catch (error) {
       if (!isPreconditionFailed(error)) throw error;
       capabilities.confirmConditionalWrites();
@@ -122,7 +122,7 @@ export class Writer {
     );
   }
 
-  async #confirmClaim({ place: location, id, signal }: Omit<Write, "ifAbsent">, checkedMs: number) {
+  async #confirmClaim({ location, id, signal }: Omit<Write, "ifAbsent">, checkedMs: number) {
     const { retrier, clock } = this.#deps;
     const ms = clock.ticksMs() - checkedMs;
     if (ms > CLAIM_MS) {
@@ -136,7 +136,7 @@ export class Writer {
 
   /** `onChecked` receives the time of the existence check that preceded the effective write. */
   async #send(write: Write, onChecked: (ms: number) => void = () => {}): Promise<boolean> {
-    const { place: location, bytes, id, signal, ifAbsent } = write;
+    const { location, bytes, id, signal, ifAbsent } = write;
     const { driver, retrier, clock, integrity } = this.#deps;
     const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
     let firstMs: number | undefined;
@@ -170,7 +170,7 @@ export class Writer {
   }
 
   async #sendWhole(
-    { place: location, bytes, id, signal, ifAbsent }: Write,
+    { location, bytes, id, signal, ifAbsent }: Write,
     checkAbsent: (attempt: Attempt) => Promise<void>,
     isOurs: (attempt: Attempt) => Promise<boolean>,
   ): Promise<boolean> {

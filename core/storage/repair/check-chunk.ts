@@ -11,8 +11,8 @@ import type { Finding, FindingKind } from "./finding.ts";
 import { computeChunkRef, type OpenChunk, openBlock, openChunk } from "./open-chunk.ts";
 
 /** Fingerprints up to this value are assigned to resolve hash collisions. */
-const MAPPED_MAX = 1n << 20n;
-const WORD = 4;
+const REMAPPED_FINGERPRINT_MAX = 1n << 20n;
+const UINT32_SIZE = 4;
 
 export interface ChunkCheckResult {
   readonly findings: readonly Finding[];
@@ -21,7 +21,10 @@ export interface ChunkCheckResult {
   readonly blocks: number;
 }
 
-/** `indexedSize` is undefined if the chunk is not indexed. */
+/**
+ * Verifies one chunk object and returns its problems. `indexedSize` is undefined if the chunk is
+ * not indexed.
+ */
 export async function checkObject(
   { key, name }: NamedChunk,
   bytes: Uint8Array,
@@ -98,7 +101,7 @@ function findKeyMismatch(chunk: OpenChunk, name: NamedChunk["name"]): string | u
     return `object belongs to tenant ${tenant}, stream ${stream.toString(16)}, ${fromMs} to ${throughMs}`;
   }
   const computed = fingerprint(labels);
-  if (stream !== computed && stream > MAPPED_MAX) {
+  if (stream !== computed && stream > REMAPPED_FINGERPRINT_MAX) {
     return `labels hash to stream ${computed.toString(16)}, not of ${stream.toString(16)}`;
   }
   return undefined;
@@ -106,10 +109,10 @@ function findKeyMismatch(chunk: OpenChunk, name: NamedChunk["name"]): string | u
 
 /** Whether a length field points past the end of the object. */
 function isTruncated(bytes: Uint8Array): boolean {
-  if (bytes.length < WORD) return true;
+  if (bytes.length < UINT32_SIZE) return true;
   const end = new ByteCursor(bytes).u32();
-  if (end + WORD > bytes.length) return true;
-  return end >= WORD && end + WORD + new ByteCursor(bytes, end).u32() > bytes.length;
+  if (end + UINT32_SIZE > bytes.length) return true;
+  return end >= UINT32_SIZE && end + UINT32_SIZE + new ByteCursor(bytes, end).u32() > bytes.length;
 }
 
 function formatSize({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): string {

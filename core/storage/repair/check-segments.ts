@@ -1,4 +1,7 @@
-/** Counts and checks index segments, and the per-chunk skip files of earlier releases. Reports count both together. */
+/**
+ * Counts and verifies a bucket's search indexes: index segments, and the per-chunk "skip files"
+ * that earlier releases wrote instead. The totals include both kinds.
+ */
 import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -14,7 +17,7 @@ export interface SegmentUsage {
 }
 
 export interface SegmentCheckResult extends SegmentUsage {
-  /** Per-chunk files, which queries no longer read. */
+  /** The number of skip files whose chunk still exists. Queries no longer read them. */
   readonly outdated: number;
   /** The number of files that refer to deleted chunks. */
   readonly strays: number;
@@ -38,30 +41,30 @@ export interface CheckSegmentsOptions {
   readonly signal?: AbortSignal;
   readonly codecs: Codecs;
   readonly chunkExists: (chunk: ChunkId) => boolean | Promise<boolean>;
-  /** Whether a file is read; all are counted. */
-  readonly isWanted: (key: string) => boolean;
+  /** Selects the segments to read and verify. The others are only counted. */
+  readonly shouldVerify: (key: string) => boolean;
   readonly onFinding: (finding: Finding) => Promise<void>;
 }
 
 /** Queries work without segments, so a corrupt one is reported only as `unusual`. */
 export async function checkSegments(
   store: ObjectStore,
-  { signal, codecs, chunkExists, isWanted, onFinding }: CheckSegmentsOptions,
+  { signal, codecs, chunkExists, shouldVerify, onFinding }: CheckSegmentsOptions,
 ): Promise<SegmentCheckResult> {
-  const check = { files: 0, bytes: 0, outdated: 0, strays: 0 };
+  const result = { files: 0, bytes: 0, outdated: 0, strays: 0 };
   for await (const { key, size } of store.list(LEGACY_SKIP_PREFIX, signal && { signal })) {
-    check.files++;
-    check.bytes += size;
+    result.files++;
+    result.bytes += size;
     const chunk = parseLegacySkipKey(key);
-    if (chunk !== undefined && (await chunkExists(chunk))) check.outdated++;
-    else check.strays++;
+    if (chunk !== undefined && (await chunkExists(chunk))) result.outdated++;
+    else result.strays++;
   }
   const storage = { objects: store, codecs, signal };
   for (const file of await listSegments(SEGMENTS_PREFIX, storage)) {
     const { key, tenant, size } = file;
-    check.files++;
-    check.bytes += size;
-    if (!isWanted(key)) continue;
+    result.files++;
+    result.bytes += size;
+    if (!shouldVerify(key)) continue;
     const segment = await inspectSegment(file, storage, true);
     if (segment instanceof SegmentGone) continue;
     if (segment instanceof Corrupt) {
@@ -71,9 +74,9 @@ export async function checkSegments(
     }
     for (const { fingerprint, ref } of segment.chunks()) {
       if (await chunkExists({ tenant, fingerprint, ...ref })) continue;
-      check.strays++;
+      result.strays++;
       break;
     }
   }
-  return check;
+  return result;
 }

@@ -61,7 +61,7 @@ export function objectName(naming: number, name: ChunkName): string {
   return encoded ? filesystemKey(key) : key;
 }
 
-/** Every name that the chunk of a key may have in a store, the one given first. */
+/** Returns every object name under which the chunk may be stored, starting with `key` itself. */
 export function candidateNames(key: string): string[] {
   const name = readChunkName(key)?.name;
   if (name === undefined) return [key];
@@ -75,7 +75,7 @@ export interface ListChunksOptions {
   readonly onOther?: (object: string) => Promise<void> | void;
 }
 
-/** The chunks of a bucket in the order of their names. */
+/** Lists the chunks of a bucket, sorted by object name. */
 export async function* listChunks(
   store: ObjectStore,
   { indexPrefix, signal, onOther }: ListChunksOptions,

@@ -48,7 +48,7 @@ export async function fillChunkSizes(
 async function measureChunk(location: ChunkLocation, deps: ChunkSizeDeps): Promise<ChunkRef> {
   const { onChunk, onUnread } = deps;
   try {
-    const ref = await read(location, deps);
+    const ref = await fetchChunkRef(location, deps);
     if (ref === undefined) onUnread?.(location, "there is no such object");
     return ref ?? location.ref;
   } catch (error) {
@@ -60,7 +60,10 @@ async function measureChunk(location: ChunkLocation, deps: ChunkSizeDeps): Promi
   }
 }
 
-async function read(location: ChunkLocation, deps: ChunkSizeDeps): Promise<ChunkRef | undefined> {
+async function fetchChunkRef(
+  location: ChunkLocation,
+  deps: ChunkSizeDeps,
+): Promise<ChunkRef | undefined> {
   const { chunks, signal } = deps;
   const readRange = (offset: number, size: number) =>
     chunks.readRange(location, { offset, size }, signal);

@@ -22,7 +22,7 @@ export class DistinctCount {
     if (this.#exact.size <= EXACT_MAX) return;
     const texts = this.#exact;
     this.#exact = undefined;
-    for (const known of texts) this.#addToSketch(known);
+    for (const earlierText of texts) this.#addToSketch(earlierText);
   }
 
   get isExact(): boolean {

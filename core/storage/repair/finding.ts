@@ -1,4 +1,4 @@
-/** The problems that verify can report for an object. */
+/** The problems that bucket verification and the other repair tools can report about an object. */
 
 /**
  * - `missing`: an indexed chunk does not exist.
@@ -21,6 +21,7 @@ export type FindingKind =
 export interface Finding {
   readonly kind: FindingKind;
   readonly key: string;
+  /** A human-readable description of the problem. */
   readonly what: string;
 }
 

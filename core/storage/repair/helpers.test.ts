@@ -49,7 +49,7 @@ test("DistinctCount is exact for small sets and within 3 % for large ones", () =
   }
 });
 
-test("inFlight() respects its limits, reports completions in order and stops on failure", async () => {
+test("forEachConcurrent() respects its limits, reports completions in order and stops on failure", async () => {
   const sizes = Array.from({ length: 50 }, (_, index) => ({ index, size: 1 + (index % 9) }));
   let active = 0;
   let bytes = 0;

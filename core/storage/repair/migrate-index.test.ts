@@ -1,3 +1,4 @@
+/** Tests the in-place conversion of a BoltDB index to TSDB, including crashes and corrupt input. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -88,8 +89,8 @@ test("a crash at any store call preserves query results, and the next run finish
     );
     store.faults.clear();
     store.restart();
-    for (const known of [schema, asTsdb(schema)]) {
-      assert.deepEqual(await allLines(store, known), before, `killed at call ${nth}`);
+    for (const readerSchema of [schema, asTsdb(schema)]) {
+      assert.deepEqual(await allLines(store, readerSchema), before, `killed at call ${nth}`);
     }
     await runMigration(store, schema);
     assert.equal((await indexKeys(store)).length, 4);

@@ -1,3 +1,6 @@
+/**
+ * Tests copying a bucket to another one while changing the encoding, schema, tenants or time range.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -73,7 +76,7 @@ async function lines(store: ObjectStore, tenant: string): Promise<string[]> {
   return result.lines;
 }
 
-test("migrateBucket() keeps every line in any encoding and schema that can keep them", async () => {
+test("migrateBucket() preserves every line when converting between encodings and schemas", async () => {
   const cases: [SchemaVersion, SchemaVersion, keyof typeof ENCODINGS | undefined][] = [
     ["v13", "v13", undefined],
     ["v13", "v13", "gzip"],
@@ -183,7 +186,7 @@ test("migrateBucket() reports what is missing or damaged, and copies the rest", 
   assert.deepEqual(await runVerify(target), []);
 });
 
-test("migrateBucket() killed at any write and run again gives the same lines, each once", async () => {
+test("migrateBucket() resumes after a failure at any write without losing or duplicating lines", async () => {
   const source = await smallBucket();
   let kills = 0;
   for (let nth = 1; ; nth++) {
@@ -216,7 +219,7 @@ test("migrateBucket() killed at any write and run again gives the same lines, ea
     assert.deepEqual(await runVerify(into), []);
     if (!killed) break;
   }
-  // Five chunks, and a file for each of: team-a on two days, team-b on two days.
+  // There are nine writes: five chunks, and an index file for each of two tenants on two days.
   assert.equal(kills, 9);
 });
 

@@ -74,7 +74,7 @@ export interface MigrateCounts {
 
 /** A checkpoint from which a run can resume. */
 export interface MigrateState {
-  /** `table/tenant` of the source. */
+  /** The completed units of work, as `<table>/<tenant>` in the source bucket. */
   readonly done: readonly string[];
   readonly counts: MigrateCounts;
 }
@@ -215,12 +215,12 @@ class Migration {
         throw new Corrupt(
           `object belongs to tenant ${chunk.tenant}, stream ${chunk.fingerprint.toString(16)}`,
         );
-      const isSound = chunk.checksum === source.checksum;
+      const hasValidChecksum = chunk.checksum === source.checksum;
       const format = getChunkFormat(periodAt(target.schema, chunk.fromMs));
-      const form = { tenant, format, encoding, from, to };
+      const reencodeTarget = { tenant, format, encoding, from, to };
       const { object, ref, linesIn, linesOut, damage } = await reencode(
-        { chunk, bytes, isSound },
-        form,
+        { chunk, bytes, hasValidChecksum },
+        reencodeTarget,
         codecs,
       );
       if (damage.length > 0)

@@ -92,7 +92,7 @@ export interface PlanOptions extends IndexFolder {
 export interface RebuildPlan {
   readonly chunks: ChunkList;
   /** The chunks referenced by readable index files. */
-  readonly named: RefTable;
+  readonly indexedChunks: RefTable;
   /** Sorted by tenant and then by day, so that a chunk crossing midnight is read once. */
   readonly jobs: readonly RebuildJob[];
   /** Index files as they were listed. */
@@ -116,12 +116,16 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const marked = new RefTable();
   const damaged: string[] = [];
   for await (const id of options.marked ?? []) marked.add(id, { kb: 0, entries: 0 });
-  const named = new RefTable();
+  const indexedChunks = new RefTable();
   // Damaged files that are about to be replaced are not reported.
   const indexed = options.replace
-    ? await indexedJobs(indexFiles, { ...options, onFinding: () => {} }, { named, damaged: [] })
-    : await indexedJobs(indexFiles, options, { named, damaged });
-  for await (const chunk of storedChunks(named, options)) {
+    ? await indexedJobs(
+        indexFiles,
+        { ...options, onFinding: () => {} },
+        { indexedChunks, damaged: [] },
+      )
+    : await indexedJobs(indexFiles, options, { indexedChunks, damaged });
+  for await (const chunk of storedChunks(indexedChunks, options)) {
     const { name, key } = chunk;
     const { tenant, fromMs, throughMs } = name;
     if (options.tenants !== undefined && !options.tenants.includes(tenant)) continue;
@@ -140,13 +144,13 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
       const job = jobs.get(`${table}/${tenant}`);
       if (job === undefined)
         jobs.set(`${table}/${tenant}`, { table, day, tenant, schemaTable, rows: [row] });
-      // A copy under another form of its name is the same chunk.
+      // The same chunk may be stored under two naming schemes; add it only once.
       else if (job.rows.at(-1) !== row) job.rows.push(row);
     }
   }
   const isLost = (row: number) => {
     const id = chunks.idAt(row);
-    return named.find(id) === undefined && marked.find(id) === undefined;
+    return indexedChunks.find(id) === undefined && marked.find(id) === undefined;
   };
   const needed = [...jobs].flatMap(([name, job]) => {
     if (options.replace || !indexed.has(name)) return [job];
@@ -163,7 +167,7 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   needed.sort((a, b) => (a.tenant === b.tenant ? a.day - b.day : a.tenant < b.tenant ? -1 : 1));
   return {
     chunks,
-    named,
+    indexedChunks,
     jobs: needed,
     indexFiles,
     kept: jobs.size - needed.length,
@@ -172,21 +176,24 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   };
 }
 
-/** A replaced index loses what is missing here, so indexed chunks that the listing omits are requested by key. */
+/**
+ * Yields the stored chunks. With `replace`, a chunk omitted here would be lost from the index, so
+ * indexed chunks that the listing omits are also fetched by key.
+ */
 async function* storedChunks(
-  named: RefTable,
+  indexedChunks: RefTable,
   options: PlanOptions,
 ): AsyncGenerator<NamedChunk & { readonly size: number }> {
   for await (const chunk of listChunks(options.store, options)) {
-    const row = named.find(chunk.name);
-    if (row !== undefined) named.mark(row);
+    const row = indexedChunks.find(chunk.name);
+    if (row !== undefined) indexedChunks.mark(row);
     yield chunk;
   }
   if (!options.replace) return;
-  for (let row = 0; row < named.count; row++) {
-    if (named.isMarked(row)) continue;
+  for (let row = 0; row < indexedChunks.count; row++) {
+    if (indexedChunks.isMarked(row)) continue;
     options.signal?.throwIfAborted();
-    for (const object of candidateNames(objectName(0, named.idAt(row)))) {
+    for (const object of candidateNames(objectName(0, indexedChunks.idAt(row)))) {
       const chunk = readChunkName(object);
       if (chunk === undefined || storedTenant(chunk.name.tenant) === undefined) continue;
       const bytes = await options.store.get(object);
@@ -196,13 +203,13 @@ async function* storedChunks(
 }
 
 /**
- * Returns the `table/tenant` pairs that have a readable index, and adds their chunks to `named`.
- * Corrupt files are reported and ignored.
+ * Returns the `table/tenant` pairs that have a readable index, and collects the chunks they
+ * reference. Corrupt files are reported and ignored.
  */
 async function indexedJobs(
   indexFiles: readonly IndexObject[],
   options: PlanOptions,
-  { named, damaged }: { named: RefTable; damaged: string[] },
+  { indexedChunks, damaged }: { indexedChunks: RefTable; damaged: string[] },
 ): Promise<ReadonlySet<string>> {
   const indexed = new Set<string>();
   for (const indexFile of indexFiles) {
@@ -212,7 +219,7 @@ async function indexedJobs(
       if (reader === undefined) continue;
       for (const series of readTenantSeries(reader, indexFile)) {
         indexed.add(`${indexFile.table}/${series.tenant}`);
-        for (const ref of series.chunks) named.add({ ...series, ...ref }, ref);
+        for (const ref of series.chunks) indexedChunks.add({ ...series, ...ref }, ref);
       }
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;

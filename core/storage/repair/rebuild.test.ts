@@ -107,21 +107,21 @@ test("rebuildIndex() writes the same bytes as Loki's compactor", async () => {
   const decompress = async (store: ObjectStore, key: string) =>
     await portableCodecs.decompress(ENCODINGS.gzip, (await store.get(key))!, { sizeMax: 1 << 24 });
   const store = loadRecordedBucket("multi-tenant-compacted");
-  const theirs = new Map<string, Uint8Array>();
+  const lokiFiles = new Map<string, Uint8Array>();
   for (const key of await listKeys(store, "index/")) {
     if (key.includes("-compactor-"))
-      theirs.set(key.replace(/\d+-compactor/, "compactor"), await decompress(store, key));
+      lokiFiles.set(key.replace(/\d+-compactor/, "compactor"), await decompress(store, key));
   }
-  assert.equal(theirs.size, 8);
+  assert.equal(lokiFiles.size, 8);
   await deleteIndex(store);
   await runRebuild(store, { tablePrefix: "loki_index_" });
-  const ours = await listKeys(store, "index/");
+  const rebuiltKeys = await listKeys(store, "index/");
   assert.deepEqual(
-    ours.map((key) => key.replace(/\d+-compactor/, "compactor")),
-    [...theirs.keys()],
+    rebuiltKeys.map((key) => key.replace(/\d+-compactor/, "compactor")),
+    [...lokiFiles.keys()],
   );
-  for (const key of ours) {
-    const expected = theirs.get(key.replace(/\d+-compactor/, "compactor"))!;
+  for (const key of rebuiltKeys) {
+    const expected = lokiFiles.get(key.replace(/\d+-compactor/, "compactor"))!;
     assert.deepEqual(await decompress(store, key), expected);
   }
 });
@@ -225,11 +225,11 @@ test("rebuildIndex() with replace preserves query results across a crash and a r
 test("rebuildIndex() with withoutMarked skips marked chunks", async () => {
   const { objects, chunks } = await smallBucket();
   await deleteIndex(objects);
-  const without = async function* () {
+  const markedChunks = async function* () {
     for (const key of chunks.filter((name) => name.startsWith("team-b/")))
       yield readChunkName(key)!.name;
   };
-  const { report } = await runRebuild(objects, { marked: without(), withoutMarked: true });
+  const { report } = await runRebuild(objects, { marked: markedChunks(), withoutMarked: true });
   assert.deepEqual([report.chunks, report.written], [3, 2]);
   assert.deepEqual((await queryAllLines(openTestBucket(objects), "team-b")).lines, []);
 });
@@ -278,10 +278,10 @@ test("rebuildIndex() adds lost chunks to an existing index, but not marked ones"
   const marked = async function* () {
     yield readChunkName(lost)!.name;
   };
-  const left = { written: 0, chunks: chunks.length };
+  const unchanged = { written: 0, chunks: chunks.length };
   for (const overrides of [{ marked: marked() }, { keepsIndexed: true }]) {
     const { written, chunks: count } = (await runRebuild(objects, overrides)).report;
-    assert.deepEqual({ written, chunks: count }, left);
+    assert.deepEqual({ written, chunks: count }, unchanged);
   }
   assert.ok((await runRebuild(objects)).report.written > 0);
   assert.deepEqual(await queryAll(objects), expected);

@@ -62,7 +62,7 @@ export interface RebuildReport {
   readonly damagedFiles: number;
   /** Whether `tablePrefix` was used because there is neither a schema nor an existing table. */
   readonly isPrefixGuessed: boolean;
-  /** Chunks in the bucket, and those that could not be read and are in no index now. */
+  /** The number of chunks in the bucket, and how many of them were too corrupt to index. */
   readonly chunks: number;
   readonly leftOut: number;
 }
@@ -100,7 +100,8 @@ class Rebuild {
       this.#done.add(jobKey(job));
       if (!this.#options.dryRun) await this.#options.onDone?.([...this.#done]);
     }
-    if (complete && this.#options.replace && !this.#options.dryRun) await this.#removeCommon();
+    if (complete && this.#options.replace && !this.#options.dryRun)
+      await this.#removeMultiTenantFiles();
     return {
       complete,
       written: this.#written,
@@ -166,7 +167,7 @@ class Rebuild {
   }
 
   /** Deletes each multi-tenant file once all its tenants have their own file. */
-  async #removeCommon(): Promise<void> {
+  async #removeMultiTenantFiles(): Promise<void> {
     for (const indexFile of this.#plan.indexFiles) {
       if (indexFile.tenant !== undefined) continue;
       const tenants = await this.#readTenants(indexFile);
@@ -309,7 +310,8 @@ class EntryReader {
         await onFinding({ kind: "damaged", key, what });
       }
       const entry = { labels, fingerprint, ref, format: chunk.table.format };
-      if (withoutDeleted === undefined || this.#plan.named.find(id) !== undefined) return entry;
+      if (withoutDeleted === undefined || this.#plan.indexedChunks.find(id) !== undefined)
+        return entry;
       const rest = await withoutDeleted(tenant, entry);
       return rest && { ...entry, ref: rest };
     } catch (error) {

@@ -27,13 +27,20 @@ export interface Reencoded {
   /** The number of readable lines in the time range. */
   readonly linesIn: number;
   readonly linesOut: number;
-  /** Why blocks could not be read. */
+  /** An error message for each block that could not be read. */
   readonly damage: readonly string[];
 }
 
-/** `bytes` is the stored object, and `isSound` says whether its checksum matches. */
+/**
+ * Converts one chunk, skipping its corrupt blocks. `bytes` is the stored object from which `chunk`
+ * was parsed.
+ */
 export async function reencode(
-  { chunk, bytes, isSound }: { chunk: OpenChunk; bytes: Uint8Array; isSound: boolean },
+  {
+    chunk,
+    bytes,
+    hasValidChecksum,
+  }: { chunk: OpenChunk; bytes: Uint8Array; hasValidChecksum: boolean },
   target: ReencodeTarget,
   codecs: Codecs,
 ): Promise<Reencoded> {
@@ -43,7 +50,7 @@ export async function reencode(
   );
   const isSameFormat = format === target.format && (target.encoding ?? encoding) === encoding;
   // Fast path: the blocks stay as they are.
-  if (isSound && isInRange && isSameFormat) {
+  if (hasValidChecksum && isInRange && isSameFormat) {
     const isSameTenant = chunk.tenant === target.tenant;
     const object = isSameTenant ? bytes : encodeObject({ ...chunk, tenant: target.tenant });
     const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: crc32c(object) };
@@ -57,7 +64,7 @@ export async function reencode(
       `chunk of stream ${chunk.fingerprint.toString(16)} has structured metadata, which only schema v13 keeps`,
     );
   }
-  const inner = await encodeChunk(kept, {
+  const encodedChunk = await encodeChunk(kept, {
     format: target.format,
     encoding: target.encoding ?? encoding,
     codecs,
@@ -66,7 +73,7 @@ export async function reencode(
     ...chunk,
     tenant: target.tenant,
     ...computeBounds(kept),
-    chunk: inner,
+    chunk: encodedChunk,
   });
   // Reading the new chunk validates it and yields its index entry.
   const ref = await computeChunkRef(await openChunk(object, codecs), codecs);

@@ -13,7 +13,7 @@ export interface ChunkId extends Pick<ChunkRef, "fromMs" | "throughMs" | "checks
 
 const INITIAL_ROWS = 1024;
 /** The words of a row: tenant, fingerprint high and low, checksum, KiB, entries. */
-const WORDS = 6;
+const WORDS_PER_ROW = 6;
 const TENANT = 0;
 const HIGH = 1;
 const LOW = 2;
@@ -25,11 +25,14 @@ export class RefTable {
   readonly #tenants: string[] = [];
   readonly #tenantNumbers = new Map<string, number>();
   #count = 0;
-  #words = new Uint32Array(WORDS * INITIAL_ROWS);
+  #words = new Uint32Array(WORDS_PER_ROW * INITIAL_ROWS);
   /** The start and end time of each row. */
   #times = new Float64Array(2 * INITIAL_ROWS);
   #marks = new Uint8Array(INITIAL_ROWS);
-  /** Open addressing: row + 1, or 0. Twice as many slots as rows, at least. */
+  /**
+   * An open-addressing hash table, at most half full. A slot holds the row number plus one, or 0 if
+   * it is empty.
+   */
   #slots = new Uint32Array(2 * INITIAL_ROWS);
 
   get count(): number {
@@ -49,7 +52,7 @@ export class RefTable {
     const row = this.#count++;
     this.#slots[slot] = row + 1;
     const values = [tenant, high, low, id.checksum, size.kb, size.entries];
-    this.#words.set(values, WORDS * row);
+    this.#words.set(values, WORDS_PER_ROW * row);
     this.#times[2 * row] = id.fromMs;
     this.#times[2 * row + 1] = id.throughMs;
     if (this.#count === this.#marks.length) this.#grow();
@@ -66,7 +69,7 @@ export class RefTable {
   }
 
   idAt(row: number): ChunkId {
-    const at = WORDS * row;
+    const at = WORDS_PER_ROW * row;
     const fingerprint = (BigInt(this.#words[at + HIGH]!) << 32n) | BigInt(this.#words[at + LOW]!);
     return {
       tenant: this.#tenants[this.#words[at + TENANT]!]!,
@@ -78,9 +81,13 @@ export class RefTable {
   }
 
   sizeAt(row: number): Pick<ChunkRef, "kb" | "entries"> {
-    return { kb: this.#words[WORDS * row + KB]!, entries: this.#words[WORDS * row + ENTRIES]! };
+    return {
+      kb: this.#words[WORDS_PER_ROW * row + KB]!,
+      entries: this.#words[WORDS_PER_ROW * row + ENTRIES]!,
+    };
   }
 
+  /** Sets a flag on the row. Callers use it to record that a listing contained the chunk. */
   mark(row: number): void {
     this.#marks[row] = 1;
   }
@@ -111,7 +118,7 @@ export class RefTable {
     for (; ; slot = (slot + 1) & mask) {
       const row = this.#slots[slot]! - 1;
       if (row < 0) return slot;
-      const at = WORDS * row;
+      const at = WORDS_PER_ROW * row;
       if (
         this.#words[at + CHECKSUM] === checksum &&
         this.#words[at + LOW] === low &&
@@ -127,12 +134,12 @@ export class RefTable {
 
   #grow(): void {
     const rows = 2 * this.#marks.length;
-    this.#words = growArray(this.#words, WORDS * rows);
+    this.#words = growArray(this.#words, WORDS_PER_ROW * rows);
     this.#times = growArray(this.#times, 2 * rows);
     this.#marks = growArray(this.#marks, rows);
     this.#slots = new Uint32Array(2 * rows);
     for (let row = 0; row < this.#count; row++) {
-      const at = WORDS * row;
+      const at = WORDS_PER_ROW * row;
       const tenant = this.#words[at + TENANT]!;
       const high = this.#words[at + HIGH]!;
       const low = this.#words[at + LOW]!;

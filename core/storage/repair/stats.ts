@@ -29,7 +29,7 @@ export interface ChunkTotals {
   chunks: number;
   /** The entry count from the index. */
   lines: number;
-  /** Bytes of lines, from the KiB that the index keeps of each chunk. */
+  /** The uncompressed size. It is approximate, because the index records whole KiB per chunk. */
   bytes: number;
 }
 
@@ -117,7 +117,7 @@ class StatsWalk {
     total: number,
   ): Promise<TableStats> {
     const sum = { chunks: 0, lines: 0, bytes: 0 };
-    const known = new RefTable();
+    const countedChunks = new RefTable();
     const streams = new DistinctCount();
     let files = 0;
     let indexBytes = 0;
@@ -130,7 +130,7 @@ class StatsWalk {
         const reader = await readIndex(indexFile, this.#options);
         if (reader !== undefined) {
           const series = await this.#readSeries(reader, indexFile);
-          this.#addFile(series, indexFile, { sum, known, streams });
+          this.#addFile(series, indexFile, { sum, known: countedChunks, streams });
         }
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
@@ -163,7 +163,11 @@ class StatsWalk {
   #addFile(
     series: Iterable<TenantSeries>,
     indexFile: IndexObject,
-    { sum, known, streams }: { sum: ChunkTotals; known: RefTable; streams: DistinctCount },
+    {
+      sum,
+      known: countedChunks,
+      streams,
+    }: { sum: ChunkTotals; known: RefTable; streams: DistinctCount },
   ): void {
     for (const { tenant, labels, fingerprint, chunks } of series) {
       if (!this.#includesTenant(tenant)) continue;
@@ -174,8 +178,8 @@ class StatsWalk {
       for (const [name, value] of labels) getValueCounter(tenantSum, name).add(value);
       for (const ref of chunks) {
         if (this.#primaryTables.of(ref) !== indexFile.day) continue;
-        const before = known.count;
-        if (known.add({ tenant, fingerprint, ...ref }, ref) < before) continue;
+        const before = countedChunks.count;
+        if (countedChunks.add({ tenant, fingerprint, ...ref }, ref) < before) continue;
         addChunk(sum, ref);
         addChunk(tenantSum, ref);
         tenantSum.fromMs = Math.min(tenantSum.fromMs, ref.fromMs);

@@ -33,7 +33,7 @@ export interface ProgressOptions {
   readonly sample: { readonly share: number; readonly seed: number };
   /** Called for each object read. `total` estimates the bytes to read, or is 0 if unknown. */
   readonly onObject?: (bytes: number, total: number) => void;
-  /** Where an earlier run ended. */
+  /** The checkpoint of an earlier run to resume from. */
   readonly state?: VerifyState | undefined;
   readonly onState?: (state: VerifyState) => Promise<void> | void;
 }
@@ -41,7 +41,7 @@ export interface ProgressOptions {
 export interface ObjectRead {
   readonly findings: readonly Finding[];
   readonly counts: ObjectCounts;
-  /** KiB of its lines, by the index. */
+  /** The chunk's uncompressed size in KiB, according to the index. */
   readonly kb: number;
 }
 
@@ -79,7 +79,7 @@ export class VerifyProgress {
   }
 
   /** Advances the checkpoint position. All objects up to this one must have been read. */
-  pass(object: string): void {
+  advanceTo(object: string): void {
     const result = this.#pending.get(object);
     if (result !== undefined) {
       this.#pending.delete(object);
@@ -106,7 +106,9 @@ export class VerifyProgress {
   }
 }
 
-/** The choice depends only on the key and the seed. */
+/**
+ * Decides whether an object is in the sample. The result is deterministic for a given key and seed.
+ */
 export function isSampled(object: string, { share, seed }: ProgressOptions["sample"]): boolean {
   if (share >= 1) return true;
   const hash = Math.imul(crc32c(utf8(object)) ^ seed, 0x9e3779b1) >>> 0;

@@ -1,3 +1,7 @@
+/**
+ * Tests that bucket verification reports missing, corrupt, orphaned and foreign objects, and can
+ * sample and resume.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -86,13 +90,13 @@ test("verifyBucket() reports missing, truncated and damaged chunks", async () =>
 test("verifyBucket() reports foreign objects without failing", async () => {
   const { objects } = await smallBucket();
   const foreign = ["fake/notes.txt", `index/index_${DAY}/foo.txt`, "index/weird/a.tsdb.gz"];
-  const known = [
+  const recognized = [
     "loki_cluster_seed.json",
     "index/delete_requests/delete_requests.gz",
     "rules/fake/a.yaml",
     "lokits/compactor/lease",
   ];
-  for (const key of [...foreign, ...known]) await objects.put(key, new Uint8Array(1));
+  for (const key of [...foreign, ...recognized]) await objects.put(key, new Uint8Array(1));
   const { kinds, report } = await runVerify(objects);
   assert.deepEqual(kinds.sort(), foreign.map((key) => ["foreign", key]).sort());
   assert.deepEqual([report.findings.foreign, report.sound], [3, true]);
@@ -192,7 +196,7 @@ test("verifyBucket() reports damaged index files by their key", async () => {
   ]);
 });
 
-test("verifyBucket() with a sample lists everything and reads a part, the same for the same seed", async () => {
+test("verifyBucket() with sampling lists all chunks but reads a subset determined by the seed", async () => {
   const { objects, chunks } = await smallBucket();
   await objects.delete(chunks[0]!);
   const read = async (seed: number) => {

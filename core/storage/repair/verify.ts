@@ -53,6 +53,7 @@ export interface VerifyReport extends ObjectCounts {
   readonly marked: number;
   readonly skipFiles: SegmentCheckResult;
   readonly findings: Readonly<Record<Finding["kind"], number>>;
+  /** Whether verification passed, meaning that no finding counts as a failure. */
   readonly sound: boolean;
 }
 
@@ -73,7 +74,7 @@ class Verification {
     unusual: 0,
   };
   #listed = 0;
-  #young = 0;
+  #recentUnindexed = 0;
   /**
    * Recent uploads whose lines predate the schema. They are checked against the index again at the
    * end.
@@ -114,7 +115,7 @@ class Verification {
       indexFiles: files.length,
       named: refs.count,
       listed: this.#listed,
-      young: this.#young,
+      young: this.#recentUnindexed,
       marked: this.#marked,
       skipFiles: this.#skipFiles,
       ...progress.counts,
@@ -135,7 +136,7 @@ class Verification {
       bytesMax: BYTES_MAX,
       sizeOf: ({ size }) => size,
       signal,
-      passed: ({ object }) => progress.pass(object),
+      passed: ({ object }) => progress.advanceTo(object),
     });
   }
 
@@ -167,7 +168,7 @@ class Verification {
     const { clock, graceMs, schemaFromMs = Number.NEGATIVE_INFINITY } = this.#options;
     if (modifiedMs !== undefined && clock.nowMs() - modifiedMs < graceMs) {
       if (name.throughMs < schemaFromMs) this.#beforeSchema.push(chunk);
-      else this.#young++;
+      else this.#recentUnindexed++;
       return;
     }
     await this.#report({ kind: "orphaned", key, what: ORPHANED });
@@ -226,7 +227,7 @@ class Verification {
         if (row !== undefined && this.#indexed.refs.isMarked(row)) return true;
         return await this.#exists(chunkKey("v12", id.tenant, id.fingerprint, id));
       },
-      isWanted: (key) => isSampled(key, sample),
+      shouldVerify: (key) => isSampled(key, sample),
       onFinding: (finding) => this.#report(finding),
     });
   }
@@ -247,11 +248,11 @@ function describeMissing({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): str
 // Detects, by key, the objects that neither Loki nor lokits wrote.
 
 /** The expected keys other than chunks and index files. */
-const KNOWN = [/^loki_cluster_seed\.json$/, /^rules\//, /^lokits\//];
+const EXPECTED_KEY_PATTERNS = [/^loki_cluster_seed\.json$/, /^rules\//, /^lokits\//];
 
 function isForeign(object: string, indexPrefix: string): boolean {
   if (object.startsWith(`${indexPrefix}${DELETE_REQUESTS}/`)) return false;
-  return !KNOWN.some((name) => name.test(object));
+  return !EXPECTED_KEY_PATTERNS.some((name) => name.test(object));
 }
 
 // Collects the chunks that a bucket's index references, while a compactor may be replacing its

@@ -1,4 +1,8 @@
-/** Builds an index segment from stored chunks. FORMAT.md describes the result. */
+/**
+ * Builds an index segment: a file that indexes the lines of many chunks, so that queries can avoid
+ * reading them. Consecutive chunks form row groups, each with its own columns and term index.
+ * FORMAT.md describes the layout.
+ */
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -16,19 +20,25 @@ import { IdIndexBuilder } from "./id-index-builder.ts";
 import { type Section, SectionWriter } from "./section-writer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
-/** A segment is full at any of these. They bound the builder's memory and the footer's size. */
+/**
+ * A segment is full when it reaches any of these limits, which bound the builder's memory and the
+ * footer's size.
+ */
 const FULL_ROWS = 4_000_000;
 const FULL_ID_ENTRIES = 4_000_000;
 const FULL_BYTES = 48 << 20;
 const FULL_SECTIONS = 1 << 16;
 const FULL_CHUNKS = 1 << 16;
-/** A chunk is decoded as a whole. One that is larger, uncompressed, is not indexed. */
+/**
+ * Chunks with more uncompressed bytes than this are not indexed, because a chunk is decoded in
+ * memory.
+ */
 const MAX_CHUNK_BYTES = 128 << 20;
 
 export interface SegmentInput {
   readonly fingerprint: bigint;
   readonly ref: SegmentChunkRef;
-  /** `ChunkObject.chunk`. */
+  /** The encoded chunk, without its object header (`ChunkObject.chunk`). */
   readonly chunk: Uint8Array;
 }
 
@@ -40,7 +50,10 @@ export interface BuiltSegment {
   readonly damaged: number[];
 }
 
-/** Takes chunks one at a time, best in the order of `clusterChunks`, and keeps none of their bytes. */
+/**
+ * Indexes chunks one at a time without retaining their bytes. For best results, add them in the
+ * order that `clusterChunks` returns.
+ */
 export class SegmentBuilder {
   readonly #codecs: Codecs;
   readonly #pause: Pause;
@@ -143,7 +156,8 @@ async function decodeChunk(chunk: Uint8Array, codecs: Codecs): Promise<DecodedCh
   let rows = 0;
   for (const meta of table.blocks) {
     const block = await readBlock(chunk, table, meta, symbols, codecs);
-    // Queries find a row by its stored position, which decoding has changed here.
+    // Decoding reordered these rows. Queries locate rows by stored position, so the chunk cannot be
+    // indexed.
     if (block.scattered) return undefined;
     blocks.push(block);
     bytes += block.text.length;

@@ -1,4 +1,7 @@
-/** The classes of bytes by which lines and search literals are tokenized. */
+/**
+ * Bit flags that classify bytes. Index segments use them to tokenize log lines and search strings
+ * in the same way.
+ */
 
 /** ASCII letters and every byte from 0x80. */
 export const LETTER = 1;
@@ -8,17 +11,24 @@ export const DIGIT = 4;
 export const ALPHANUMERIC = 8;
 /** `.`, `-` and `_`. */
 export const CONNECTOR = 16;
-/** Hex letters next to such a byte are taken for part of an id: digits and `-`. */
+/**
+ * Digits and `-`. Hex letters next to one of these are treated as part of an ID rather than a word.
+ */
 export const HEX_NEIGHBOR = 32;
 export const EQUALS = 64;
-/** The first byte of an escape, of U+212A or of U+017F. */
+/**
+ * A backslash, or the first UTF-8 byte of U+212A or U+017F, which case-fold to ASCII "k" and "s".
+ */
 export const SPECIAL = 128;
-/** Letters, space and the punctuation that usually stands within one field of a line. */
+/**
+ * Bytes that can be part of an indexed term: letters, space, and punctuation that is common within
+ * one field of a line.
+ */
 export const TERM = 256;
 
 export const SPACE = 0x20;
 
-const MEMBERS: readonly [number, RegExp][] = [
+const CLASS_PATTERNS: readonly [number, RegExp][] = [
   [LETTER, /[A-Za-z\x80-\xff]/],
   [NON_HEX, /[G-Zg-z\x80-\xff]/],
   [DIGIT, /\d/],
@@ -30,9 +40,10 @@ const MEMBERS: readonly [number, RegExp][] = [
   [SPECIAL, /[\\\xe2\xc5]/],
 ];
 
+/** The class flags of each byte value. */
 export const CLASSES = Uint16Array.from({ length: 256 }, (_, byte) =>
-  MEMBERS.reduce(
-    (bits, [bit, members]) => (members.test(String.fromCharCode(byte)) ? bits | bit : bits),
+  CLASS_PATTERNS.reduce(
+    (bits, [bit, pattern]) => (pattern.test(String.fromCharCode(byte)) ? bits | bit : bits),
     0,
   ),
 );

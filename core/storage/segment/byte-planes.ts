@@ -1,4 +1,8 @@
-/** Unsigned integers as four byte planes, lowest first. Unused high planes are empty. */
+/**
+ * Stores 32-bit unsigned integers as four "byte planes": the first holds the lowest byte of every
+ * value, the second the next byte, and so on. This compresses better than whole integers. High
+ * planes that no value needs are left empty.
+ */
 import { Corrupt } from "../../model/errors.ts";
 import type { Codes } from "../../ports/chunk-index.ts";
 
@@ -23,7 +27,10 @@ function extractPlane(values: Int32Array, shift: number): Uint8Array {
   return plane;
 }
 
-/** Joins the planes from `parts[first]` on into the narrowest array that holds them. */
+/**
+ * Reassembles the integers from the four planes that start at `parts[first]`, in the narrowest
+ * typed array that fits.
+ */
 export function joinPlanes(
   parts: readonly Uint8Array[],
   first: number,
@@ -36,7 +43,10 @@ export function joinPlanes(
   return joinFour(...fullPlanes(parts, first, count));
 }
 
-/** The running sums, modulo 2^32, of the values in the planes from `parts[first]` on. */
+/**
+ * Decodes delta-encoded integers: returns the running sums, modulo 2^32, of the planes that start
+ * at `parts[first]`.
+ */
 export function sumPlanes(
   parts: readonly Uint8Array[],
   first: number,

@@ -1,8 +1,15 @@
-/** The chunks of a segment as fixed-width columns, sorted by checksum and searched without parsing. */
+/**
+ * The table of the chunks that an index segment covers. It is stored as fixed-width columns sorted
+ * by checksum, so that it can be binary-searched without parsing.
+ */
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 
 export type SegmentChunkRef = Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">;
 
+/**
+ * Where a chunk's rows are in the segment: its row group, its row range in that group, and its
+ * block range.
+ */
 export interface ChunkLocation {
   readonly group: number;
   /** Position among the chunks of its group. */
@@ -22,6 +29,7 @@ export interface ChunkEntry {
   readonly location: ChunkLocation | undefined;
 }
 
+/** Bytes per chunk: five 8-byte columns and seven 4-byte columns. */
 const ENTRY_BYTES = 68;
 const LOCATION_COLUMNS = ["group", "ordinal", "firstRow", "rows", "firstBlock", "blocks"] as const;
 
@@ -78,7 +86,8 @@ export class ChunkTable {
     const { checksum, count } = this;
     const target = ref.checksum | 0;
     let at = 0;
-    // Without a branch on the comparison, which random checksums would mispredict half of the time.
+    // The binary search is branchless, because branches on random checksums would be mispredicted
+    // half the time.
     for (let size = count; size > 0; size >>= 1)
       at += ((size + 1) >> 1) * Number(checksum[at + (size >> 1)]! < target);
     for (; at < count && checksum[at] === target; at++) {

@@ -1,4 +1,8 @@
-/** Collects the values of one field or metadata name in a row group and applies the byte budget. */
+/**
+ * Builds the dictionary-encoded column for one field or metadata name in a row group of an index
+ * segment. To keep segments small, values that are long and rarely repeat, such as IDs, are stored
+ * as UNKNOWN; queries read those from the chunk.
+ */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { cleanText, decodeText } from "../../logql/stages/decode-text.ts";
 import { unescapeText } from "../../logql/stages/json-unescape.ts";
@@ -7,28 +11,37 @@ import { encodeColumn, NEXT_VALUE } from "./column.ts";
 import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
 
-/** How stored bytes become a label value. That is done once per distinct value. */
+/**
+ * The forms of a raw value, which determine how it is unescaped. Each distinct value is unescaped
+ * only once.
+ */
 export const VERBATIM = 0;
 export const UNESCAPED = 1;
 export const JSON_ESCAPES = 2;
 export const LOGFMT_ESCAPES = 3;
 
-/** In place of a value id: the value is not kept. */
+/** The ID of a value that is not stored. */
 export const NO_VALUE = -1;
 
 const MAX_VALUE_BYTES = 1024;
-/** A chunk keeps its values if its share of the dictionary is at most this many bytes per value, */
+/**
+ * A chunk's values are kept if its share of the dictionary is at most this many bytes per value.
+ */
 const BYTES_PER_VALUE = 12;
-/** or if they occur this often on average, whatever their size. */
+/**
+ * A chunk's values are also kept, regardless of size, if they occur at least this often on average.
+ */
 const MIN_REPEATS = 4;
-/** The other chunks keep theirs if that takes no more than this for all of them. */
+/** The values of all other chunks are kept only if they total at most this many bytes. */
 const ALLOWANCE_BYTES = 8192;
+/** The longest suffix, such as "ms", with which a value still counts as a number. */
 const MAX_UNIT_BYTES = 4;
 
 /**
- * Interning ids and times only to drop them would be the builder's largest cost. A new, expensive
- * value of the same size as the last scores one point, and any other loses REPEAT_PENALTY. At
- * UNIQUE_SCORE, values of that size are only sampled.
+ * A heuristic avoids interning unique IDs and timestamps that would be dropped anyway. A score
+ * rises by one for each new, expensive value with the same length as the previous one, and
+ * otherwise falls by REPEAT_PENALTY. At UNIQUE_SCORE, only one in SAMPLE_INTERVAL values of that
+ * length is interned.
  */
 const UNIQUE_SCORE = 1024;
 const REPEAT_PENALTY = 32;
@@ -39,7 +52,7 @@ export class ColumnBuilder {
   /** One entry per row that has a value. */
   readonly rows = new IntList();
   readonly ids = new IntList();
-  #score = 0;
+  #uniquenessScore = 0;
   #lastSize = 0;
   #unsampled = 0;
 
@@ -48,13 +61,13 @@ export class ColumnBuilder {
     const size = end - start;
     if (size <= BYTES_PER_VALUE) return values.intern(text, start, end, form);
     if (size > MAX_VALUE_BYTES) return NO_VALUE;
-    const isUnique = this.#score === UNIQUE_SCORE && size === this.#lastSize;
+    const isUnique = this.#uniquenessScore === UNIQUE_SCORE && size === this.#lastSize;
     if (isUnique && ++this.#unsampled % SAMPLE_INTERVAL !== 0) return NO_VALUE;
     const next = values.count;
     const id = values.intern(text, start, end, form);
     if (id === next && size === this.#lastSize && valueCost(values, id) > BYTES_PER_VALUE) {
-      this.#score = Math.min(UNIQUE_SCORE, this.#score + 1);
-    } else this.#score = Math.max(0, this.#score - REPEAT_PENALTY);
+      this.#uniquenessScore = Math.min(UNIQUE_SCORE, this.#uniquenessScore + 1);
+    } else this.#uniquenessScore = Math.max(0, this.#uniquenessScore - REPEAT_PENALTY);
     this.#lastSize = size;
     return id;
   }
@@ -66,8 +79,9 @@ export class ColumnBuilder {
   }
 
   /**
-   * The ids, with NO_VALUE throughout chunks that exceed the budget. Deciding by chunk keeps a
-   * stream's values even where another stream uses the same name for unique ids.
+   * Returns the value ID of each row, or NO_VALUE for all rows of a chunk that exceeds the size
+   * budget. Deciding per chunk keeps one stream's values even if another stream uses the same name
+   * for unique IDs.
    */
   affordableIds(chunkEnds: readonly number[]): Int32Array {
     const ids = this.ids.view().slice();
@@ -82,16 +96,16 @@ export class ColumnBuilder {
       const from = at;
       let bytes = 0;
       let distinct = 0;
-      let known = 0;
+      let valueCount = 0;
       for (; at < ids.length && rows[at]! < chunkEnd; at++) {
         const id = ids[at]!;
         if (id === NO_VALUE) continue;
         const share = 1 / counts[id]!;
         bytes += share * costs[id]!;
         distinct += share;
-        known++;
+        valueCount++;
       }
-      if (bytes <= BYTES_PER_VALUE * known || MIN_REPEATS * distinct <= known) continue;
+      if (bytes <= BYTES_PER_VALUE * valueCount || MIN_REPEATS * distinct <= valueCount) continue;
       expensive.push([from, at]);
       expensiveBytes += bytes;
     }
@@ -100,7 +114,7 @@ export class ColumnBuilder {
     return ids;
   }
 
-  /** The parts of the section, given the result of `affordableIds`. */
+  /** Encodes the column, given the result of `affordableIds`. */
   encode(ids: Int32Array): Uint8Array[] {
     const counts = countIds(ids, this.values.count);
     const repeated: number[] = [];
@@ -109,7 +123,8 @@ export class ColumnBuilder {
     repeated.sort((a, b) => counts[b]! - counts[a]!);
     const singles = singleIds(ids, counts);
     const hasMarker = singles.length > 0 && FIRST_VALUE + repeated.length + singles.length > 256;
-    // The marker's own dictionary entry repeats a value, so that every entry is a real one.
+    // The NEXT_VALUE marker occupies a dictionary slot. Fill it with a copy of a real value, so
+    // that readers never see an invented one.
     const order = (hasMarker ? [singles[0]!] : []).concat(repeated, singles);
     const firstSingle = hasMarker ? FIRST_VALUE + 1 + repeated.length : 0;
     const codeById = new Int32Array(counts.length);
@@ -122,7 +137,7 @@ export class ColumnBuilder {
       sizes[code + 1] = text.size - before;
       codeById[id] = hasMarker && code >= firstSingle ? NEXT_VALUE : code;
     }
-    const codes = translate(ids, codeById);
+    const codes = idsToCodes(ids, codeById);
     return encodeColumn({ rows: this.rows.view(), codes, firstSingle, text: text.view(), sizes });
   }
 }
@@ -141,7 +156,7 @@ function singleIds(ids: Int32Array, counts: Int32Array): number[] {
   return singles;
 }
 
-function translate(ids: Int32Array, codeById: Int32Array): Int32Array {
+function idsToCodes(ids: Int32Array, codeById: Int32Array): Int32Array {
   const codes = new Int32Array(ids.length);
   for (let at = 0; at < ids.length; at++)
     codes[at] = ids[at] === NO_VALUE ? UNKNOWN : codeById[ids[at]!]!;
@@ -154,7 +169,10 @@ function valueCosts(values: Interner): Int32Array {
   return costs;
 }
 
-/** In bytes. A number, with or without a unit, packs into half its size. */
+/**
+ * Estimates a value's stored size in bytes. A number, with or without a unit, is assumed to
+ * compress by half.
+ */
 function valueCost({ bytes, offsets }: Interner, id: number): number {
   const start = offsets[id]!;
   const end = offsets[id + 1]!;

@@ -1,4 +1,7 @@
-/** The stored form of a dictionary column. */
+/**
+ * Encodes and decodes a dictionary column of an index segment. Each row has a code: ABSENT (no
+ * value), UNKNOWN (value not stored), or an index into the dictionary of distinct values.
+ */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { matchesAt } from "../../logql/stages/find-bytes.ts";
@@ -18,8 +21,9 @@ export interface ColumnData {
   readonly rows: Int32Array;
   readonly codes: Int32Array;
   /**
-   * If not zero, values from this code on occur once each, in row order. Their rows all have the
-   * code NEXT_VALUE, which compresses to almost nothing.
+   * The first code of the values that occur only once, or 0 if they get no special treatment. Such
+   * values are in row order in the dictionary, so their rows can all store the marker NEXT_VALUE,
+   * which compresses well.
    */
   readonly firstSingle: number;
   readonly text: Uint8Array;
@@ -27,12 +31,17 @@ export interface ColumnData {
   readonly sizes: Int32Array;
 }
 
+/** The stored code that means "the next single-occurrence value in the dictionary". */
 export const NEXT_VALUE = FIRST_VALUE;
 
-/** A column with values in less than this share of its row range lists its rows. */
+/**
+ * A column is stored sparsely, with explicit row numbers, if less than this fraction of its row
+ * range has values.
+ */
 const SPARSE_SHARE = 1 / 8;
 const SHORT_GAP = 16;
 
+/** The positions of the parts of an encoded column. Part 0 is the header. */
 const TEXT = 1;
 const SIZES = 2;
 const CODES = SIZES + PLANES;
@@ -49,12 +58,15 @@ export function encodeColumn({ rows, codes, firstSingle, text, sizes }: ColumnDa
     const gaps = rows.map((row, at) => (at === 0 ? 0 : row - rows[at - 1]!));
     return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];
   }
-  const dense = spread(rows, codes, span);
+  const dense = toDenseCodes(rows, codes, span);
   if (sizes.length === FIRST_VALUE + 1) fillShortGaps(dense, rows);
   return [...parts, ...splitPlanes(dense)];
 }
 
-/** For a column without values. Blocks with UNKNOWN rows are read anyway, and long runs take no space. */
+/**
+ * Marks short gaps as UNKNOWN in a column that stores no values. Long runs compress better, and
+ * queries must read the surrounding blocks anyway.
+ */
 function fillShortGaps(dense: Int32Array, rows: Int32Array): void {
   for (let at = 1; at < rows.length; at++) {
     if (rows[at]! - rows[at - 1]! > SHORT_GAP) continue;
@@ -62,7 +74,7 @@ function fillShortGaps(dense: Int32Array, rows: Int32Array): void {
   }
 }
 
-function spread(rows: Int32Array, codes: Int32Array, span: number): Int32Array {
+function toDenseCodes(rows: Int32Array, codes: Int32Array, span: number): Int32Array {
   const dense = new Int32Array(span);
   for (let at = 0; at < rows.length; at++) dense[rows[at]! - rows[0]!] = codes[at]!;
   return dense;
@@ -85,7 +97,7 @@ export function decodeColumn(parts: readonly Uint8Array[], rows: number): Column
     for (let at = 0; at < rowOffsets.length; at++) codes[firstRow + rowOffsets[at]!] = stored[at]!;
     end = rows;
   }
-  if (firstSingle > 0) numberSingles(codes, firstRow, end, firstSingle);
+  if (firstSingle > 0) expandNextValueMarkers(codes, firstRow, end, firstSingle);
   return { codes, text, offsets };
 }
 
@@ -94,7 +106,7 @@ function newCodes(rows: number, codeCount: number): Codes {
   return codeCount <= 1 << 16 ? new Uint16Array(rows) : new Uint32Array(rows);
 }
 
-function numberSingles(codes: Codes, from: number, end: number, next: number): void {
+function expandNextValueMarkers(codes: Codes, from: number, end: number, next: number): void {
   for (let row = from; row < end; row++) if (codes[row] === NEXT_VALUE) codes[row] = next++;
 }
 

@@ -1,6 +1,8 @@
 /**
- * Computes and encodes digests: sums of entry hashes per time cell, which let replicas be compared
- * without reading their lines. The hash and the encoding are stored and sent between processes.
+ * Computes and encodes chunk digests, which let replicas be compared without reading their lines.
+ * Time is divided into "cells" of a power of two milliseconds, and a digest holds the sum of the
+ * entry hashes in each cell. The hash and the encoding are stored and sent between processes, so
+ * they must not change.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
@@ -11,7 +13,9 @@ import { Corrupt } from "../../model/errors.ts";
 import { TextBuffer } from "./text-buffer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
-/** The least average rows per cell. Where replicas differ, the text of a whole cell is read. */
+/**
+ * The target number of rows per cell. If replicas differ in a cell, all of its lines must be read.
+ */
 const CELL_ROWS = 64;
 const SHIFT_MAX = 40;
 
@@ -67,10 +71,13 @@ export function decodeDigests(encoded: Uint8Array): Digests {
   return { widthMs: 2 ** shift, firstCell, sums };
 }
 
-/** Scratch: the two lanes of the hash that is being made. */
+/** Scratch space for the two 32-bit halves of the hash being computed. */
 const hash = new Int32Array(2);
 
-/** Every step is invertible, so entries that differ in a single word never collide. */
+/**
+ * Mixes bytes into `hash`. Every step is invertible, so entries that differ in a single word never
+ * collide.
+ */
 function mixIn(text: DataView, start: number, end: number): void {
   let a = Math.imul(hash[0]!, 0x85ebca77);
   let b = hash[1]!;
@@ -104,7 +111,10 @@ function lastWord(text: DataView, start: number, end: number): number {
 class PairHashes {
   readonly #buffer = new TextBuffer();
   #symbols: readonly string[] | undefined;
-  /** By value symbol: the name symbol it last came with, plus one, and both lanes of that pair. */
+  /**
+   * Caches pair hashes, with three slots per value symbol: the last name symbol plus one, and the
+   * two halves of the hash.
+   */
   #cache = new Int32Array(0);
 
   add({ symbols, firsts, pairs }: MetadataColumn, row: number): void {

@@ -1,3 +1,7 @@
+/**
+ * Tests the JSON, logfmt and metadata columns of index segments against the real parsers. A line's
+ * "shape" is its list of keys and their types, without the values.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -65,7 +69,7 @@ test("shapes and values equal what the json and logfmt stages yield", async () =
   }
 });
 
-test("lines that no shape describes exactly have none", async () => {
+test("ambiguous, malformed and oversized lines get no shape", async () => {
   const json = [
     ' {"a":1}',
     '{"a":1,"\\u0061":null}',
@@ -97,7 +101,7 @@ test("lines that no shape describes exactly have none", async () => {
   );
 });
 
-test("a JSON shape has the first byte's kind and every member in line order", async () => {
+test("a JSON shape records how the line starts and lists its members in order", async () => {
   const { group } = await indexChunks([
     toEntries(['{"a":{"b":null},"c":[{"d":1}],"e":1}', "[1]", '"a"', "", " x"]),
   ]);
@@ -127,7 +131,7 @@ test("unique IDs are dropped per chunk and long values per row, while unique num
   assert.deepEqual({ known, unknown }, { known: 2399, unknown: 701 });
 });
 
-test("a name with unique values in one stream keeps the values of the next", async () => {
+test("dropping a field's unique values in one chunk does not affect the next chunk", async () => {
   const random = new Random(2);
   const ids = times(1300, () => randomUuid(random));
   const chunks = [ids, times(100, (row) => `a longer name ${row % 3}`)].map((values) =>
@@ -151,7 +155,7 @@ test("lines after the key limit is reached have no shape", async () => {
   assert.equal((await compareFields(group, entries)).json, 409);
 });
 
-test("every metadata pair is found, in a column or not", async () => {
+test("searchMetadata() finds every pair, even if its value is not stored in a column", async () => {
   for (const extraNames of [3, 700]) {
     const random = new Random(extraNames);
     const entries = toEntries(times(700, () => "")).map((entry, row) => {

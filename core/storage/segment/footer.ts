@@ -1,4 +1,7 @@
-/** The footer of a segment: its row groups, sections, blocks and chunks. */
+/**
+ * Encodes and decodes the footer of an index segment, which lists its row groups, sections, blocks
+ * and chunks. See FORMAT.md.
+ */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -15,19 +18,22 @@ export const CHECKSUM_BYTES = 4;
 const TRAILER_BYTES = 8;
 export const MAX_GROUP_ROWS = 1 << 21;
 
-/** `S` refers to a section: by number once it is stored. */
+/**
+ * Describes one row group. `S` is a reference to a section: an object while building, and a section
+ * number once stored.
+ */
 export interface GroupEntry<S = number> {
   readonly rows: number;
   readonly baseMs: number;
   readonly firstBlock: number;
-  /** The id schemes that cover every block. */
+  /** A bit set of the kinds of ID that are fully indexed in every block of the group. */
   readonly coverage: number;
   readonly timestamps: S;
   readonly lengths: S;
   readonly digests: S;
   readonly json: S;
   readonly logfmt: S;
-  /** Null for a column without a known value. */
+  /** The section of each field column, or null if the column stores no values. */
   readonly fields: readonly (S | null)[];
   readonly metadata: readonly MetadataEntry<S>[];
   readonly hasAllMetadata: boolean;
@@ -90,7 +96,10 @@ export function readFooterSize(tail: Uint8Array, segmentSize: number): number {
   return size;
 }
 
-/** A section without its checksum. Throws Corrupt if they disagree. */
+/**
+ * Verifies a section's trailing checksum and returns the bytes before it. Throws Corrupt on a
+ * mismatch.
+ */
 export function checkSection(section: Uint8Array): Uint8Array {
   const size = section.length - CHECKSUM_BYTES;
   if (size < 0 || crc32c(section, 0, size) !== toDataView(section).getUint32(size)) {
@@ -118,7 +127,7 @@ export async function decodeFooter(
   for (const { rows } of footer.directory.groups) {
     if (!(rows > 0 && rows <= MAX_GROUP_ROWS)) throw new Corrupt(`row group claims ${rows} rows`);
   }
-  // Parsed, the directory takes about three times its text.
+  // The parsed directory takes about three times as much memory as its JSON text.
   return {
     footer,
     memoryBytes: parts.reduce((sum, part) => sum + part.length, 2 * parts[0]!.length),

@@ -1,19 +1,25 @@
-/** Exponential Golomb codes of integers below 2^30, most significant bit first. */
+/**
+ * Exponential-Golomb coding of integers below 2^30, most significant bit first. With order k, a
+ * value is written as the binary number `value + 2^k`, preceded by one zero for each of its bits
+ * beyond k + 1.
+ */
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 
 const MAX_ORDER = 29;
 const SAMPLES = 128;
 
-/** A good order for the first `count` values, and the bits they then take, from a sample. */
+/**
+ * Samples the first `count` values to choose an order, and estimates their encoded size in bits.
+ */
 export function chooseOrder(values: Int32Array, count: number): { order: number; bits: number } {
   const step = Math.ceil(count / SAMPLES) | 0;
   let samples = 0;
-  let widths = 0;
-  for (let at = 0; at < count; at += step, samples++) widths += 32 - Math.clz32(values[at]!);
+  let totalBits = 0;
+  for (let at = 0; at < count; at += step, samples++) totalBits += 32 - Math.clz32(values[at]!);
   const best = { order: 0, bits: 0 };
   if (count === 0) return best;
-  const lowest = Math.max(0, ((widths / samples) | 0) - 1);
+  const lowest = Math.max(0, ((totalBits / samples) | 0) - 1);
   for (let order = lowest; order <= Math.min(lowest + 2, MAX_ORDER); order++) {
     let bits = 0;
     for (let at = 0; at < count; at += step) {
@@ -69,15 +75,15 @@ export class GolombReader {
     this.#bit = 8 * offset;
   }
 
-  /** Bits past the end read as zeros, which soon make an invalid code. */
+  /** Reads one value. Bits past the end read as zeros, so an overrun soon throws Corrupt. */
   read(order: number): number {
     const window = this.#peek(this.#bit);
     const zeros = Math.clz32(window);
-    const width = zeros + order + 1;
-    if (width > 31) throw new Corrupt("segment has an invalid Golomb code");
-    const code = zeros + width <= 32 ? window << zeros : this.#peek(this.#bit + zeros);
-    this.#bit += zeros + width;
-    return (code >>> (32 - width)) - (1 << order);
+    const codeBits = zeros + order + 1;
+    if (codeBits > 31) throw new Corrupt("segment has an invalid Golomb code");
+    const code = zeros + codeBits <= 32 ? window << zeros : this.#peek(this.#bit + zeros);
+    this.#bit += zeros + codeBits;
+    return (code >>> (32 - codeBits)) - (1 << order);
   }
 
   #peek(bit: number): number {

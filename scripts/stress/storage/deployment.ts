@@ -212,7 +212,7 @@ export class Deployment {
     const barrier = this.#isClustered ? this.#barrier(context, []) : byWal;
     const options = {
       ...this.#passOptions(context, barrier),
-      provesAll: true,
+      verifyAllIndexes: true,
       buildsSegments: true,
     };
     await withLease(options, async (guarded) => {
@@ -338,14 +338,14 @@ export class Deployment {
       search,
       holder: context.id,
       random: this.#env.random,
-      sites: listIndexLocations(context.buckets),
+      locations: listIndexLocations(context.buckets),
       tenantLimits: context.limits,
-      choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
+      tableSelection: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
       retention: { enabled: true, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
       // The delete delay is just above the documented minimum.
-      sweeping: { delayMs: (this.#isClustered ? 21 : 3) * MINUTE_MS, workers: 4 },
-      joining: { afterMs: joins ? MINUTE_MS : 0, blockSize: 512, targetSize: 4096 },
-      packing: { afterMs: packs ? MINUTE_MS : 0, codecs },
+      sweepSettings: { delayMs: (this.#isClustered ? 21 : 3) * MINUTE_MS, workers: 4 },
+      chunkMerge: { afterMs: joins ? MINUTE_MS : 0, blockSize: 512, targetSize: 4096 },
+      recompression: { afterMs: packs ? MINUTE_MS : 0, codecs },
       deletes: { requests, barrier, settings: { cancelPeriodMs: CANCEL_PERIOD_MS, batchSize: 2 } },
     };
   }

@@ -142,7 +142,7 @@ export class CompactorTestEnv {
   ): PassOptions {
     const chunks = this.bucket("compactor").chunks.withStore(store);
     return {
-      sites: [{ store, prefix: "index/", objects: store, chunks }],
+      locations: [{ store, prefix: "index/", objects: store, chunks }],
       schema: SCHEMA,
       codecs: CODECS,
       clock: this.clock,
@@ -152,7 +152,7 @@ export class CompactorTestEnv {
       tenantLimits: {
         of: (tenant) => ({ ...DEFAULT_LIMITS, ...this.#limits.get(tenant) }),
       },
-      choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
+      tableSelection: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
       retention: {
         enabled: true,
         sizeBytes: 0,
@@ -164,7 +164,7 @@ export class CompactorTestEnv {
         requests: this.requests,
         settings: { cancelPeriodMs: 24 * HOUR_MS, batchSize: 70 },
       },
-      sweeping: { delayMs: 0, workers: 4 },
+      sweepSettings: { delayMs: 0, workers: 4 },
       ...overrides,
     };
   }
@@ -194,7 +194,7 @@ export class CompactorTestEnv {
     return [...lines].sort();
   }
 
-  /** A source with its own view of the index, as a running server has it. */
+  /** Returns a log source with its own index cache, like that of a separate server. */
   source(): Bucket["source"] {
     return this.bucket("querier").source;
   }
@@ -223,13 +223,13 @@ export class CompactorTestEnv {
    * are ignored.
    */
   async orphans(options: { markedBeforeMs?: number } = {}): Promise<string[]> {
-    const known = new Set((await this.indexedChunks()).map(({ key }) => key));
+    const referenced = new Set((await this.indexedChunks()).map(({ key }) => key));
     for await (const { key } of this.objects.list(MARKS_PREFIX)) {
       if (parseKeyTimestamp(MARKS_PREFIX, key)! < (options.markedBeforeMs ?? 0)) continue;
       for (const name of decodeMarks((await this.objects.get(key))!))
-        known.add(formatChunkName(name));
+        referenced.add(formatChunkName(name));
     }
-    return (await this.chunkKeys()).filter((key) => !known.has(key));
+    return (await this.chunkKeys()).filter((key) => !referenced.has(key));
   }
 
   async chunkKeys(): Promise<string[]> {

@@ -16,17 +16,17 @@ export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":")
   const current = renamedPrefix === prefix ? legacy : prefixedStore(bucket, renamedPrefix);
   const stores = [...new Set([current, legacy])];
   const names = new ChunkNames(delimiter);
-  const isRenamed = (key: string) => current !== legacy || names.stored(key) !== key;
+  const isRenamed = (key: string) => current !== legacy || names.toStoredName(key) !== key;
   /** Restores the colons in the keys, then sorts and deduplicates them. */
   const restore = (objects: readonly ObjectInfo[]) =>
     objects
-      .map((info) => ({ ...info, key: names.key(info.key) }))
+      .map((info) => ({ ...info, key: names.toKey(info.key) }))
       .sort((a, b) => compareText(a.key, b.key))
       .filter(({ key }, index, all) => key !== all[index - 1]?.key);
 
   return {
     async get(key, options = {}) {
-      const name = names.stored(key);
+      const name = names.toStoredName(key);
       if (!isRenamed(key)) return await current.get(name, options);
       // Waiting for a lagging store comes last, or each legacy chunk would pay for it.
       const once = { ...options, named: false };
@@ -39,12 +39,12 @@ export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":")
         const probe = { ...options, range: { offset: 0, size: 0 } };
         if ((await legacy.get(key, probe)) !== undefined) return false;
       }
-      return await current.put(names.stored(key), bytes, options);
+      return await current.put(names.toStoredName(key), bytes, options);
     },
 
     async delete(key, options) {
       if (isRenamed(key)) await legacy.delete(key, options);
-      await current.delete(names.stored(key), options);
+      await current.delete(names.toStoredName(key), options);
     },
 
     async *list(prefix, { startAfter = "", ...options } = {}) {

@@ -12,7 +12,7 @@ objectStoreContract("among calls", async () =>
   new StoreCalls({ clock: new SimClock(), logger: NOOP_LOGGER }).through(new MemoryObjectStore()),
 );
 
-const BOUNDS = { silenceMs: 3000, totalMs: 20_000 };
+const BOUNDS = { stallTimeoutMs: 3000, totalMs: 20_000 };
 
 /** Creates a store whose abortable `get` takes as many seconds as its key says. */
 function setUp() {

@@ -9,7 +9,7 @@ import type { CallOptions, ObjectStore } from "../../../ports/object-store.ts";
 
 export interface ShutdownTimeouts {
   /** How long calls may be pending without any response. */
-  readonly silenceMs: number;
+  readonly stallTimeoutMs: number;
   /** The overall time limit. */
   readonly totalMs: number;
 }
@@ -55,13 +55,13 @@ export class StoreCalls {
   }
 
   /** Aborts all calls if either timeout expires before `done`. */
-  async bound({ silenceMs, totalMs }: ShutdownTimeouts, done: AbortSignal): Promise<void> {
+  async bound({ stallTimeoutMs, totalMs }: ShutdownTimeouts, done: AbortSignal): Promise<void> {
     const startMs = this.#clock.ticksMs();
     this.#lastProgressMs = startMs;
     while (!done.aborted) {
       const nowMs = this.#clock.ticksMs();
       if (this.#inFlight === 0) this.#lastProgressMs = nowMs;
-      const leftMs = Math.min(this.#lastProgressMs + silenceMs, startMs + totalMs) - nowMs;
+      const leftMs = Math.min(this.#lastProgressMs + stallTimeoutMs, startMs + totalMs) - nowMs;
       if (leftMs > 0) {
         await this.#clock.sleep(leftMs, done);
         continue;
