@@ -31,7 +31,9 @@ export interface RemoteService {
 export interface OpenStoreOptions {
   /** An alternative endpoint for the same service, such as a proxy. */
   readonly endpoint?: string;
+  /** Overrides the store's timeouts and retry backoff. */
   readonly patience?: RetrySettings;
+  /** Overrides the store's dependencies, such as its clock. The default is `systemDeps`. */
   readonly around?: RemoteStoreDeps;
 }
 
