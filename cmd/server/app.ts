@@ -70,7 +70,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   ];
   const manager = new ModuleManager(listModuleNames(settings, context.roles), modules, {
     logger,
-    within: async (stop) => {
+    runShutdown: async (stop) => {
       const canRelyOnWal = ingester === undefined || (await isCoveredByWal(settings, ingester));
       const totalMs = settings.gracefulStopMs;
       await withShutdownTimeout(

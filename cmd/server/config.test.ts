@@ -267,7 +267,7 @@ test("querierSources() honours query_store_only and query_ingester_only", () => 
     querierSources(new Config([new Map(set.map((key) => [`querier.${key}`, true]))]), {
       ingester: ingester!,
       store: store!,
-      named: named!,
+      storeWithRecentChunks: named!,
     });
   assert.deepEqual(sourcesWith(), [ingester, named]);
   assert.equal(sourcesWith("query_store_only")[0], store);

@@ -27,10 +27,11 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   });
   const authenticate = createGatewayAuth(listener.gate, settings.http);
   const gateway = createGateway({
-    urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
-    pass: proxyHttp,
-    passSocket: proxyWebSocket,
-    failed: (role, err) => logger.log("warn", "the upstream role is unreachable", { role, err }),
+    getUpstreamUrl: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
+    proxyHttp,
+    proxyWebSocket,
+    onUpstreamError: (role, err) =>
+      logger.log("warn", "the upstream role is unreachable", { role, err }),
   });
   let isLeaving = false;
   const ready = () =>

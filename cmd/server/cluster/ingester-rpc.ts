@@ -99,14 +99,14 @@ export function createQuerySources(
     index,
     names: (select) => ringIngesters.chunkNames(select),
   });
-  if (local === undefined) return { ingester: ringIngesters, store, named: storeWithRecentChunks };
+  if (local === undefined) return { ingester: ringIngesters, store, storeWithRecentChunks };
   const localSource = local.source;
-  if (!rings.isShared) return { ingester: localSource, store, named: store };
+  if (!rings.isShared) return { ingester: localSource, store, storeWithRecentChunks: store };
   const isAlone = () => rings.history?.isStandalone;
   return {
     ingester: dynamicSource(() => (isAlone() ? localSource : ringIngesters)),
     store,
-    named: dynamicSource(() => (isAlone() ? store : storeWithRecentChunks)),
+    storeWithRecentChunks: dynamicSource(() => (isAlone() ? store : storeWithRecentChunks)),
   };
 }
 

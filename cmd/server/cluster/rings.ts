@@ -72,7 +72,7 @@ export function openRings(
     lifecycler: (name) => {
       const existing = lifecyclers.get(name);
       if (existing !== undefined) return existing;
-      const { key, self, life: settings, tokensFile: file } = ringConfig(config, name);
+      const { key, self, lifecycler: settings, tokensFile: file } = ringConfig(config, name);
       const lifecycler = new Lifecycler({
         store,
         key,

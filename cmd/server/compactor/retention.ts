@@ -29,5 +29,5 @@ export function wireRetentionRoutes(
     );
     return disk && disk.bavail * disk.bsize;
   };
-  return retentionRoutes({ outlook: forecast, freeBytes, limits, settings: http });
+  return retentionRoutes({ forecast, freeBytes, limits, settings: http });
 }

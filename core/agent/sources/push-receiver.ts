@@ -63,7 +63,11 @@ export function pushReceiver(
   const { job, scrape, processor, clock, meter } = options;
   const readTimeoutMs = asMillis(scrape.pushApi?.settings["server.http_server_read_timeout"]);
   const gate = new InflightPushLimiter({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
-  const context = { gate, clock, settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs } };
+  const context = {
+    limiter: gate,
+    clock,
+    settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs },
+  };
   const deduplicator = new IdempotencyCache(meter);
   return async (request, path) => {
     if (path === "/ready") return new Response("ready");

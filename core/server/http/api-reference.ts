@@ -13,7 +13,7 @@ Write, delete, operator and tail routes answer 403 to cross-site browser request
 (\`Sec-Fetch-Mode\`, or \`X-Requested-With: lokits\`) says \`X-Basic\` for \`Basic\`, so that the browser opens no dialog.
 `;
 
-const TENANTS: Readonly<Record<RouteDoc["tenants"], string>> = {
+const TENANT_NOTES: Readonly<Record<RouteDoc["tenants"], string>> = {
   none: "no tenant",
   one: "one tenant",
   many: "one tenant or several",
@@ -31,11 +31,20 @@ export function renderApiReference(routes: readonly Route[]): string {
 }
 
 function renderRoute(route: Route): string {
-  const { summary, tenants, parameters = [], body, responses, ours, deprecated, urlOnly } = route;
+  const {
+    summary,
+    tenants,
+    parameters = [],
+    body,
+    responses,
+    isExtension,
+    deprecated,
+    urlOnly,
+  } = route;
   const title = `${listMethods(route).join(", ")} ${toPathTemplate(route.path)}`;
   const notes = [
     ...operatorNotes(route),
-    `${TENANTS[tenants]}${ours === undefined ? "" : "; not part of Loki"}`,
+    `${TENANT_NOTES[tenants]}${isExtension === undefined ? "" : "; not part of Loki"}`,
     ...(urlOnly === undefined ? [] : ["parameters in the URL only"]),
     ...(deprecated === undefined ? [] : [`deprecated: ${deprecated}`]),
   ];
@@ -77,6 +86,6 @@ function renderParameter({
     allowedValues === undefined
       ? ""
       : ` One of ${allowedValues.map((value) => `\`${value}\``).join(", ")}.`;
-  const absent = required === undefined ? (defaultValue ?? "") : "required";
-  return `| \`${name}\` | ${(text + allowed).replaceAll("|", "\\|")} | ${absent} |`;
+  const defaultCell = required === undefined ? (defaultValue ?? "") : "required";
+  return `| \`${name}\` | ${(text + allowed).replaceAll("|", "\\|")} | ${defaultCell} |`;
 }

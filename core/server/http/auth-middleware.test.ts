@@ -14,7 +14,7 @@ import { requiredAccess } from "./route.ts";
 
 const ROUTES = new Map(createAllRoutes().map((route) => [route.path, route]));
 
-const PAGES = ["/ready", "/metrics"];
+const OPEN_PATHS = ["/ready", "/metrics"];
 
 async function createAuthenticator(): Promise<Authenticator> {
   const token = async (name: string, lists: Partial<Parameters<typeof createGrants>[0]>) => ({
@@ -54,10 +54,14 @@ interface RequestOptions {
   readonly host?: string;
 }
 
+/**
+ * Returns a function that runs a request through the middleware. It resolves to the rejection, or
+ * to "in <tenant>" if the request is admitted.
+ */
 async function setup(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9.9.9") {
-  const gate = createAuthMiddleware({
+  const middleware = createAuthMiddleware({
     tenants: { authEnabled: true, multiTenantQueries: true },
-    openPaths: PAGES,
+    openPaths: OPEN_PATHS,
     adminRoutes: "loopback",
     trustedProxies: [],
     peerOf: () => peer,
@@ -75,7 +79,7 @@ async function setup(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9
         ...headers,
       },
     });
-    const response = await gate(request, {
+    const response = await middleware(request, {
       path,
       access: requiredAccess(ROUTES.get(path)!, method),
       env: undefined,
@@ -119,12 +123,12 @@ test("each credential reads, writes and administers its tenants and no others", 
     [DELETE, { token: "keeper", tenant: "a" }, "in a"],
     [DELETE, { token: "keeper", tenant: "b", method: "DELETE" }, 403],
   ];
-  for (const [path, asked, want] of cases) {
-    assert.equal(await status(send(path, asked)), want, `${path} ${JSON.stringify(asked)}`);
+  for (const [path, options, want] of cases) {
+    assert.equal(await status(send(path, options)), want, `${path} ${JSON.stringify(options)}`);
   }
 });
 
-test("without a header and without a default tenant there is no tenant, as in Loki", async () => {
+test("a request without a tenant header or default tenant gets Loki's 401", async () => {
   const send = await setup({ signIn: await createAuthenticator() });
   await assert.rejects(send(QUERY, { token: "reader" }), { message: "no org id", status: 401 });
 });

@@ -27,7 +27,7 @@ export type AuthMiddleware = (
 ) => Promise<Response | undefined>;
 
 export interface AuthMiddlewareOptions {
-  /** Undefined when authentication is disabled, as in Loki. */
+  /** The authenticator. If undefined, authentication is disabled, as in Loki. */
   readonly signIn?: Authenticator;
   readonly tenants: TenantSettings;
   /** Pages that need no authentication. */
@@ -58,18 +58,18 @@ export function getCredential(request: Request): Credential | undefined {
 }
 
 /** Any of these headers means that the peer is a proxy rather than the client. */
-const FORWARDED = ["x-forwarded-for", "forwarded", "x-real-ip"];
+const FORWARDING_HEADERS = ["x-forwarded-for", "forwarded", "x-real-ip"];
 
 const LOOPBACK_ONLY_MESSAGE =
   "this route is open to peers on the server's own machine only; to open it set server.admin_routes " +
   "to signed-in or open (-server.admin-routes)\n";
 
-const FOREIGN_HOST =
+const FOREIGN_HOST_MESSAGE =
   "without a configuration file this server answers only for localhost and IP addresses; " +
   "behind a proxy, start it with -server.trusted-proxies=127.0.0.1\n";
 
 export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddleware {
-  const { signIn, openPaths, adminRoutes, trustedProxies, peerOf } = options;
+  const { signIn: authenticator, openPaths, adminRoutes, trustedProxies, peerOf } = options;
 
   return async (request, { path, access, env }) => {
     const peer = peerOf(request, env) ?? "";
@@ -77,14 +77,14 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
       options.closed?.(path, peer);
       return textResponse(403, LOOPBACK_ONLY_MESSAGE);
     }
-    if (!isAllowedHost(request, peer)) return textResponse(403, FOREIGN_HOST);
-    if (signIn === undefined || access === "open") return undefined;
+    if (!isAllowedHost(request, peer)) return textResponse(403, FOREIGN_HOST_MESSAGE);
+    if (authenticator === undefined || access === "open") return undefined;
     if (access === "read" && options.isMember?.(request, env)) return undefined;
     if (access === "page" && openPaths.includes(path)) return undefined;
 
     const client = clientAddress(peer, request.headers.get("x-forwarded-for"), trustedProxies);
     const certificate = options.certificateOf?.(request, env);
-    const verdict = await signIn.authenticate(
+    const verdict = await authenticator.authenticate(
       request.headers.get("authorization"),
       client,
       certificate,
@@ -104,7 +104,8 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
     const { hostNames } = options;
     if (hostNames === undefined || isLocalhostOrIp(request)) return true;
     const { hostname } = parseRequestUrl(request);
-    // No site can register a name without a dot, and proxies send such names for their upstreams.
+    // A host name without a dot is safe, because an attacker cannot register it. Proxies often use
+    // such names for their upstreams.
     return (
       !hostname.includes(".") || hostNames.includes(hostname) || isTrusted(peer, trustedProxies)
     );
@@ -116,9 +117,9 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
     grants: Grants,
   ): Response | undefined {
     const { headers } = request;
-    const named = headers.get(TENANT_HEADER);
-    const isNamed = named !== null && named !== "";
-    if (!isNamed && grants.defaultTenant !== undefined) {
+    const tenantHeader = headers.get(TENANT_HEADER);
+    const hasTenantHeader = tenantHeader !== null && tenantHeader !== "";
+    if (!hasTenantHeader && grants.defaultTenant !== undefined) {
       headers.set(TENANT_HEADER, grants.defaultTenant);
     }
     const tenants = resolveTenants(headers.get(TENANT_HEADER), options.tenants);
@@ -131,7 +132,7 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
    */
   function isLocal(request: Request, peer: string): boolean {
     const { headers } = request;
-    if (FORWARDED.some((name) => headers.has(name))) {
+    if (FORWARDING_HEADERS.some((name) => headers.has(name))) {
       if (!isTrusted(peer, trustedProxies)) return false;
       return isLoopback(clientAddress(peer, headers.get("x-forwarded-for"), trustedProxies));
     }
@@ -157,10 +158,10 @@ function forbiddenResponse(action: string): Response {
 function challengeResponse(challenge: string, { headers }: Request): Response {
   const response = textResponse(401, "sign in to use this server\n");
   const byScript = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
-  const isPage = byScript || headers.get("x-requested-with") === "lokits";
+  const suppressesDialog = byScript || headers.get("x-requested-with") === "lokits";
   response.headers.set(
     "WWW-Authenticate",
-    isPage ? challenge.replace(/^Basic /, "X-Basic ") : challenge,
+    suppressesDialog ? challenge.replace(/^Basic /, "X-Basic ") : challenge,
   );
   return response;
 }

@@ -74,7 +74,7 @@ test("values never have an exponent", () => {
   check(Number.NEGATIVE_INFINITY, "-Inf");
 });
 
-test("labels of streams, metadata and those of a tail are written in one way", () => {
+test("stream labels, structured metadata and tail labels use the same escaping", () => {
   const labels = [["k", "a<b&c"]] as const;
   const raw = '{"k":"a<b&c"}';
   const entry = { time: 1n, line: "<", metadata: [["m", "<&>"]], parsed: [["p", "<&>"]] } as const;
@@ -99,7 +99,7 @@ test("labels of streams, metadata and those of a tail are written in one way", (
   );
 });
 
-test("lines and metrics escape for HTML, labels of streams do not", () => {
+test("HTML characters are escaped in lines and metric labels, but not in stream labels", () => {
   const text = 'a<b>&"\\\n\u2028';
   assert.equal(quoteJson(text), '"a\\u003cb\\u003e\\u0026\\"\\\\\\n\\u2028"');
   assert.equal(jsonStreamLabels([["k", 'a<b>&"\n']]), '{"k":"a<b>&\\"\\n"}');

@@ -26,7 +26,8 @@ import { warningsMember } from "./warnings.ts";
 
 /** The minimum length of every piece but the last. */
 const PIECE_CHARS = 256 * 1024;
-const PART_CHARS = PIECE_CHARS / 8;
+/** The approximate length of one batch of entries. */
+const BATCH_CHARS = PIECE_CHARS / 8;
 
 export interface EncodeOptions {
   /** `X-Loki-Response-Encoding-Flags: categorize-labels`: say where each label came from. */
@@ -35,7 +36,7 @@ export interface EncodeOptions {
   readonly direction?: Direction;
 }
 
-/** `{"status":"success","data":{"resultType":…,"result":[…],"stats":{…}}}` */
+/** Encodes `{"status":"success","data":{"resultType":…,"result":[…],"stats":{…}}}`. */
 export function* encodeQueryResponse(
   { result, stats, warnings, cursor }: QueryOutput,
   options: EncodeOptions = {},
@@ -73,7 +74,7 @@ function* encodeResult(result: QueryResult, options: EncodeOptions): Generator<s
       ]);
       return;
     case "scalar":
-      // Loki prints this time in milliseconds, and only this one.
+      // Loki prints a scalar's timestamp in milliseconds, unlike those of other samples.
       yield `[${formatFloat(result.timeMs)},"${formatFloat(result.value)}"]`;
   }
 }
@@ -102,7 +103,7 @@ function* encodeStream(stream: ResultStream, options: EncodeOptions): Generator<
   yield "]}";
 }
 
-/** Entries with commas between them, of about `PART_CHARS` characters. */
+/** A batch of encoded entries, separated by commas. */
 interface EncodedBatch {
   readonly text: string;
   readonly count: number;
@@ -111,8 +112,8 @@ interface EncodedBatch {
 /** One `JSON.stringify` call for many entries is faster than one call each. */
 function encodePlainBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
   const pairs: string[][] = [];
-  for (let at = first, chars = 0; at < entries.length && chars < PART_CHARS; at++) {
-    const { time, line } = entries[at]!;
+  for (let index = first, chars = 0; index < entries.length && chars < BATCH_CHARS; index++) {
+    const { time, line } = entries[index]!;
     const digits = `${time}`;
     pairs.push([digits, line]);
     chars += digits.length + line.length;
@@ -123,10 +124,10 @@ function encodePlainBatch(entries: readonly ResultEntry[], first: number): Encod
 /** Measures the encoded text, because labels may be far longer than their line. */
 function encodeCategorizedBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
   let text = "";
-  let at = first;
-  for (; at < entries.length && text.length < PART_CHARS; at++)
-    text += `${at === first ? "" : ","}${encodeEntry(entries[at]!, { categorize: true })}`;
-  return { text, count: at - first };
+  let index = first;
+  for (; index < entries.length && text.length < BATCH_CHARS; index++)
+    text += `${index === first ? "" : ","}${encodeEntry(entries[index]!, { categorize: true })}`;
+  return { text, count: index - first };
 }
 
 /** Encodes `["<ns>","line"]`, adding the entry's own labels if `categorize` is set. */
@@ -150,17 +151,17 @@ function regroupByStream(
   const groups = new Map<string, { labels: Labels; entries: ResultEntry[] }>();
   for (const { labels, entries } of streams) {
     for (const entry of entries) {
-      const own = streamLabels(labels, entry);
-      const key = jsonStreamLabels(own);
+      const baseLabels = streamLabels(labels, entry);
+      const key = jsonStreamLabels(baseLabels);
       const group = groups.get(key);
-      if (group === undefined) groups.set(key, { labels: own, entries: [entry] });
+      if (group === undefined) groups.set(key, { labels: baseLabels, entries: [entry] });
       else group.entries.push(entry);
     }
   }
   const sign = direction === "forward" ? 1 : -1;
   const compare = (a: ResultEntry, b: ResultEntry) =>
     a.time === b.time ? 0 : a.time < b.time ? -sign : sign;
-  // Lines that the query sorted stay as they are.
+  // Sort the merged entries by time, unless the query has sorted them by something else.
   const inOrder = streams.every(({ entries }) =>
     entries.every((entry, index) => index === 0 || compare(entries[index - 1]!, entry) <= 0),
   );
@@ -173,12 +174,15 @@ function* encodeSeries({ labels, times, values }: MatrixSeries): Generator<strin
   yield `{"metric":${jsonLabels(labels)},"values":[${points.join(",")}]}`;
 }
 
-/** `[1795410000.5,"2"]`: seconds as a number, the value as text without an exponent. */
+/**
+ * Encodes a sample as `[1795410000.5,"2"]`: the time in seconds, and the value as a string without
+ * an exponent.
+ */
 function encodePoint(timeMs: number, value: number): string {
   return `[${formatFloat(timeMs / 1000)},"${formatFloat(value)}"]`;
 }
 
-/** Lines, samples of a matrix, or elements of a vector. */
+/** Counts the lines of a log result, or the samples of a metric result. */
 export function countResultEntries(result: QueryResult): number {
   switch (result.kind) {
     case "streams":
@@ -192,9 +196,10 @@ export function countResultEntries(result: QueryResult): number {
   }
 }
 
-// Encodes the responses of the legacy `/api/prom` routes.
-
-/** `{"streams":[{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}],"stats":{…}}` */
+/**
+ * Encodes a response of the legacy `/api/prom/query` route:
+ * `{"streams":[{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}],"stats":{…}}`.
+ */
 export function* encodeLegacyResponse(
   result: StreamsResult,
   { stats, warnings }: Pick<QueryOutput, "stats" | "warnings">,

@@ -7,7 +7,7 @@ import type { Level } from "../../ports/logger.ts";
 import { redact } from "../telemetry/redact.ts";
 import { sizedResponse } from "./responses.ts";
 
-/** Status of nginx, and of Loki, for a client that went away. */
+/** The non-standard status that nginx and Loki use when the client disconnects. */
 const CLIENT_CLOSED = 499;
 
 export interface HttpError {
@@ -20,8 +20,9 @@ export interface HttpError {
 }
 
 /**
- * Wraps a failure downstream of the query frontend. Its response is that of the cause, with a
- * trailing newline.
+ * Wraps an error that occurred while a query was executing, as opposed to being validated. Loki
+ * ends the messages of such errors with a newline, so this wrapper adds one to the cause's
+ * response.
  */
 export class DownstreamError extends Error {
   override readonly name = "BehindFrontend";

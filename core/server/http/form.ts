@@ -10,14 +10,15 @@ import type { Clock } from "../../ports/clock.ts";
 import { parseRequestUrl } from "./request-url.ts";
 import type { HttpSettings } from "./services.ts";
 
-/** Largest url-encoded body, as Go's package http has it. */
+/** The size limit of a URL-encoded body, the same as in Go's net/http. */
 const FORM_BYTES_MAX = 10 * 1024 * 1024;
 
 const PARAMETERS_MAX = 10_000;
 
-/** Parameters in LogQL. */
+/** The parameters whose values are LogQL. */
 const LOGQL_PARAMETERS = ["query", "match", "match[]"];
 
+/** The combined body and URL parameters of a request. */
 export class Form {
   readonly #sources: readonly URLSearchParams[];
 
@@ -26,7 +27,7 @@ export class Form {
     this.#sources = sources;
   }
 
-  /** The first value of a name, "" when there is none. */
+  /** Returns the parameter's first value, or "" if it is absent. */
   get(name: string): string {
     for (const source of this.#sources) {
       const value = source.get(name);
@@ -46,7 +47,7 @@ export interface BodyReadDeps {
   readonly settings: Pick<HttpSettings, "queryBytesMax" | "readTimeoutMs">;
 }
 
-/** The client stopped sending. Its connection is of no more use. */
+/** Thrown when the client stops sending its body. The connection must then be closed. */
 class StalledBody extends Unavailable {}
 
 /** Reports whether the error may have left part of the request body unread. */
@@ -86,8 +87,8 @@ function parseParameters(text: string): URLSearchParams {
   if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX)
     throw new BadRequest(`too many parameters, the limit is ${PARAMETERS_MAX}`);
   if (text.includes(";")) throw new BadRequest("invalid semicolon separator in query");
-  const bad = /%(?![\da-f]{2}).{0,2}/i.exec(text);
-  if (bad !== null) throw new BadRequest(`invalid URL escape ${quote(bad[0])}`);
+  const invalidEscape = /%(?![\da-f]{2}).{0,2}/i.exec(text);
+  if (invalidEscape !== null) throw new BadRequest(`invalid URL escape ${quote(invalidEscape[0])}`);
   if (/%[89a-f]|\ufffd/i.test(text)) rejectInvalidUtf8(text);
   return new URLSearchParams(text);
 }
@@ -176,10 +177,10 @@ async function* readPieces(stream: ReadableStream<Uint8Array>): AsyncGenerator<U
 
 function join(pieces: readonly Uint8Array[], size: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(size);
-  let at = 0;
+  let offset = 0;
   for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
+    bytes.set(piece, offset);
+    offset += piece.length;
   }
   return bytes;
 }

@@ -1,3 +1,6 @@
+/**
+ * Tests that the gateway's path-based access rules agree with the access that each route declares.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAllRoutes } from "../../../fixtures/http/routes.ts";

@@ -27,11 +27,11 @@ export type ProxyHandler = (base: string, request: Request, env: unknown) => Pro
 
 export interface GatewayDeps {
   /** Returns a URL such as `http://distributor:3100`, or "" if none is configured. */
-  readonly urlOf: (role: Upstream) => string;
-  readonly pass: ProxyHandler;
-  readonly passSocket: ProxyHandler;
+  readonly getUpstreamUrl: (role: Upstream) => string;
+  readonly proxyHttp: ProxyHandler;
+  readonly proxyWebSocket: ProxyHandler;
   /** Called when an upstream is unreachable. */
-  readonly failed: (role: Upstream, error: unknown) => void;
+  readonly onUpstreamError: (role: Upstream, error: unknown) => void;
 }
 
 function findUpstream(path: string): Upstream | undefined {
@@ -44,14 +44,15 @@ export function createGateway(deps: GatewayDeps) {
     if (path === "/") return textResponse(200, "OK");
     const role = findUpstream(path);
     if (role === undefined) return textResponse(404, `the gateway has no route for ${path}\n`);
-    const base = deps.urlOf(role);
+    const base = deps.getUpstreamUrl(role);
     if (base === "")
       return textResponse(404, `the gateway knows no ${role}: set ${URL_KEYS[role]}\n`);
-    const proxy = TAIL.test(path) && request.headers.has("upgrade") ? deps.passSocket : deps.pass;
+    const proxy =
+      TAIL.test(path) && request.headers.has("upgrade") ? deps.proxyWebSocket : deps.proxyHttp;
     try {
       return await proxy(base, request, env);
     } catch (error) {
-      if (!request.signal.aborted) deps.failed(role, error);
+      if (!request.signal.aborted) deps.onUpstreamError(role, error);
       return textResponse(502, `the ${role} does not answer\n`);
     }
   };

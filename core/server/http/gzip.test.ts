@@ -1,4 +1,7 @@
-/** Compressed responses (`compress_responses`, from 1400 bytes). */
+/**
+ * Tests gzip compression of responses, which `compress_responses` enables for bodies of at least
+ * 1400 bytes.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -8,11 +11,11 @@ import { createTestApp } from "../../../fixtures/http/test-app.ts";
 import { acceptsGzip } from "./gzip.ts";
 import type { HttpSettings } from "./services.ts";
 
-const ON = { compressResponses: true };
+const COMPRESSION_ON = { compressResponses: true };
 
 async function setup(
   lines: readonly string[],
-  settings: Partial<HttpSettings> = ON,
+  settings: Partial<HttpSettings> = COMPRESSION_ON,
   accept = "gzip",
 ) {
   const entries = lines.map((line, index) => ({ time: BigInt(index), line }));
@@ -41,11 +44,14 @@ async function setup(
   };
 }
 
-const LONG = Array.from({ length: 200 }, (_, index) => `a line that repeats, ${index}`);
+const MANY_LINES = Array.from({ length: 200 }, (_, index) => `a line that repeats, ${index}`);
 
 test("long responses are compressed, short ones are not", async () => {
-  const long = await (await setup(LONG))("labels");
-  assert.deepEqual([long.encoding, long.vary, long.json.data], ["gzip", "Accept-Encoding", LONG]);
+  const long = await (await setup(MANY_LINES))("labels");
+  assert.deepEqual(
+    [long.encoding, long.vary, long.json.data],
+    ["gzip", "Accept-Encoding", MANY_LINES],
+  );
   assert.ok(long.size < 1400);
   const short = await (await setup(["one"]))("labels");
   assert.deepEqual(
@@ -69,10 +75,13 @@ test("a chunked response is compressed completely", async () => {
 });
 
 test("a response is compressed only if compression is enabled and accepted", async () => {
-  assert.equal((await (await setup(LONG, {}))("labels")).encoding, null);
-  assert.equal((await (await setup(LONG, {}))("labels")).vary, null);
-  assert.equal((await (await setup(LONG, ON, ""))("labels")).encoding, null);
-  assert.equal((await (await setup(LONG, ON, "gzip;q=0, br"))("labels")).encoding, null);
+  assert.equal((await (await setup(MANY_LINES, {}))("labels")).encoding, null);
+  assert.equal((await (await setup(MANY_LINES, {}))("labels")).vary, null);
+  assert.equal((await (await setup(MANY_LINES, COMPRESSION_ON, ""))("labels")).encoding, null);
+  assert.equal(
+    (await (await setup(MANY_LINES, COMPRESSION_ON, "gzip;q=0, br"))("labels")).encoding,
+    null,
+  );
 });
 
 test("/metrics is compressed for clients that accept gzip", async () => {
@@ -80,10 +89,10 @@ test("/metrics is compressed for clients that accept gzip", async () => {
   // The first scrape adds request metrics, which make the second long enough.
   await (await app.request("/metrics")).text();
   const headers = { "Accept-Encoding": "gzip" };
-  const packed = await app.request("/metrics", { headers });
-  assert.equal(packed.headers.get("content-encoding"), "gzip");
-  assert.equal(packed.headers.get("content-type"), "text/plain; version=0.0.4; charset=utf-8");
-  const text = gunzipSync(new Uint8Array(await packed.arrayBuffer())).toString();
+  const compressed = await app.request("/metrics", { headers });
+  assert.equal(compressed.headers.get("content-encoding"), "gzip");
+  assert.equal(compressed.headers.get("content-type"), "text/plain; version=0.0.4; charset=utf-8");
+  const text = gunzipSync(new Uint8Array(await compressed.arrayBuffer())).toString();
   assert.match(text, /^# TYPE loki_request_duration_seconds histogram$/m);
   assert.equal((await app.request("/metrics")).headers.get("content-encoding"), null);
 });
@@ -101,7 +110,7 @@ test("acceptsGzip() respects quality values", () => {
 });
 
 test("streamed lines are not compressed", async () => {
-  const server = await new InMemoryServer({ http: ON }).start();
+  const server = await new InMemoryServer({ http: COMPRESSION_ON }).start();
   await server.push(
     { app: "x" },
     Array.from({ length: 100 }, (_, index) => [index, `a line of some length, ${index}`]),

@@ -4,7 +4,7 @@
  */
 import type { Handler, Method, Route } from "./route.ts";
 
-/** Bytes below which a response fits one packet anyway. */
+/** Smaller responses are not compressed, because they fit in one packet anyway. */
 const BYTES_MIN = 1400;
 
 /** Wraps a route so that its responses of the given content types are compressed. */

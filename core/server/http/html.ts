@@ -7,7 +7,10 @@ export function escapeHtml(text: string): string {
     .replaceAll('"', "&quot;");
 }
 
-/** Headers of status pages: they load nothing, and no other site may frame their buttons. */
+/**
+ * Response headers for status pages. The policy forbids loading any resources, and prevents
+ * clickjacking by forbidding frames.
+ */
 export const STATUS_PAGE_HEADERS = {
   "Content-Type": "text/html; charset=utf-8",
   "Content-Security-Policy":

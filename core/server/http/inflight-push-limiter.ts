@@ -74,7 +74,10 @@ export class InflightPushLimiter {
 }
 
 export interface PushPermit {
-  /** Counts bytes that this push holds from now on. Throws LimitExceeded (503) when that is too much. */
+  /**
+   * Reserves additional bytes for this push. Throws LimitExceeded (503) if that would exceed the
+   * limit.
+   */
   readonly hold: (bytes: number) => void;
   readonly release: () => void;
 }

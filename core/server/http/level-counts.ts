@@ -5,8 +5,9 @@ import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
 import type { EntryLabels, LineEntry } from "../../ports/query-service.ts";
 
 export interface LevelStep {
-  /** Unix nanoseconds, a multiple of the step. */
+  /** The start of the step in Unix nanoseconds. */
   readonly time: bigint;
+  /** The number of lines for each log level. */
   readonly levels: ReadonlyMap<string, number>;
 }
 

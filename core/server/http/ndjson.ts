@@ -13,7 +13,7 @@ import { warningsMember } from "./warnings.ts";
 export const NDJSON_TYPE = "application/x-ndjson";
 
 export interface LinesOptions {
-  /** Say where each label came from. */
+  /** Whether to also list each line's structured metadata and parsed labels separately. */
   readonly categorize: boolean;
   /** End with a cursor when there are more lines. */
   readonly cursor: boolean;
@@ -101,6 +101,6 @@ async function* encodeBatches(
 }
 
 function encodeLine({ time, line, group, match }: LineEntry, labels: string): string {
-  const around = group === undefined ? "" : `,"group":${group},"match":${match === true}`;
-  return `{${labels},"line":${quoteJson(line)},"timestamp":"${printNanos(time)}"${around}}\n`;
+  const contextFields = group === undefined ? "" : `,"group":${group},"match":${match === true}`;
+  return `{${labels},"line":${quoteJson(line)},"timestamp":"${printNanos(time)}"${contextFields}}\n`;
 }

@@ -55,13 +55,13 @@ test("every route is described, with all of its methods", () => {
 });
 
 test("operator-only routes are marked in the document and the reference", () => {
-  const closed = operations
+  const operatorOnly = operations
     .filter(({ operation }) => operation.responses["403"]?.description.includes("admin_routes"))
     .map(({ path, method }) => `${method} ${path}`);
   for (const item of ["post /flush", "post /ingester/flush_shutdown", "get /config"])
-    assert.ok(closed.includes(item), item);
+    assert.ok(operatorOnly.includes(item), item);
   for (const item of ["get /ready", "get /log_level", "post /loki/api/v1/push"])
-    assert.ok(!closed.includes(item), item);
+    assert.ok(!operatorOnly.includes(item), item);
   assert.match(
     renderApiReference(createAllRoutes()),
     /### `POST, PUT, GET, DELETE [^`]*delete`\n\n.*; parameters in the URL only\)/,
@@ -76,18 +76,18 @@ test("every operation has a unique id, a summary and responses", () => {
   const names = new Set(operations.map(({ operation }) => operation.operationId));
   assert.equal(names.size, operations.length);
   for (const { path, method, operation } of operations) {
-    const what = `${method} ${path}`;
-    assert.match(operation.operationId, /^[A-Za-z0-9_]+$/, what);
-    assert.match(operation.summary, /\.$/, what);
-    assert.ok(Object.keys(operation.responses).length > 0, what);
+    const label = `${method} ${path}`;
+    assert.match(operation.operationId, /^[A-Za-z0-9_]+$/, label);
+    assert.match(operation.summary, /\.$/, label);
+    assert.ok(Object.keys(operation.responses).length > 0, label);
     for (const [status, { description }] of Object.entries(operation.responses)) {
-      assert.match(status, /^[1-5]\d\d$/, what);
-      assert.ok(description !== "", what);
+      assert.match(status, /^[1-5]\d\d$/, label);
+      assert.ok(description !== "", label);
     }
   }
 });
 
-test("parameters in a path are those of its template, no parameter comes twice", () => {
+test("path parameters match the path template, and no parameter is listed twice", () => {
   for (const { path, method, operation } of operations) {
     const { parameters = [] } = operation;
     const inPath = parameters.filter((item) => item.in === "path");
@@ -127,7 +127,7 @@ test("parameter defaults match their type and enum", () => {
   }
 });
 
-test("a request without a tenant is 401 just where the description says so", async () => {
+test("a request without a tenant gets 401 on exactly the routes that document it", async () => {
   const app = createFullApp({ authEnabled: true });
   for (const { path, method, operation } of operations) {
     const [status] = await sendRequest(app, path.replace(/\{\w+\}/g, "x"), {
@@ -137,7 +137,7 @@ test("a request without a tenant is 401 just where the description says so", asy
   }
 });
 
-test("/openapi.json is the description, under the prefix", async () => {
+test("/openapi.json serves the document under the path prefix", async () => {
   const app = createFullApp({ authEnabled: false, pathPrefix: "/logs" });
   const [status, type, text] = await sendRequest(app, "/logs/openapi.json");
   assert.deepEqual([status, type], [200, "application/json"]);

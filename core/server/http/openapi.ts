@@ -70,29 +70,29 @@ function buildOperation(route: Route, method: Method): JsonObject {
     parameters = [],
     body,
     responses,
-    ours,
+    isExtension,
     deprecated,
     urlOnly,
   } = route;
   const inPath = [...toPathTemplate(path).matchAll(/\{(\w+)\}/g)].map(([, name]) => name!);
   const takesForm = method === "POST" && body === undefined && urlOnly === undefined;
   const isForm = takesForm && parameters.length > inPath.length;
-  const rest = parameters.filter(({ name }) => !inPath.includes(name));
+  const nonPathParameters = parameters.filter(({ name }) => !inPath.includes(name));
   const header = `#/components/parameters/${tenants === "many" ? "tenants" : "tenant"}`;
   const listed: Json[] = [
     ...(tenants === "none" ? [] : [{ $ref: header }]),
     ...inPath.map((name) => inPathParameter(name, parameters)),
     // A form body can supply any parameter, so none is required in the URL.
-    ...rest.map((parameter) => queryParameter(parameter, isForm)),
+    ...nonPathParameters.map((parameter) => queryParameter(parameter, isForm)),
   ];
   return {
     operationId: `${method.toLowerCase()}${path.replace(/[^A-Za-z0-9]+/g, "_")}`,
     summary,
     tags: [group],
     ...(deprecated === undefined ? {} : { deprecated: true, description: deprecated }),
-    ...(ours === undefined ? {} : { "x-lokits": true }),
+    ...(isExtension === undefined ? {} : { "x-lokits": true }),
     ...(listed.length === 0 ? {} : { parameters: listed }),
-    ...requestBody(isForm ? rest : [], method === "GET" ? undefined : body),
+    ...requestBody(isForm ? nonPathParameters : [], method === "GET" ? undefined : body),
     responses: buildResponses(responses, tenants, requiredAccess(route, method)),
   };
 }
@@ -142,8 +142,8 @@ function buildResponses(
 
 function buildResponse({ text, type, example }: ResponseDoc): JsonObject {
   if (type === undefined) return { description: text };
-  const shown = example === undefined ? {} : { example: parseExample(type, example) };
-  return { description: text, content: { [type]: shown } };
+  const mediaType = example === undefined ? {} : { example: parseExample(type, example) };
+  return { description: text, content: { [type]: mediaType } };
 }
 
 function parseExample(type: string, example: string): Json {
@@ -174,10 +174,10 @@ function queryParameter(parameter: ParameterDoc, isForm: boolean): JsonObject {
 }
 
 function buildSchema(parameter: ParameterDoc): JsonObject {
-  const initial = literalDefault(parameter);
+  const defaultValue = literalDefault(parameter);
   return {
     ...SCHEMAS[parameter.type],
-    ...(initial === undefined ? {} : { default: initial }),
+    ...(defaultValue === undefined ? {} : { default: defaultValue }),
     ...(parameter.allowedValues === undefined ? {} : { enum: parameter.allowedValues }),
   };
 }

@@ -21,15 +21,18 @@ import type { Form } from "./form.ts";
 const HOUR = 3600n * NS_PER_SECOND;
 const LIMIT_DEFAULT = 100;
 const POINTS_MAX = 11_000n;
-/** Points that a default step aims at. */
-const POINTS_WANTED = 250;
+/** The default step is chosen to give about this many points. */
+const DEFAULT_POINTS = 250;
 
 export interface Bounds {
   readonly start: bigint;
   readonly end: bigint;
 }
 
-/** Checks in Loki's order: bounds, their order, limit, direction, step, points, interval. */
+/**
+ * Parses a range query. Parameters are validated in the same order as in Loki, so that the same
+ * error is reported first.
+ */
 export function parseRangeRequest(form: Form, now: bigint): RangeRequest {
   return { ...parseRangeFields(form, { now, readLimit: parseLimit }), ...parseLineOptions(form) };
 }
@@ -50,19 +53,19 @@ export function parseLinesRequest(form: Form, now: bigint): LinesRequest {
   return { ...parseRangeFields(form, { now, readLimit }), ...parseLineOptions(form) };
 }
 
-/** Parameters that Loki does not have. Without them, a response is like Loki's. */
+/** Parses the lokits-only parameters `cursor`, `before` and `after`. */
 function parseLineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
   const cursor = form.get("cursor");
   const before = form.get("before");
   const after = form.get("after");
   return {
     ...(cursor === "" ? {} : { cursor: cursor === "true" ? "" : cursor }),
-    ...(before === "" && after === "" ? {} : { around: parseAround(form) }),
+    ...(before === "" && after === "" ? {} : { around: parseContextSize(form) }),
   };
 }
 
-/** `before` and `after`: lines around a line. */
-export function parseAround(form: Form, defaultCount = 0): ContextSize {
+/** Parses `before` and `after`, the numbers of context lines to return around a line. */
+export function parseContextSize(form: Form, defaultCount = 0): ContextSize {
   const count = (name: string) => {
     const text = form.get(name);
     return text === ""
@@ -131,11 +134,14 @@ export function parseUnorderedBounds(form: Form, now: bigint): Bounds {
   return { start: start ?? (end < now ? end : now) - since, end };
 }
 
-/** Whole nanoseconds, at least 1. By default a number of seconds that gives some 250 points. */
+/**
+ * Returns the step in nanoseconds. The default is a whole number of seconds that gives about 250
+ * points.
+ */
 export function parseStep(form: Form, { start, end }: Bounds): bigint {
   const step = parseSecondsOrDuration(form.get("step"));
   if (step === undefined) {
-    const seconds = Math.floor(Number(end - start) / 1e9 / POINTS_WANTED);
+    const seconds = Math.floor(Number(end - start) / 1e9 / DEFAULT_POINTS);
     return BigInt(Math.max(seconds, 1)) * NS_PER_SECOND;
   }
   if (step <= 0n) throw stepNotPositive();
@@ -162,10 +168,10 @@ function parseDirection(text: string): Direction {
   throw new BadRequest(`invalid direction '${text}'`);
 }
 
-/** Longest time that tail may hold entries back, seconds. */
+/** The maximum `delay_for` of a tail, in seconds. */
 const TAIL_DELAY_MAX = 5;
 
-/** `delay_for` of a tail, milliseconds. */
+/** Parses a tail's `delay_for` seconds and returns milliseconds. */
 export function parseTailDelay(text: string): number {
   const seconds = text === "" ? 0 : Number(parseInteger(text, "Atoi"));
   if (seconds > TAIL_DELAY_MAX)
@@ -192,8 +198,6 @@ function withParameterName<T>(name: string, parse: () => T): T {
     throw new BadRequest(`could not parse '${name}' parameter: ${error.message}`, { cause: error });
   }
 }
-
-// Parses timestamps, durations and integers in parameters as Loki does, with Go's error messages.
 
 const INT64_MAX = 2n ** 63n - 1n;
 /**
@@ -229,7 +233,9 @@ function clamp(value: bigint): bigint {
   return value < -INT64_MAX ? -INT64_MAX : value;
 }
 
-/** Nanoseconds of float seconds or of a Prometheus duration. Undefined for "". */
+/**
+ * Parses a number of seconds or a Prometheus duration into nanoseconds. Returns undefined for "".
+ */
 function parseSecondsOrDuration(text: string): bigint | undefined {
   if (text === "") return undefined;
   const seconds = parseGoFloat(text);
@@ -245,7 +251,7 @@ function parseSecondsOrDuration(text: string): bigint | undefined {
   }
 }
 
-/** Go's strconv of base 10, up to 64 bits. */
+/** Parses a decimal 64-bit integer. Errors have the messages of the given Go strconv function. */
 function parseInteger(text: string, goFunction: "Atoi" | "ParseInt"): bigint {
   if (!/^[+-]?\d+$/.test(text)) {
     throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: invalid syntax`);

@@ -8,22 +8,22 @@ import type { QueryHints } from "../../ports/query-service.ts";
 import type { Form } from "./form.ts";
 
 /** Logs Drilldown prefers partial results to a series limit error. */
-const DRILLDOWN = /(^|,)\s*source\s*=\s*grafana-lokiexplore-app\s*(,|$)/i;
+const DRILLDOWN_TAG = /(^|,)\s*source\s*=\s*grafana-lokiexplore-app\s*(,|$)/i;
 
 export function parseQueryHints({ headers }: Request, form: Form): QueryHints {
   const tags = headers.get("x-query-tags") ?? "";
-  const partialSeries = DRILLDOWN.test(tags);
-  const pieceOf = parseLimitsContext(headers.get("x-loki-query-limits-context"));
+  const partialSeries = DRILLDOWN_TAG.test(tags);
+  const parentQuery = parseLimitsContext(headers.get("x-loki-query-limits-context"));
   const shards = form.all("shards");
-  const isFresh = /\bno-(cache|store)\b/i.test(headers.get("cache-control") ?? "");
+  const bypassesCache = /\bno-(cache|store)\b/i.test(headers.get("cache-control") ?? "");
   const actor = headers.get("x-loki-actor-path") ?? "";
   return {
     ...(actor !== "" && { actor }),
     ...(shards.length > 0 && { shards }),
-    ...(isFresh && { isFresh }),
+    ...(bypassesCache && { isFresh: bypassesCache }),
     ...(tags !== "" && { tags }),
     ...(partialSeries && { partialSeries }),
-    ...(pieceOf !== undefined && { pieceOf }),
+    ...(parentQuery !== undefined && { pieceOf: parentQuery }),
   };
 }
 

@@ -35,7 +35,7 @@ async function setup() {
   return { runQuery, metrics };
 }
 
-test("a query is one line with Loki's keys", async () => {
+test("each query logs one line with Loki's keys", async () => {
   const { runQuery } = await setup();
   const line = await runQuery(
     "query_range",

@@ -62,7 +62,7 @@ export type QueryLog = <T>(
 export function createQueryLog(deps: QueryLogDeps): QueryLog {
   const { clock, logger, meter, slowMs = 0 } = deps;
   let running = 0;
-  const count = (change: number) => {
+  const adjustRunning = (change: number) => {
     running += change;
     // Loki's frontend (2.x and 3.x) and querier have separate gauges, which are equal here.
     meter.gauge("cortex_query_frontend_queries_in_progress", running);
@@ -72,7 +72,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
   return async (info, run, summarize) => {
     const { http, tenants, request, kind: type } = info;
     const startMs = clock.ticksMs();
-    count(1);
+    adjustRunning(1);
     const record = (status: number, response?: QuerySummary) => {
       const tookMs = clock.ticksMs() - startMs;
       const fields = {
@@ -96,7 +96,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
       const method = range === "range" ? "query_range" : "query";
       const requestLabels = { method, status_code: String(status) };
       meter.observe("cortex_frontend_query_range_duration_seconds", tookMs / 1000, requestLabels);
-      // One process runs a query whole, and once.
+      // Report each query as one partition without retries, which is how a single process runs it.
       meter.observe("loki_query_frontend_partitions", 1);
       meter.observe("cortex_query_frontend_retries", 0);
       if (response !== undefined) recordScanMetrics(meter, response, { tookMs, labels });
@@ -109,7 +109,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
       record(toHttpError(unwrapDownstreamError(error)).status);
       throw error;
     } finally {
-      count(-1);
+      adjustRunning(-1);
     }
   };
 }
@@ -122,7 +122,7 @@ async function logSlowQuery(
 ): Promise<void> {
   const { pathname, host, searchParams } = new URL(http.url);
   const params = [...searchParams].map(([name, value]) => [`param_${name}`, value] as const);
-  const signal = AbortSignal.timeout(PLAN_MS);
+  const signal = AbortSignal.timeout(EXPLAIN_TIMEOUT_MS);
   const plan = await explain?.(tenants, request, { analyze: false, signal }).catch(() => undefined);
   logger.log("info", "slow query detected", {
     method: http.method,
@@ -137,7 +137,7 @@ async function logSlowQuery(
 }
 
 /** The timeout for explaining a slow query. */
-const PLAN_MS = 5000;
+const EXPLAIN_TIMEOUT_MS = 5000;
 
 /** Extracts the trace id from the W3C header, so that Grafana can link the line to its trace. */
 function traceField(traceparent: string | null): Record<string, unknown> {
@@ -212,7 +212,10 @@ export function summarizeOutput({ result, stats, warnings }: QueryOutput): Query
   return { stats, warnings, entries, lines: result.kind === "streams" ? entries : 0 };
 }
 
-/** `Source=logvolhist,Feature=beta` as `source=logvolhist feature=beta`. A tag never hides a field. */
+/**
+ * Adds the tags of an `X-Query-Tags` header to the log fields, with lowercased names. A tag never
+ * overwrites an existing field.
+ */
 export function withTags(
   fields: Readonly<Record<string, unknown>>,
   header: string | null,

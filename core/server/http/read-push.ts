@@ -6,7 +6,7 @@ import type { InflightPushLimiter } from "./inflight-push-limiter.ts";
 import type { HttpSettings } from "./services.ts";
 
 export interface PushBodyDeps<Settings = HttpSettings> {
-  readonly gate: InflightPushLimiter;
+  readonly limiter: InflightPushLimiter;
   readonly clock: Clock;
   readonly settings: Pick<HttpSettings, "pushBytesMax" | "readTimeoutMs"> & Settings;
 }
@@ -14,10 +14,10 @@ export interface PushBodyDeps<Settings = HttpSettings> {
 /** Reads the body and passes it to `store`. The push is in flight until `store` finishes. */
 export async function withPushBody<T>(
   request: Request,
-  { gate, clock, settings }: PushBodyDeps<unknown>,
+  { limiter, clock, settings }: PushBodyDeps<unknown>,
   store: (body: PushBody) => Promise<T>,
 ): Promise<T> {
-  const permit = gate.acquire();
+  const permit = limiter.acquire();
   try {
     const bytes = await readBodyWithTimeout(request, settings.pushBytesMax, {
       clock,

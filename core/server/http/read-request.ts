@@ -17,7 +17,7 @@ import { isStrict, throwOnWarnings } from "./warnings.ts";
 export interface ReadRequest {
   readonly tenants: readonly Tenant[];
   readonly form: Form;
-  /** Unix nanoseconds. */
+  /** The time of the request in Unix nanoseconds. */
   readonly now: bigint;
   /** Runs `work` within the tenants' query timeout. Failures are wrapped in `DownstreamError`. */
   execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;

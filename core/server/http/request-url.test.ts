@@ -1,4 +1,4 @@
-/** Requests with and without a host. */
+/** Tests that parseRequestUrl() handles request URLs with and without a host. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseRequestUrl } from "./request-url.ts";

@@ -3,11 +3,12 @@ import { utf8 } from "../../lib/bytes/text.ts";
 
 export type Headers = Readonly<Record<string, string>>;
 
+/** Loki spells the JSON content type in three ways, depending on the route. We match it exactly. */
 export const JSON_TYPE = {
-  /** Streams, labels, series, statistics of the index. */
+  /** Used for log streams, labels, series and index statistics. */
   data: "application/json; charset=UTF-8",
   metric: "application/json",
-  /** `format_query`, and lines of an instant query. */
+  /** Used for `format_query` and for instant log queries. */
   handler: "application/json; charset=utf-8",
 } as const;
 
@@ -47,7 +48,7 @@ export function chunkedResponse(
   const ready = [first.value, second.value];
   const body = new ReadableStream<Uint8Array>({
     pull(controller) {
-      const piece = ready.shift() ?? take(pieces);
+      const piece = ready.shift() ?? nextPiece(pieces);
       if (piece === undefined) controller.close();
       else controller.enqueue(encoder.encode(piece));
     },
@@ -55,7 +56,7 @@ export function chunkedResponse(
   return new Response(body, { headers });
 }
 
-function take(pieces: Iterator<string>): string | undefined {
+function nextPiece(pieces: Iterator<string>): string | undefined {
   const next = pieces.next();
   return next.done ? undefined : next.value;
 }

@@ -1,4 +1,7 @@
-/** Groups, parameters and response descriptions that several routes share. */
+/**
+ * Route metadata that several routes share: groups (a documentation heading with default tenancy
+ * and access rules), parameter descriptions and response descriptions.
+ */
 import type { ParameterDoc, ResponseDoc, RouteDoc } from "./route.ts";
 
 type Group = Pick<RouteDoc, "group" | "tenants" | "access">;
@@ -71,7 +74,7 @@ export const STRICT = parameter("strict", "`true`: an incomplete result is an er
   type: "boolean",
   defaultValue: "false",
 });
-export const AROUND: readonly ParameterDoc[] = [
+export const CONTEXT_PARAMETERS: readonly ParameterDoc[] = [
   parameter("before", "Lines of the same stream before each line.", { type: "integer" }),
   parameter("after", "Lines of the same stream after each line.", { type: "integer" }),
 ];

@@ -20,13 +20,13 @@ export interface Route extends RouteDoc {
   readonly path: string;
   readonly methods: Readonly<Partial<Record<Method, Handler>>>;
   /**
-   * Whether error texts of this route end with a newline: those of Loki's handlers do, those of its
-   * query frontend do not.
+   * Whether this route's error messages end with a newline. This mirrors Loki, where plain handlers
+   * add one and the query frontend does not.
    */
   readonly newline: boolean;
   /** GET has side effects on this route, so HEAD is rejected. */
   readonly hasSideEffects?: true;
-  /** A page that is shown whatever the method, as Loki's metrics are. */
+  /** The GET handler serves every method, as Loki's `/metrics` does. */
   readonly anyMethod?: true;
   /** The path parameter that may contain an escaped slash. */
   readonly allowsSlashIn?: string;
@@ -45,22 +45,25 @@ export type RouteAccess =
 
 /** The metadata of a route. Shared values are in route-docs.ts. */
 export interface RouteDoc {
-  /** For all methods, or for GET and HEAD (`reading`) and for the others. */
+  /**
+   * The required access: either one value for all methods, or `reading` for GET and HEAD and
+   * `changing` for the other methods.
+   */
   readonly access: RouteAccess | { readonly reading: RouteAccess; readonly changing: RouteAccess };
   readonly summary: string;
   readonly group: string;
-  /** How many tenants may be named in the header; `none` where it is not looked at. */
+  /** How many tenants the tenant header may name. With `none`, the header is ignored. */
   readonly tenants: "none" | "one" | "many";
   readonly parameters?: readonly ParameterDoc[];
   /** Describes the request body, unless it is a form of the parameters. */
   readonly body?: { readonly types: readonly string[]; readonly text: string };
   /** Responses by status, other than those for a missing or invalid tenant. */
   readonly responses: Readonly<Record<number, ResponseDoc>>;
-  /** Parameters count in the URL only, whatever the method. */
+  /** Parameters are read only from the URL, never from the body. */
   readonly urlOnly?: true;
-  /** Not part of Loki. */
-  readonly ours?: true;
-  /** Kept for old clients; the text says what to use. */
+  /** The route is a lokits extension that Loki does not have. */
+  readonly isExtension?: true;
+  /** Marks the route as deprecated. The text names its replacement. */
   readonly deprecated?: string;
 }
 
@@ -76,12 +79,12 @@ export interface ParameterDoc {
 
 export interface ResponseDoc {
   readonly text: string;
-  /** Content type, without one there is no body. */
+  /** The content type. Undefined if the response has no body. */
   readonly type?: string;
   readonly example?: string;
 }
 
-/** A route whose methods share a handler. */
+/** Creates a route whose methods all share one handler. */
 export function route(
   methods: readonly Method[],
   path: string,

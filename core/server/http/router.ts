@@ -2,7 +2,6 @@
  * Dispatches requests to routes. As in Loki, an unknown path gets 404 with Go's text, and an
  * unsupported method an empty 405.
  */
-// The HTTP framework, which runs on every runtime: https://hono.dev.
 import { type Context, Hono } from "hono";
 import type { RequestObserver } from "../telemetry/request-observer.ts";
 import type { AuthMiddleware } from "./auth-middleware.ts";
@@ -17,7 +16,7 @@ export interface MountOptions {
   /** Prepended to every path. */
   readonly prefix: string;
   readonly observer: RequestObserver;
-  /** Without it, every request is allowed. */
+  /** The authentication middleware. If undefined, every request is allowed. */
   readonly gate?: AuthMiddleware | undefined;
 }
 
@@ -50,7 +49,7 @@ async function serve(
   route: Route,
   label: string,
   context: Context,
-  { observer, gate }: MountOptions,
+  { observer, gate: authMiddleware }: MountOptions,
 ): Promise<Response> {
   const request = context.req.raw;
   const done = observer.begin(request, label);
@@ -75,7 +74,7 @@ async function serve(
     if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
     const rejection =
       rejectCrossSite(request, access) ??
-      (await gate?.(request, { path, access, env: context.env }));
+      (await authMiddleware?.(request, { path, access, env: context.env }));
     if (rejection !== undefined) {
       done(rejection.status);
       return rejection;
@@ -87,7 +86,7 @@ async function serve(
   } catch (error) {
     const { status, text, level, retryAfter } = toHttpError(error);
     done(status, { cause: unwrapDownstreamError(error), level });
-    // A 401 is raised before the frontend, so it always ends with a newline.
+    // Loki's 401 messages end with a newline on every route.
     const newline = route.newline || status === 401;
     const response = textResponse(status, newline && !text.endsWith("\n") ? `${text}\n` : text);
     if (retryAfter !== undefined) response.headers.set("Retry-After", `${retryAfter}`);
@@ -107,7 +106,7 @@ function findHandler(
   return Object.hasOwn(methods, name) ? methods[name as Method] : undefined;
 }
 
-/** The route as metrics name it: `loki_api_v1_label_name_values`. */
+/** Converts a route's path to its metric label, such as `loki_api_v1_label_name_values`. */
 function routeLabel(path: string): string {
   const label = path.replaceAll("/", "_").replaceAll(":", "").replace(/^_/, "").toLowerCase();
   return label === "" ? "root" : label;

@@ -78,7 +78,7 @@ test("a running query is listed for its tenant alone, and ends when it is cancel
   assert.deepEqual(await listQueries("one"), []);
 });
 
-test("a query that took longer than the setting has a line with its plan", async () => {
+test("a query that exceeds the slow query threshold is logged with its plan", async () => {
   const logged: Record<string, unknown>[] = [];
   const logger: Logger = {
     log: (_, message, fields) => {

@@ -17,7 +17,7 @@ interface RunningQuery {
   readonly controller: AbortController;
 }
 
-/** A client that went away has this status, too. */
+/** A cancelled query gets the same status as one whose client disconnected. */
 const CANCELLED = 499;
 
 export class RunningQueries {
@@ -49,7 +49,7 @@ export class RunningQueries {
     );
   }
 
-  /** False when none of these tenants has such a query. */
+  /** Cancels a query. Returns false if these tenants have no running query with that ID. */
   cancel(tenants: readonly Tenant[], id: string): boolean {
     const found = this.list(tenants).find((running) => running.id === id);
     found?.controller.abort(new BadRequest("the query was cancelled", { status: CANCELLED }));
@@ -92,7 +92,7 @@ export function runningQueryRoutes(
     return new Response(null, { status: 204 });
   }
 
-  const info = { group: "Reading", tenants: "many", access: "read", ours: true } as const;
+  const info = { group: "Reading", tenants: "many", access: "read", isExtension: true } as const;
   return [
     route(["GET"], "/lokits/api/v1/queries", list, {
       ...info,

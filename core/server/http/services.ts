@@ -1,6 +1,6 @@
 /**
- * The dependencies and settings of the HTTP API. A route exists only if the target provides its
- * service. The data path's interfaces are ports, so that lower layers can implement them.
+ * The services and settings that the HTTP API is built from. Many services are optional: a route is
+ * registered only if the process provides the service behind it.
  */
 
 import type { Distributor } from "../../ingest/distributor/distributor.ts";
@@ -21,7 +21,10 @@ export interface Services {
   readonly distributor?: Distributor;
   readonly query?: QueryService;
   readonly ingester?: IngesterAdmin;
-  /** Rings by the path that shows them, such as `/ring`; a text says why one is not used. */
+  /**
+   * The rings, keyed by the path of their status page, such as `/ring`. For an unused ring, the
+   * value is the explanation to display.
+   */
   readonly rings?: Readonly<Record<string, RingView | string>>;
   readonly admin: Admin;
   readonly limits: LimitsProvider;
@@ -29,7 +32,7 @@ export interface Services {
   readonly codecs: Codecs;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** How this runtime turns a request into a WebSocket; without it there is no tail. */
+  /** Upgrades a request to a WebSocket. If undefined, the tail routes are not registered. */
   readonly upgrade?: Upgrade;
   /** The auth middleware. Without it, every request is allowed. */
   readonly gate?: AuthMiddleware;
@@ -52,9 +55,12 @@ export interface UiSource {
   file(name: string): Promise<string | undefined>;
   /** `page.queries`: saved queries that all users see. */
   readonly queries?: readonly SavedQuery[];
-  /** `page.grafana_url` */
+  /** `page.grafana_url`: the Grafana instance that the UI links to. */
   readonly grafanaUrl?: string;
-  /** `page.ask_above` */
+  /**
+   * `page.ask_above`: the UI asks for confirmation before running a query that would read more
+   * bytes than this.
+   */
   readonly askAboveBytes?: number;
 }
 
@@ -70,7 +76,7 @@ export interface LimitsPage {
   published(tenant: Tenant): Readonly<Record<string, unknown>>;
 }
 
-/** The process as operators see it. */
+/** The process status and controls behind the admin routes. */
 export interface Admin {
   /** Reports readiness, with Loki's message if the process is not ready. */
   ready(): Readiness;
@@ -85,7 +91,7 @@ export interface Admin {
 
 export interface Readiness {
   readonly ok: boolean;
-  /** `ready` or why not, without a newline. */
+  /** Either "ready" or the reason for not being ready, without a trailing newline. */
   readonly text: string;
 }
 
@@ -105,8 +111,8 @@ export interface BuildInfo {
 
 export interface IngesterAdmin {
   /**
-   * Flushes all in-memory chunks. A slow flush returns its progress in streams and continues in the
-   * background.
+   * Flushes all in-memory chunks. If that takes too long, returns how many of the due streams are
+   * stored so far and continues in the background.
    */
   flush(): Promise<{ readonly stored: number; readonly due: number } | "done">;
   /**
@@ -156,7 +162,7 @@ export interface HttpSettings {
   readonly multiTenantQueries: boolean;
   /** `server.http_path_prefix`. */
   readonly pathPrefix: string;
-  /** Bytes of a push as it comes over the wire, and after decompression. */
+  /** The size limits of a push body, before and after decompression. */
   readonly pushBytesMax: number;
   readonly pushDecompressedBytesMax: number;
   /** Limits on the number and body bytes of in-flight pushes (not in Loki). */

@@ -77,7 +77,7 @@ function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
   };
 }
 
-test("every entry is a stream of its own, at most 100 in a frame", async () => {
+test("each entry is sent as a separate stream, with at most 100 entries per frame", async () => {
   const tail = start();
   await tail.emit({ entries: entries(1, 2) });
   assert.deepEqual(tail.sent, [
@@ -96,7 +96,7 @@ test("every entry is a stream of its own, at most 100 in a frame", async () => {
 test("a slow client gets entries in order and a report of the dropped ones", async () => {
   const tail = start({ slow: true });
   for (let batch = 0; batch < 15; batch++) await tail.emit({ entries: entries(batch * 10, 2) });
-  // One frame is on its way, ten wait, four batches were dropped.
+  // One frame is being sent, ten are queued, and four batches were dropped.
   for (let frame = 0; frame < 20; frame++) await tail.takeFrame();
   const frames = tail.sent.map((text) => JSON.parse(text));
   assert.deepEqual(
@@ -104,7 +104,7 @@ test("a slow client gets entries in order and a report of the dropped ones", asy
     ["0", "10", "20", "30", "40", "50", "60", "70", "80", "90", "100"],
   );
   assert.deepEqual(
-    frames[1].dropped_entries.map((each: { timestamp: string }) => each.timestamp),
+    frames[1].dropped_entries.map((dropped: { timestamp: string }) => dropped.timestamp),
     ["110", "111", "120", "121", "130", "131", "140", "141"],
   );
   assert.deepEqual(frames[1].dropped_entries[0].labels, { g: "x" });
@@ -125,15 +125,15 @@ test("the initial history is complete, and every dropped entry is listed or coun
     sum(({ streams = [] }) => streams.length),
     5000,
   );
-  const named = sum(({ dropped_entries = [] }) => dropped_entries.length);
-  const more = sum(({ dropped_more = 0 }) => dropped_more);
-  assert.deepEqual([named, more], [50_000, 20_007]);
+  const listedCount = sum(({ dropped_entries = [] }) => dropped_entries.length);
+  const unlistedCount = sum(({ dropped_more = 0 }) => dropped_more);
+  assert.deepEqual([listedCount, unlistedCount], [50_000, 20_007]);
   assert.ok(frames.every(({ dropped_entries = [] }) => dropped_entries.length <= 1000));
   tail.gone.abort();
   await tail.done;
 });
 
-test("the client is pinged every second, and closed after the longest time", async () => {
+test("the client is pinged every second and disconnected after the maximum duration", async () => {
   const tail = start({ durationMaxMs: 5500 });
   await tail.clock.advance(4000);
   assert.equal(tail.pings(), 4);
@@ -162,7 +162,7 @@ test("a source that ends by itself closes the tail", async () => {
   assert.deepEqual(tail.closed, [[1011, "all ingesters closed the connection"]]);
 });
 
-test("a long reason is cut to what a close frame holds", async () => {
+test("a long close reason is truncated to fit a close frame", async () => {
   const tail = start();
   await tail.emit(new BadRequest("é".repeat(100)));
   await tail.done;

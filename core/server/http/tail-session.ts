@@ -11,20 +11,24 @@ import type { DroppedEntry, TailBatch, TailEntry } from "../../ports/tail.ts";
 import { toHttpError } from "./errors.ts";
 import type { TailSocket } from "./tail-socket.ts";
 
-/** The connection to the querier broke. That of the client is dropped too, so that it reconnects. */
+/**
+ * Thrown when the connection to the querier breaks. The client's connection is then dropped too, so
+ * that the client reconnects.
+ */
 export class TailInterrupted extends Unavailable {}
 
 /** The most entries per frame. */
 const ENTRIES_MAX = 100;
-/** Frames that wait for a slow client before entries are dropped. */
+/** The number of frames that may be queued for a slow client before entries are dropped. */
 const FRAMES_MAX = 10;
 /** The most dropped entries that are listed individually. Further ones are only counted. */
 const DROPPED_MAX = 50_000;
 const DROPPED_PER_FRAME_MAX = 1000;
 const PING_MS = 1000;
 
-/** Close code of a server that cannot go on, and the most bytes that its reason may have. */
+/** The WebSocket close code for a server error. */
 const SERVER_ERROR = 1011;
+/** The WebSocket protocol's size limit for a close reason. */
 const REASON_BYTES_MAX = 123;
 
 export interface TailFrame {
@@ -36,7 +40,7 @@ export interface TailFrame {
 
 export interface TailSessionOptions {
   readonly socket: TailSocket;
-  /** Starts the query; what it throws, now or later, closes the socket with its text. */
+  /** Starts the query. If it throws at any point, the socket is closed with the error message. */
   readonly batches: (signal: AbortSignal) => AsyncIterable<TailBatch>;
   readonly encode: (frame: TailFrame) => string;
   readonly clock: Clock;
@@ -144,7 +148,7 @@ class FrameQueue {
     this.#wake();
   }
 
-  /** The next frame, once there is one; undefined when the signal comes first. */
+  /** Waits for the next frame. Returns undefined if the signal aborts first. */
   async next(signal: AbortSignal): Promise<TailFrame | undefined> {
     while (this.#frames.length === 0 && this.#dropped.isEmpty) {
       if (signal.aborted) return undefined;
@@ -189,7 +193,7 @@ class FrameQueue {
   }
 }
 
-/** Cuts a text to what a close frame can carry, between characters. */
+/** Truncates a close reason to the size limit without splitting a UTF-8 character. */
 function truncateReason(text: string): string {
   const bytes = new TextEncoder().encode(text);
   if (bytes.length <= REASON_BYTES_MAX) return text;

@@ -1,6 +1,6 @@
 /** The WebSocket interface that tail needs. Each runtime's socket is adapted to it. */
 export interface TailSocket {
-  /** Sends a text frame. Resolves when the client's side can take another one. */
+  /** Sends a text frame. Resolves when the connection is ready for another frame. */
   send(text: string): Promise<void>;
   ping(): void;
   close(code: number, reason: string): void;
@@ -9,9 +9,9 @@ export interface TailSocket {
 }
 
 /**
- * Turns a request into a WebSocket and hands it to `run` once it is open; the response is what the
- * request's handler returns. `env` is what the runtime gave to `app.fetch` (Bun: its server).
- * Undefined when the request asks for no upgrade.
+ * Upgrades a request to a WebSocket and calls `run` once the socket is open. Returns the response
+ * that the route handler must return, or undefined if the request is not an upgrade request. `env`
+ * is the runtime's second argument to `app.fetch` (in Bun, the server).
  */
 export type Upgrade = (
   request: Request,

@@ -6,7 +6,7 @@ export const TENANT_HEADER = "X-Scope-OrgID";
 
 export interface TenantSettings {
   readonly authEnabled: boolean;
-  /** The tenant without `authEnabled`; `fake` by default. */
+  /** The tenant of every request when `authEnabled` is false. Defaults to `fake`, as in Loki. */
   readonly noAuthTenant?: Tenant;
   readonly multiTenantQueries: boolean;
 }

@@ -15,7 +15,7 @@ const LINES = 12;
 async function setup(
   damage: (bytes: Uint8Array) => Uint8Array | undefined,
   target: "chunk" | "index",
-): Promise<{ served: InMemoryServer; bad: string }> {
+): Promise<{ server: InMemoryServer; damagedKey: string }> {
   const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   for (const app of ["a", "b"]) {
     const at = (second: number) => [second, `${app} ${second}`] as const;
@@ -27,11 +27,11 @@ async function setup(
   }
   const all = await Array.fromAsync(server.objects.list(""));
   const keys = all.map(({ key }) => key).filter((key) => isIndex(key) === (target === "index"));
-  const bad = keys[0]!;
-  const bytes = damage((await server.objects.get(bad))!);
-  if (bytes === undefined) await server.objects.delete(bad);
-  else await server.objects.put(bad, bytes);
-  return { served: server, bad };
+  const damagedKey = keys[0]!;
+  const bytes = damage((await server.objects.get(damagedKey))!);
+  if (bytes === undefined) await server.objects.delete(damagedKey);
+  else await server.objects.put(damagedKey, bytes);
+  return { server, damagedKey };
 }
 
 const isIndex = (key: string) => key.startsWith("index/");
@@ -41,7 +41,7 @@ const DAMAGES: readonly (readonly [string, (bytes: Uint8Array) => Uint8Array | u
   ["cut in half", (bytes) => bytes.slice(0, bytes.length >> 1)],
   ["without its last byte", (bytes) => bytes.slice(0, -1)],
   ["with a flipped bit", (bytes) => flipBit(bytes, bytes.length >> 1)],
-  ["of other bytes", (bytes) => new Uint8Array(bytes.length).fill(0x61)],
+  ["overwritten", (bytes) => new Uint8Array(bytes.length).fill(0x61)],
   ["missing", () => undefined],
 ];
 
@@ -64,8 +64,8 @@ interface Body {
 }
 
 for (const [name, damage] of DAMAGES) {
-  test(`a chunk ${name} is skipped and named in the header, body and stats`, async () => {
-    const { served: server, bad } = await setup(damage, "chunk");
+  test(`a damaged chunk (${name}) is skipped and reported in the header, body and stats`, async () => {
+    const { server, damagedKey } = await setup(damage, "chunk");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -75,17 +75,17 @@ for (const [name, damage] of DAMAGES) {
       assert.equal(response.status, 200);
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
       assert.match(header, /^\d+; /);
-      assert.ok(header.includes(bad), header);
+      assert.ok(header.includes(damagedKey), header);
       const { warnings = [], data } = (await response.json()) as Body;
-      assert.ok(warnings[0]?.includes(bad), String(warnings));
+      assert.ok(warnings[0]?.includes(damagedKey), String(warnings));
       assert.deepEqual(data.stats.warnings, warnings);
       assert.equal(Object.keys(data.stats).at(-1), "warnings");
       assert.ok(data.result.length > 0, `${path} gives the rest`);
     }
   });
 
-  test(`strict=true fails on a chunk ${name}`, async () => {
-    const { served: server, bad } = await setup(damage, "chunk");
+  test(`strict=true fails on a damaged chunk (${name})`, async () => {
+    const { server, damagedKey } = await setup(damage, "chunk");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -95,27 +95,27 @@ for (const [name, damage] of DAMAGES) {
       const text = await response.text();
       if (response.status === 200) {
         const last = text.trimEnd().split("\n").at(-1)!;
-        assert.ok((JSON.parse(last) as { error: string }).error.includes(bad), text);
+        assert.ok((JSON.parse(last) as { error: string }).error.includes(damagedKey), text);
       } else {
         assert.equal(response.status, 500, text);
-        assert.ok(text.includes(bad), text);
+        assert.ok(text.includes(damagedKey), text);
       }
     }
   });
 
-  test(`a stream of lines ends with the name of a chunk ${name}`, async () => {
-    const { served: server, bad } = await setup(damage, "chunk");
+  test(`a streamed response ends with a warning about a damaged chunk (${name})`, async () => {
+    const { server, damagedKey } = await setup(damage, "chunk");
     const response = await server.get("query_range", { ...RANGE, limit: "0", stream: "true" });
     const lines = (await response.text()).trimEnd().split("\n");
     const last = JSON.parse(lines.at(-1)!) as { warnings: string[] };
-    assert.ok(last.warnings[0]?.includes(bad));
+    assert.ok(last.warnings[0]?.includes(damagedKey));
     assert.ok(lines.length > LINES, "the other stream is whole");
   });
 }
 
 for (const [name, damage] of DAMAGES.filter(([name]) => name !== "missing")) {
-  test(`an index file ${name} is named by every endpoint that reads it`, async () => {
-    const { served: server, bad } = await setup(damage, "index");
+  test(`a damaged index file (${name}) is reported by every endpoint that reads it`, async () => {
+    const { server, damagedKey } = await setup(damage, "index");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -128,19 +128,20 @@ for (const [name, damage] of DAMAGES.filter(([name]) => name !== "missing")) {
       const response = await server.get(path, params);
       assert.equal(response.status, 200, path);
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
-      assert.ok(header.startsWith(`1; index ${bad}: `), `${path}: ${header}`);
+      assert.ok(header.startsWith(`1; index ${damagedKey}: `), `${path}: ${header}`);
       const text = await response.text();
       // The index/stats body has no warnings member.
-      if (path !== "index/stats") assert.ok(text.includes(`"warnings":["index ${bad}`), text);
+      if (path !== "index/stats")
+        assert.ok(text.includes(`"warnings":["index ${damagedKey}`), text);
       const strict = await server.get(path, { ...params, strict: "true" });
       assert.equal(strict.status, 500, path);
-      assert.ok((await strict.text()).includes(bad), path);
+      assert.ok((await strict.text()).includes(damagedKey), path);
     }
   });
 }
 
 test("a complete response has no warnings, strict or not", async () => {
-  const { served: server } = await setup((bytes) => bytes, "chunk");
+  const { server } = await setup((bytes) => bytes, "chunk");
   for (const strict of ["", "true"]) {
     const response = await server.get("query_range", { ...RANGE, strict });
     assert.equal(response.headers.get(WARNINGS_HEADER), null);
@@ -167,7 +168,7 @@ test("the header is printable ASCII and stays under 4 KB however many objects ar
   assert.match(long, /^1; (%C3%BC)+(%C3)?\.\.\.$/);
 });
 
-test("warnings are kept once and bounded, and an error names the first of them", () => {
+test("warnings are deduplicated and capped, and the strict error lists the first 20", () => {
   const collected = { warnings: [] as string[] };
   for (let index = 0; index < 3000; index++) addWarning(collected, `chunk ${index >> 1}`);
   assert.equal(collected.warnings.length, 1001);

@@ -16,8 +16,8 @@ export const WARNINGS_HEADER = "X-Lokits-Warnings";
 
 /** Proxies reject headers much longer than this. */
 const HEADER_BYTES_MAX = 4000;
-/** The most objects that an error names. */
-const NAMED_MAX = 20;
+/** The maximum number of warnings that a strict mode error lists. */
+const LISTED_WARNINGS_MAX = 20;
 
 /** Returns no header if there are no warnings. */
 export function warningHeaders(warnings: readonly string[]): Headers {
@@ -43,11 +43,11 @@ export function isStrict(form: Form): boolean {
 /** Throws Corrupt, which names the objects, when there is a warning. */
 export function throwOnWarnings(warnings: readonly string[]): void {
   if (warnings.length === 0) return;
-  const named = warnings.slice(0, NAMED_MAX);
-  const others = warnings.length - named.length;
-  const rest = others > 0 ? `; and ${others} more` : "";
+  const listed = warnings.slice(0, LISTED_WARNINGS_MAX);
+  const omittedCount = warnings.length - listed.length;
+  const rest = omittedCount > 0 ? `; and ${omittedCount} more` : "";
   throw new Corrupt(
-    `strict: ${warnings.length} objects could not be read: ${named.join("; ")}${rest}`,
+    `strict: ${warnings.length} objects could not be read: ${listed.join("; ")}${rest}`,
   );
 }
 

@@ -6,7 +6,7 @@ import { SimClock } from "../../sim/clock.ts";
 import { defineModule, type Module } from "./module.ts";
 import { ModuleManager, type ModuleManagerOptions } from "./module-manager.ts";
 
-const OPTIONS: ModuleManagerOptions = { logger: NOOP_LOGGER, within: (stop) => stop(500) };
+const OPTIONS: ModuleManagerOptions = { logger: NOOP_LOGGER, runShutdown: (stop) => stop(500) };
 
 /** Creates modules that take one second to start and two to stop, and log both. */
 function setUp(
@@ -28,7 +28,7 @@ function setUp(
   const target = (names: string) => new ModuleManager(names.split(" "), modules, OPTIONS);
   const formatStates = (manager: ModuleManager) =>
     manager.states().map(({ name, state }) => `${name} ${state}`);
-  return { clock, log, target, statesOf: formatStates };
+  return { clock, log, target, formatStates };
 }
 
 const DEPENDENCIES = {
@@ -54,12 +54,7 @@ test("modules start after their dependencies, and stop as soon as their dependen
 
 test("a failed start stops the earlier modules and skips the later ones", async () => {
   const start = () => Promise.reject(new Error("no room"));
-  const {
-    clock,
-    log,
-    target,
-    statesOf: formatStates,
-  } = setUp(DEPENDENCIES, [{ name: "memory", start }]);
+  const { clock, log, target, formatStates } = setUp(DEPENDENCIES, [{ name: "memory", start }]);
   const manager = target("disk sweeper memory api");
   const failed = assert.rejects(manager.start(), /no room/);
   await clock.advance(10_000);
@@ -106,7 +101,7 @@ test("states() lists the target's modules, and ready() checks all modules", asyn
   let reason: string | undefined = "replaying";
   let state: "Terminated" | undefined;
   const memory = { name: "memory", unready: () => reason, state: () => state };
-  const { clock, target, statesOf: formatStates } = setUp(DEPENDENCIES, [memory]);
+  const { clock, target, formatStates } = setUp(DEPENDENCIES, [memory]);
   const manager = target("memory api");
   assert.deepEqual(manager.ready(), { ok: false, text: "replaying" });
   const started = manager.start();

@@ -1,6 +1,6 @@
 /**
- * Runs the modules that the target names, and their dependencies. They start one at a time in
- * dependency order, and stop in reverse.
+ * Starts and stops the server's modules: the requested ones and all of their dependencies. Modules
+ * start one at a time in dependency order, and stop in reverse.
  */
 
 import { Bug } from "../../model/errors.ts";
@@ -13,12 +13,12 @@ type State = ServiceState["state"];
 export interface ModuleManagerOptions {
   readonly logger: Logger;
   /** Runs the shutdown under its timeout, passing it the time allowed for requests in flight. */
-  within(stop: (waitMs: number) => Promise<void>): Promise<void>;
+  runShutdown(stop: (waitMs: number) => Promise<void>): Promise<void>;
 }
 
 export class ModuleManager {
   readonly #names: readonly string[];
-  /** In the order in which they start. */
+  /** The modules in start order. */
   readonly #modules: readonly Module[];
   readonly #options: ModuleManagerOptions;
   readonly #states = new Map<Module, State>();
@@ -62,17 +62,17 @@ export class ModuleManager {
   async stop(): Promise<void> {
     this.leave();
     this.#shutdown.abort();
-    await this.#options.within((waitMs) => this.#stopAll(waitMs));
+    await this.#options.runShutdown((waitMs) => this.#stopAll(waitMs));
   }
 
   async #stopAll(waitMs: number): Promise<void> {
     const stops = new Map<string, Promise<void>>();
     for (const module of this.#modules.toReversed()) {
       const dependents = this.#modules.filter(({ needs }) => needs.includes(module.name));
-      const before = Promise.allSettled(dependents.map(({ name }) => stops.get(name)));
+      const dependentsStopped = Promise.allSettled(dependents.map(({ name }) => stops.get(name)));
       stops.set(
         module.name,
-        before.then(() => this.#stopModule(module, waitMs)),
+        dependentsStopped.then(() => this.#stopModule(module, waitMs)),
       );
     }
     const results = await Promise.allSettled(stops.values());

@@ -30,7 +30,7 @@ function setUp(canRelyOnWal: boolean) {
 
 const STORE_TIMEOUT_MESSAGE = "the store did not respond before the shutdown timeout";
 
-test("requests may take all but the last two seconds", async () => {
+test("in-flight requests may use the whole timeout except for the last two seconds", async () => {
   const { clock, stop } = setUp(true);
   assert.equal(await stop((waitMs) => clock.sleep(waitMs)), "8000 done");
 });

@@ -99,7 +99,7 @@ test("the ingester routes flush, shut down and set the shutdown marker", async (
   assert.equal((await sendRequest(marked, path, { method: "DELETE" }))[0], 204);
 });
 
-test("rings show their members and forget them", async () => {
+test("a ring page lists the members and can forget one", async () => {
   const forgotten: string[] = [];
   const member = {
     id: "a<",

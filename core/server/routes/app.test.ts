@@ -1,4 +1,7 @@
-/** Routes, methods, content types and newlines of the API. */
+/**
+ * Tests the HTTP API against stub services: routing, tenant headers, content types, timeouts and
+ * the exact format of errors.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fakeQueryResponse, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
@@ -191,15 +194,15 @@ test("a query is aborted when it times out or its client disconnects", async () 
   });
   const limits = { of: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 1000 }) };
   const app = createTestApp({ query, clock, limits });
-  const late = sendRequest(app, "/loki/api/v1/query?query=x");
+  const timedOut = sendRequest(app, "/loki/api/v1/query?query=x");
   await settle();
   await clock.advance(1000);
-  assert.match((await late)[2], /^Request timed out, decrease the duration/);
+  assert.match((await timedOut)[2], /^Request timed out, decrease the duration/);
   const client = new AbortController();
-  const left = sendRequest(app, "/loki/api/v1/query?query=x", { signal: client.signal });
+  const disconnected = sendRequest(app, "/loki/api/v1/query?query=x", { signal: client.signal });
   await settle();
   client.abort();
-  assert.deepEqual(await left, [
+  assert.deepEqual(await disconnected, [
     499,
     TEXT_CONTENT_TYPE,
     "The request was cancelled by the client.\n",
@@ -221,20 +224,20 @@ test("label endpoints leave out empty data; series do not", async () => {
       return [createLabels({ b: "2", a: "1" })];
     },
   });
-  const some = createTestApp({ query: full });
-  const none = createTestApp();
+  const appWithData = createTestApp({ query: full });
+  const emptyApp = createTestApp();
   const check = async (app: ReturnType<typeof createTestApp>, path: string, want: string) =>
     assert.deepEqual(await sendRequest(app, path), [200, JSON_CONTENT_TYPE, want], path);
-  await check(some, "/loki/api/v1/labels", '{"status":"success","data":["a\\u003c","b"]}\n');
-  await check(none, "/loki/api/v1/label", '{"status":"success"}\n');
+  await check(appWithData, "/loki/api/v1/labels", '{"status":"success","data":["a\\u003c","b"]}\n');
+  await check(emptyApp, "/loki/api/v1/label", '{"status":"success"}\n');
   await check(
-    some,
+    appWithData,
     "/loki/api/v1/label/app%20x/values?query=%7Bc%3D%22d%22%7D",
     '{"status":"success","data":["v"]}\n',
   );
   assert.deepEqual(seen.pop(), ["app x", [{ name: "c", op: "=", value: "d" }]]);
   await check(
-    some,
+    appWithData,
     "/loki/api/v1/series?match[]=%7Bb%3D%22c%22%7D&match=%7Ba%3D%22b%22%7D&match=%7Ba%3D%22b%22%7D",
     '{"status":"success","data":[{"a":"1","b":"2"}]}\n',
   );
@@ -243,15 +246,15 @@ test("label endpoints leave out empty data; series do not", async () => {
     [{ name: "b", op: "=", value: "c" }],
   ]);
   await check(
-    some,
+    appWithData,
     "/loki/api/v1/series?match[]=%7B%7D",
     '{"status":"success","data":[{"a":"1","b":"2"}]}\n',
   );
   assert.deepEqual(seen.pop(), []);
-  await check(none, "/loki/api/v1/series", '{"status":"success","data":[]}\n');
-  await check(some, "/api/prom/label", '{"values":["a\\u003c","b"]}\n');
-  await check(none, "/api/prom/label/x/values", "{}\n");
-  const bad = await sendRequest(some, "/loki/api/v1/series?match[]=%7Bapp%3D");
+  await check(emptyApp, "/loki/api/v1/series", '{"status":"success","data":[]}\n');
+  await check(appWithData, "/api/prom/label", '{"values":["a\\u003c","b"]}\n');
+  await check(emptyApp, "/api/prom/label/x/values", "{}\n");
+  const bad = await sendRequest(appWithData, "/loki/api/v1/series?match[]=%7Bapp%3D");
   assert.deepEqual(bad, [
     400,
     TEXT_CONTENT_TYPE,

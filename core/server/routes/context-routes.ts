@@ -2,11 +2,11 @@
 import { quote } from "../../lib/go/quote.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { parseAround, parseLineTimestamp } from "../http/params.ts";
+import { parseContextSize, parseLineTimestamp } from "../http/params.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
-  AROUND,
+  CONTEXT_PARAMETERS,
   jsonResponseDoc,
   parameter,
   READ_GROUP,
@@ -39,7 +39,7 @@ export function contextRoutes(deps: ReadRouteDeps): Route[] {
       time: parseLineTimestamp(form.get("time")),
       ...(line === "" ? {} : { line }),
       ...(hash === "" ? {} : { lineHash: parseHash(hash) }),
-      ...parseAround(form, LINES_DEFAULT),
+      ...parseContextSize(form, LINES_DEFAULT),
     };
     const result = await readRequest.execute(
       withStrictCheck(readRequest, (signal) => deps.query.context(tenants, request, signal)),
@@ -54,9 +54,16 @@ export function contextRoutes(deps: ReadRouteDeps): Route[] {
     route(["GET", "POST"], "/loki/api/v1/context", handleContext, {
       newline: false,
       ...READ_GROUP,
-      ours: true,
+      isExtension: true,
       summary: "The lines around a line, in its own stream.",
-      parameters: [SELECTOR, { ...TIME, required: true }, LINE, LINE_HASH, ...AROUND, STRICT],
+      parameters: [
+        SELECTOR,
+        { ...TIME, required: true },
+        LINE,
+        LINE_HASH,
+        ...CONTEXT_PARAMETERS,
+        STRICT,
+      ],
       responses: {
         200: jsonResponseDoc("Streams, oldest first."),
         404: textResponseDoc("There is no such line."),

@@ -1,4 +1,7 @@
-/** The counting API against counts of the generated input, by metric queries and by scanning. */
+/**
+ * Tests `line_counts`, `field_counts` and `top_values` against counts computed from the generated
+ * input. The tests cover both ways of counting: with metric queries and by scanning lines.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -12,7 +15,7 @@ import { resultSeries } from "../../query/frontend/merge.ts";
 import { parseQuerierResponse } from "../../query/frontend/parse-response.ts";
 import { createHttpApp } from "./app.ts";
 
-const PARSED = `${ALL_STREAMS} | json | logfmt # both formats`;
+const PARSING_QUERY = `${ALL_STREAMS} | json | logfmt # both formats`;
 const ROWS = fc
   .sample(
     fc.record({
@@ -54,13 +57,13 @@ for (const maxQuerySeries of [500, 2]) {
       [15, 45],
     ] as const) {
       const rows = ROWS.slice(from, to);
-      const get = async (path: string, more: Record<string, string> = {}) => {
+      const get = async (path: string, extraParams: Record<string, string> = {}) => {
         const time = (second: number) => String(START + BigInt(second * 1e9));
         const response = await server.get(path, {
-          query: PARSED,
+          query: PARSING_QUERY,
           start: time(from),
           end: time(to),
-          ...more,
+          ...extraParams,
         });
         const text = await response.text();
         assert.equal(response.status, 200, text);
@@ -92,14 +95,17 @@ for (const maxQuerySeries of [500, 2]) {
         [rows.length, "user", rows.length],
       );
       assert.equal(
-        (await get("top_values", { query: `${PARSED}\n| first 4`, field: "user" })).lines,
+        (await get("top_values", { query: `${PARSING_QUERY}\n| first 4`, field: "user" })).lines,
         4,
       );
     }
   });
 }
 
-/** The `data` of a response from a query frontend, and from its querier. */
+/**
+ * Sends the same request to a query frontend and directly to its querier, and returns the `data` of
+ * both responses.
+ */
 function queryFrontendAndQuerier(path: string, params: Record<string, string>) {
   const limits = { maxEntriesLimitPerQuery: 20 };
   const { frontend, querier } = cluster.createTestFrontend(5 * 60_000, { limits });
@@ -116,14 +122,14 @@ function queryFrontendAndQuerier(path: string, params: Record<string, string>) {
   );
 }
 
-for (const ending of ["", "| distinct level", "| sort by level", "| first 30", "| last 3"]) {
-  test(`a query frontend gives the querier's counts of | logfmt ${ending}`, async () => {
-    const query = `${ALL_STREAMS} |= "token" | logfmt ${ending}`;
+for (const lastStage of ["", "| distinct level", "| sort by level", "| first 30", "| last 3"]) {
+  test(`a query frontend gives the querier's counts of | logfmt ${lastStage}`, async () => {
+    const query = `${ALL_STREAMS} |= "token" | logfmt ${lastStage}`;
     for (const path of ["top_values", "line_counts", "field_counts"]) {
       const params = { query, field: "level", by: "app", step: "120" };
-      const [split, whole] = await queryFrontendAndQuerier(path, params);
-      assert.ok((whole.lines ?? whole.series.length) > 0);
-      assert.deepEqual(split, whole);
+      const [viaFrontend, viaQuerier] = await queryFrontendAndQuerier(path, params);
+      assert.ok((viaQuerier.lines ?? viaQuerier.series.length) > 0);
+      assert.deepEqual(viaFrontend, viaQuerier);
     }
   });
 }

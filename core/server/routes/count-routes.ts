@@ -1,4 +1,7 @@
-/** `line_counts`, `field_counts` and `top_values`: exact counts over the whole time range of a log query. */
+/**
+ * The `line_counts`, `field_counts` and `top_values` routes. These lokits extensions return exact
+ * counts over the whole time range of a log query.
+ */
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -33,7 +36,7 @@ const RANGE_DEFAULTS = {
 } as const;
 
 export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
-  function handler(readKind: (readRequest: ReadRequest) => CountKind): Handler {
+  function createHandler(readKind: (readRequest: ReadRequest) => CountKind): Handler {
     return async (call) => {
       const readRequest = await parseReadRequest(deps, call);
       const { form, now, tenants } = readRequest;
@@ -65,7 +68,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     };
   }
 
-  const lineCounts = handler(({ form, now }) => {
+  const lineCounts = createHandler(({ form, now }) => {
     const by = form.get("by");
     return {
       kind: "line_counts",
@@ -73,17 +76,17 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       stepMs: parseLinesRequest(form, now).stepMs,
     };
   });
-  const fieldCounts = handler(() => ({ kind: "field_counts" }));
-  const topValues = handler(({ form }) => {
+  const fieldCounts = createHandler(() => ({ kind: "field_counts" }));
+  const topValues = createHandler(({ form }) => {
     const limit = parseLimit(form.get("limit") || "10");
     if (limit > VALUES_MAX) throw new BadRequest(`limit must be at most ${VALUES_MAX}`);
     return { kind: "top_values", field: checkName("field", form.get("field")), limit };
   });
 
-  const common = { newline: false, ...READ_GROUP, ours: true } as const;
+  const sharedDoc = { newline: false, ...READ_GROUP, isExtension: true } as const;
   return [
     route(["GET", "POST"], "/loki/api/v1/line_counts", lineCounts, {
-      ...common,
+      ...sharedDoc,
       summary: "Lines of a log query by time step, level and one label.",
       parameters: [
         QUERY,
@@ -101,7 +104,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       },
     }),
     route(["GET", "POST"], "/loki/api/v1/field_counts", fieldCounts, {
-      ...common,
+      ...sharedDoc,
       summary: "Labels and fields of all lines of a log query, with line counts.",
       parameters: [QUERY, ...BOUNDS, STRICT],
       responses: {
@@ -113,7 +116,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       },
     }),
     route(["GET", "POST"], "/loki/api/v1/top_values", topValues, {
-      ...common,
+      ...sharedDoc,
       summary: "The most frequent values of a label or field in all lines of a log query.",
       parameters: [
         QUERY,

@@ -1,4 +1,7 @@
-/** The delete API: codes, texts, and what a list shows. */
+/**
+ * Tests the delete API: creating, listing and cancelling requests, with their status codes and
+ * error messages.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
@@ -64,13 +67,13 @@ function setup(options: { intervalMaxMs?: number } = {}) {
     return sendRequest(app, `${PATH}?${new URLSearchParams(params)}`, { method, headers });
   };
   const firstRequestId = async () => (await requests.list(TENANT))[0]!.id;
-  return { app, send, requests, metrics, clock, idOf: firstRequestId, changes: () => changes };
+  return { app, send, requests, metrics, clock, firstRequestId, changes: () => changes };
 }
 
 const DELETE_PARAMS = { query: '{app="x"} |= "<a>"', start: "1699990000" };
 
 test("POST and PUT store a delete request and GET lists it", async () => {
-  const { send, idOf: firstRequestId, changes, metrics, clock } = setup();
+  const { send, firstRequestId, changes, metrics, clock } = setup();
   assert.deepEqual(await send("GET"), [200, JSON_CONTENT_TYPE, "[]\n"]);
   assert.deepEqual(await send("POST", DELETE_PARAMS), [204, null, ""]);
   await clock.advance(1000);
@@ -136,7 +139,7 @@ test("a missing tenant gets 401, and a tenant with deletion disabled 403", async
 });
 
 test("a split request is listed once, with its progress and receipt", async () => {
-  const { send, requests, idOf: firstRequestId } = setup({ intervalMaxMs: 3_600_000 });
+  const { send, requests, firstRequestId } = setup({ intervalMaxMs: 3_600_000 });
   await send("POST", { ...DELETE_PARAMS, end: "1700000000" });
   assert.equal((await requests.list()).length, 3);
   const getFirstListed = async () => JSON.parse((await send("GET"))[2])[0];
@@ -168,7 +171,7 @@ test("a split request is listed once, with its progress and receipt", async () =
 });
 
 test("DELETE cancels a pending request", async () => {
-  const { send, idOf: firstRequestId, requests } = setup();
+  const { send, firstRequestId, requests } = setup();
   const check = async (params: Record<string, string>, status: number, text: string) =>
     assert.deepEqual(await send("DELETE", params), [status, TEXT_CONTENT_TYPE, `${text}\n`]);
   await check({}, 400, "request_id not set");
@@ -182,7 +185,7 @@ test("DELETE cancels a pending request", async () => {
 });
 
 test("DELETE rejects a processed request, and a partly processed one unless forced", async () => {
-  const { send, idOf: firstRequestId, requests } = setup({ intervalMaxMs: 3_600_000 });
+  const { send, firstRequestId, requests } = setup({ intervalMaxMs: 3_600_000 });
   await send("POST", { ...DELETE_PARAMS, end: "1700000000" });
   const request_id = await firstRequestId();
   await requests.process(TENANT, request_id, 0, RECEIPT);
@@ -201,7 +204,7 @@ test("DELETE rejects a processed request, and a partly processed one unless forc
 });
 
 test("DELETE is rejected once the chunks are rewritten, while the status is still received", async () => {
-  const { send, idOf: firstRequestId, requests } = setup();
+  const { send, firstRequestId, requests } = setup();
   await send("POST", DELETE_PARAMS);
   for (const part of await requests.list()) await requests.markRewritten(part, RECEIPT);
   assert.equal((await send("DELETE", { request_id: await firstRequestId() }))[0], 400);
@@ -230,7 +233,7 @@ test("for_querytime_filtering lists active requests, and colliding ids are regen
 
 test("a request is rejected when too many parts are pending", async () => {
   const { send } = setup({ intervalMaxMs: 1000 });
-  // A thousand parts each.
+  // Each request is split into 1000 one-second parts.
   const params = { ...DELETE_PARAMS, end: "1699990999" };
   for (let attempt = 0; attempt < 5; attempt++) assert.equal((await send("POST", params))[0], 204);
   assert.deepEqual(await send("POST", params), [

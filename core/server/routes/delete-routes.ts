@@ -1,6 +1,7 @@
 /**
- * The delete API. It is available when retention is enabled, to tenants whose deletion_mode is not
- * disabled.
+ * The HTTP API for creating, listing and cancelling delete requests. It is available when retention
+ * is enabled, to tenants whose deletion_mode is not disabled. A long request is stored as several
+ * "parts", which share its ID and each cover a portion of its time range.
  */
 
 import { quoteJson } from "../../lib/go/json-text.ts";
@@ -41,9 +42,12 @@ export interface DeleteRouteDeps {
   readonly active: (tenant: Tenant) => Promise<readonly DeleteRequest[]>;
   /** Called after every change, so that the next query sees it. */
   readonly changed: () => void;
-  /** `compactor.delete_max_interval`. */
+  /** `compactor.delete_max_interval`: the longest time range of one part. */
   readonly intervalMaxMs: number;
-  /** `compactor.delete_request_cancel_period`: until then nothing is removed. */
+  /**
+   * `compactor.delete_request_cancel_period`: how long a new request waits before any line is
+   * removed.
+   */
   readonly cancelPeriodMs: number;
   readonly services: Pick<Services, "limits" | "clock" | "logger" | "metrics">;
   readonly settings: HttpSettings;
@@ -51,7 +55,10 @@ export interface DeleteRouteDeps {
 
 /** Limits the pending parts per tenant, because every query checks each of them. */
 const PENDING_MAX = 5000;
-/** An id is a hash and may collide. This many other timestamps are then tried. */
+/**
+ * A request ID is a hash that includes the creation time. On a collision, this many slightly later
+ * times are tried.
+ */
 const ID_TRIES = 4;
 
 const DELETE_DOC: RouteDoc = {
@@ -102,8 +109,8 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
         { status: 429 },
       );
     }
-    await addWithUniqueId((shift) =>
-      shift === 0n ? parts : newRequest(input, { ...options, now: now + shift }),
+    await addWithUniqueId((offsetNs) =>
+      offsetNs === 0n ? parts : newRequest(input, { ...options, now: now + offsetNs }),
     );
     metrics.count("loki_compactor_delete_requests_received_total", 1, { user: tenant });
     // The query is not logged, since it may contain the data to be deleted.
@@ -112,14 +119,16 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     return new Response(null, { status: 204 });
   }
 
-  async function addWithUniqueId(make: (shift: bigint) => readonly DeleteRequest[]): Promise<void> {
+  async function addWithUniqueId(
+    buildParts: (offsetNs: bigint) => readonly DeleteRequest[],
+  ): Promise<void> {
     try {
-      for (let shift = 0n; ; shift++) {
+      for (let offsetNs = 0n; ; offsetNs++) {
         try {
-          await requests.add(make(shift));
+          await requests.add(buildParts(offsetNs));
           return;
         } catch (error) {
-          if (!(error instanceof BadRequest) || shift === BigInt(ID_TRIES)) throw error;
+          if (!(error instanceof BadRequest) || offsetNs === BigInt(ID_TRIES)) throw error;
         }
       }
     } finally {
@@ -148,7 +157,8 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     if (parts.length === 0) {
       throw new BadRequest("could not find delete request with given id", { status: 404 });
     }
-    // The lines of a rewritten part cannot come back, although it is still `received`.
+    // Once a part's chunks have been rewritten, it cannot be undone, even though its status is
+    // still `received`.
     const rewritten = (await requests.rewritten(tenant)).filter((part) => part.id === id);
     const done = parts.filter(({ status }) => status === "processed").length + rewritten.length;
     if (done < parts.length && done > 0 && params.get("force") !== "true") {

@@ -1,4 +1,7 @@
-/** Detected labels and fields, through a whole server in memory. */
+/**
+ * Tests the `detected_labels`, `detected_fields` and field values routes against an in-memory
+ * server.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
@@ -29,7 +32,9 @@ async function getFields(server: InMemoryServer, params: Record<string, string>)
   return ((await response.json()) as { fields: Field[] }).fields;
 }
 
-/** A field in few words: `took:duration:2:logfmt`. */
+/**
+ * Formats a field as `label:type:cardinality:parsers[:jsonPath]`, such as `took:duration:2:logfmt`.
+ */
 function formatField({ label, type, cardinality, parsers, jsonPath }: Field): string {
   const path = jsonPath === undefined ? [] : [jsonPath.join("/")];
   return [label, type, cardinality, parsers?.join("+") ?? "null", ...path].join(":");
@@ -53,7 +58,7 @@ test("detected_labels counts the values of each label", async () => {
   }
 });
 
-test("fields of JSON have their paths, those of logfmt do not", async () => {
+test("JSON fields have a jsonPath and logfmt fields do not", async () => {
   const server = await setup([
     [1, '{"level":"info","http":{"status":200,"took":"15ms"},"size":"1.5MB","ok":true,"v":0.5}'],
     [2, '{"level":"error","http":{"status":500},"list":[1],"none":null,"ok":false,"v":1}'],
@@ -101,7 +106,7 @@ test("metadata has no parsers, and colliding names get the suffix _extracted", a
   ]);
 });
 
-test("fields of JSON and logfmt are there whatever else the query parses", async () => {
+test("JSON and logfmt fields are detected regardless of the query's parsers", async () => {
   const server = await setup([
     [1, '{"a":"1","b":"2"}'],
     [2, "a=3 c=4"],

@@ -93,8 +93,11 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     const readRequest = await parseReadRequest(deps, call);
     const limit = parseFieldLimit(readRequest.form);
     const { fields, warnings } = await detect(readRequest, Number.POSITIVE_INFINITY);
-    const offered = Array.from(fields.get(call.params["name"]!)?.values ?? [], normalizeFieldValue);
-    const found = [...new Set(offered)].sort(compareText);
+    const normalized = Array.from(
+      fields.get(call.params["name"]!)?.values ?? [],
+      normalizeFieldValue,
+    );
+    const found = [...new Set(normalized)].sort(compareText);
     const list = found.slice(0, limit).map(quoteJson).join(",");
     return listResponse(
       found.length === 0 ? "{}" : `{"values":[${list}],"limit":${limit}}`,
@@ -175,7 +178,7 @@ function parseFieldLimit(form: Form): number {
   return text === "" ? FIELDS_DEFAULT : parseLimit(text);
 }
 
-/** Names with the number of their values, sorted. */
+/** Returns each label name with its number of distinct values, sorted by name. */
 function cardinalities(series: readonly Labels[]): [name: string, values: number][] {
   const values = new Map<string, Set<string>>();
   for (const labels of series) {

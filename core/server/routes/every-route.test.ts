@@ -92,12 +92,16 @@ const TABLE: readonly RouteCase[] = [
   row("/ingester/prepare_shutdown", "GET POST DELETE", "none", 200, 204, 204),
 ];
 
-/** One status stands for all methods. */
+/** Builds a table row. Pass one status per method, or a single status for all methods. */
 function row(url: string, methods: string, tenants: Tenants, ...statuses: number[]): RouteCase {
   const path = url.replace(/\?.*/, "");
   return { path, url: url.replace(":name", "app"), methods, tenants, statuses };
 }
 
+/**
+ * One app per tenancy mode: the tenant header is ignored (`open`), names one tenant verbatim
+ * (`literal`), or may list several (`multi`).
+ */
 const MODES = {
   open: createFullApp({ authEnabled: false }),
   literal: createFullApp({ authEnabled: true }),
@@ -134,14 +138,17 @@ test("an unsupported method gets 405 with an empty body, for any tenant", async 
   for (const row of TABLE.filter(({ path }) => !anyMethod.includes(path))) {
     for (const method of allMethods.filter((word) => !row.methods.split(" ").includes(word))) {
       for (const tenant of [undefined, "a", "a|b", ".."]) {
-        const what = `${method} ${row.path} ${tenant}`;
-        assert.deepEqual(await send("multi", row, { method, tenant }), [405, ""], what);
+        const label = `${method} ${row.path} ${tenant}`;
+        assert.deepEqual(await send("multi", row, { method, tenant }), [405, ""], label);
       }
     }
   }
 });
 
-/** The expected outcome for a tenant id: admitted, or the status and text of the rejection. */
+/**
+ * The expected outcome for a tenant ID: "in" if the request is admitted, or else the status and
+ * text of the rejection.
+ */
 type Verdict = "in" | readonly [number, string];
 
 const INVALID: Verdict = [400, "invalid tenant ID"];
@@ -184,20 +191,20 @@ for (const [mode, tenant, one, many = one] of VERDICTS) {
       const verdict = row.tenants === "none" ? "in" : row.tenants === "one" ? one : many;
       for (const [index, method] of row.methods.split(" ").entries()) {
         const [status, text] = await send(mode, row, { method, tenant });
-        const what = `${method} ${row.path}: ${status} ${text}`;
-        if (verdict === "in") assert.equal(status, row.statuses[index] ?? row.statuses[0], what);
-        else assert.deepEqual([status, text.trimEnd()], verdict, what);
+        const label = `${method} ${row.path}: ${status} ${text}`;
+        if (verdict === "in") assert.equal(status, row.statuses[index] ?? row.statuses[0], label);
+        else assert.deepEqual([status, text.trimEnd()], verdict, label);
       }
     }
   });
 }
 
-test("HEAD is GET without a body, where GET only reads", async () => {
+test("HEAD gets the same status as GET on routes without side effects", async () => {
   for (const row of TABLE.filter(({ path }) => !["/flush", "/ingester/shutdown"].includes(path))) {
     const [status] = await send("open", row, { method: "HEAD" });
     const index = row.methods.split(" ").indexOf("GET");
-    const ofGet = row.statuses[index] ?? row.statuses[0];
-    assert.equal(status, index < 0 ? 405 : ofGet, row.path);
+    const getStatus = row.statuses[index] ?? row.statuses[0];
+    assert.equal(status, index < 0 ? 405 : getStatus, row.path);
   }
 });
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
 
-const AT = String(START + 100n * 10n ** 9n);
+const QUERY_TIME = String(START + 100n * 10n ** 9n);
 
 async function setup(flushed: boolean): Promise<InMemoryServer> {
   const server = await new InMemoryServer().start();
@@ -29,7 +29,7 @@ async function explainLines(
   return text.trimEnd().split("\n");
 }
 
-test("explain prints the plan and what the index knows, and reads nothing", async () => {
+test("explain prints the plan and index estimates without running the query", async () => {
   const server = await setup(true);
   const query = '{app="a"} |= "error" | logfmt';
   const [head, ...lines] = await explainLines(server, { query, limit: "5" });
@@ -43,7 +43,7 @@ test("explain prints the plan and what the index knows, and reads nothing", asyn
   assert.equal(lines.length, 4);
 });
 
-test("analyze prints the lines that each stage left, and the response's size", async () => {
+test("analyze prints the number of lines after each stage and the size of the result", async () => {
   for (const flushed of [false, true]) {
     const server = await setup(flushed);
     const query = '{app=~".+"} |= "error" | logfmt | n >= 80';
@@ -62,7 +62,7 @@ test("each scan of a metric query is reported separately", async () => {
   const server = await setup(true);
   const query =
     'sum(count_over_time({app="a"} |= "error" [1m])) / sum(count_over_time({app="b"}[1m]))';
-  const lines = await explainLines(server, { query, time: AT, analyze: "true" });
+  const lines = await explainLines(server, { query, time: QUERY_TIME, analyze: "true" });
   const scanLines = lines.filter((line) => /would read|did read|in time/.test(line));
   assert.deepEqual(
     scanLines.map((line) => (line.includes("in time") ? line : line.split(",")[0]!).trim()),
@@ -77,11 +77,11 @@ test("each scan of a metric query is reported separately", async () => {
 test("explain responds in JSON on request", async () => {
   const server = await setup(false);
   const params = { query: 'rate({app="a"}[1m])', analyze: "true" };
-  for (const [more, headers] of [
+  for (const [extraParams, headers] of [
     [{ format: "json" }, {}],
     [{}, { Accept: "application/json" }],
   ] as const) {
-    const response = await server.get("explain", { ...params, ...more }, headers);
+    const response = await server.get("explain", { ...params, ...extraParams }, headers);
     assert.match(response.headers.get("content-type")!, /^application\/json/);
     const { status, data } = (await response.json()) as { status: string; data: Explained };
     assert.equal(status, "success");

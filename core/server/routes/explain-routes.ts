@@ -50,7 +50,7 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
     route(["GET", "POST"], "/loki/api/v1/explain", explain, {
       newline: false,
       ...READ_GROUP,
-      ours: true,
+      isExtension: true,
       summary: "Explains a query: an instant query if `time` is set, otherwise a range query.",
       parameters: [...RANGE, TIME, ANALYZE, FORMAT],
       responses: { 200: textResponseDoc("The plan and its estimates."), ...QUERY_ERROR_DOCS },

@@ -19,13 +19,13 @@ interface Case {
 interface Expectation {
   readonly status: number;
   readonly type?: string;
-  /** `Content-Encoding`, "" for none. */
+  /** The expected `Content-Encoding`, or "" for an uncompressed response. */
   readonly encoding?: string;
-  /** The whole text. */
+  /** The exact response text. */
   readonly text?: string;
-  /** The whole body but for `stats`. */
+  /** The expected JSON body, ignoring `stats`. */
   readonly body?: unknown;
-  /** A part of the body. */
+  /** Properties that the JSON body must contain. */
   readonly subset?: object;
   /** The body's top-level keys. */
   readonly has?: readonly string[];

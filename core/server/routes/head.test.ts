@@ -6,13 +6,13 @@ import { createAllRoutes, createFullApp } from "../../../fixtures/http/routes.ts
 
 /** Creates a server that records its side effects. */
 function setup() {
-  const done: string[] = [];
-  const record = (what: string) => async () => void done.push(what);
+  const sideEffects: string[] = [];
+  const record = (effect: string) => async () => void sideEffects.push(effect);
   const { admin } = testServices();
   const shutdownMarker = { isSet: async () => false, set: record("mark"), clear: record("unmark") };
-  const own = {
+  const services = {
     pusher: { push: record("push") },
-    admin: { ...admin, setLogLevel: () => void done.push("level") },
+    admin: { ...admin, setLogLevel: () => void sideEffects.push("level") },
     ingester: {
       flush: () => record("flush")().then(() => "done" as const),
       shutdown: () => record("shutdown")().then(() => true),
@@ -20,7 +20,10 @@ function setup() {
     },
     rings: { "/ring": { members: () => [], forget: record("forget") } },
   };
-  return { app: createFullApp({ authEnabled: false }, own, { add: record("delete") }), done };
+  return {
+    app: createFullApp({ authEnabled: false }, services, { add: record("delete") }),
+    sideEffects,
+  };
 }
 
 /** Parameters that would trigger the side effect of any route. */
@@ -39,19 +42,19 @@ const PARAMS = new URLSearchParams({
 
 test("HEAD has no side effect on any route", async () => {
   for (const { path } of createAllRoutes()) {
-    const { app, done } = setup();
+    const { app, sideEffects } = setup();
     const response = await app.request(`${path.replace(":name", "a")}?${PARAMS}`, {
       method: "HEAD",
     });
-    assert.deepEqual([path, done, await response.text()], [path, [], ""]);
+    assert.deepEqual([path, sideEffects, await response.text()], [path, [], ""]);
   }
 });
 
 test("the same requests have side effects with the other methods", async () => {
-  const { app, done } = setup();
+  const { app, sideEffects } = setup();
   for (const { path, methods } of createAllRoutes()) {
     for (const method of Object.keys(methods)) await app.request(`${path}?${PARAMS}`, { method });
   }
   const all = ["delete", "flush", "forget", "level", "mark", "shutdown", "unmark"];
-  assert.deepEqual([...new Set(done)].sort(), all);
+  assert.deepEqual([...new Set(sideEffects)].sort(), all);
 });

@@ -38,11 +38,12 @@ test("histogram counts every line by its level, newest step first", async () => 
       }
     }
     assert.deepEqual(sums, { info: 120, error: 60, warn: 60, fatal: 1, unknown: 1 });
-    const some = await getHistogram('{app="a"} |= "n=7 "');
-    assert.deepEqual(some, []);
-    const one = await getHistogram('{app="a"} |= "n=77"');
-    // The start is 20 seconds into its minute.
-    assert.deepEqual(one, [{ time: String(START + 40_000_000_000n), levels: { info: 1 } }]);
+    const noMatches = await getHistogram('{app="a"} |= "n=7 "');
+    assert.deepEqual(noMatches, []);
+    const singleMatch = await getHistogram('{app="a"} |= "n=77"');
+    // START is 20 seconds past the minute, so the step that contains second 77 begins at START + 40
+    // s.
+    assert.deepEqual(singleMatch, [{ time: String(START + 40_000_000_000n), levels: { info: 1 } }]);
   }
 });
 

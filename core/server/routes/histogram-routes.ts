@@ -49,7 +49,7 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
     route(["GET", "POST"], "/loki/api/v1/histogram", histogram, {
       newline: false,
       ...READ_GROUP,
-      ours: true,
+      isExtension: true,
       summary: "Lines of a log query by level and step of time, newest first, as they are counted.",
       parameters: [QUERY, ...BOUNDS, STEP],
       responses: {

@@ -20,7 +20,7 @@ import {
 import { warningHeaders } from "../http/warnings.ts";
 import { createQueryResponse, withStrictCheck } from "./query-routes.ts";
 
-const VOLUME: readonly ParameterDoc[] = [
+const VOLUME_PARAMETERS: readonly ParameterDoc[] = [
   parameter("limit", "Maximum number of series to return.", {
     type: "integer",
     defaultValue: "100",
@@ -87,7 +87,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...METADATA_GROUP,
       summary: "Log volume in bytes by label, largest first.",
-      parameters: [SELECTOR, ...BOUNDS, ...VOLUME, STRICT],
+      parameters: [SELECTOR, ...BOUNDS, ...VOLUME_PARAMETERS, STRICT],
       responses: {
         200: jsonResponseDoc("A vector at the end time."),
         404: textResponseDoc("`volume_enabled` is false."),
@@ -97,7 +97,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...METADATA_GROUP,
       summary: "Bytes by labels at each step.",
-      parameters: [SELECTOR, ...BOUNDS, ...VOLUME, STEP, STRICT],
+      parameters: [SELECTOR, ...BOUNDS, ...VOLUME_PARAMETERS, STEP, STRICT],
       responses: {
         200: jsonResponseDoc("A matrix; an empty vector when there is nothing."),
         404: textResponseDoc("`volume_enabled` is false."),
@@ -124,7 +124,7 @@ function parseVolumeRequest(readRequest: ReadRequest, ranged: boolean): VolumeRe
     throw new BadRequest("invalid aggregation option");
   }
   const request = { start, end, limit, targetLabels, aggregateBy } as const;
-  // `{}` is every stream here.
+  // The volume routes accept `{}`, which matches every stream.
   const matchers = parseSelector(form.get("query"));
   if (!ranged) return { ...request, matchers };
   const stepMs = Math.max(1, Number(parseStep(form, { start, end }) / NS_PER_MS));

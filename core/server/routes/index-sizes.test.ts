@@ -45,7 +45,7 @@ test("a stream that is partly outside the range is counted proportionally", asyn
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 60, entries: 1 });
 });
 
-test("max_query_bytes_read looks at the bytes of small streams", async () => {
+test("max_query_bytes_read counts the bytes of small streams", async () => {
   const send = async (limit: number) => (await setup(2, limit)).get("query_range", SELECTOR);
   const rejected = await send(79);
   assert.equal(rejected.status, 400);
@@ -56,7 +56,7 @@ test("max_query_bytes_read looks at the bytes of small streams", async () => {
   assert.equal((await send(80)).status, 200);
 });
 
-test("volumes of a time without data are a vector, with data a matrix", async () => {
+test("volume_range returns an empty vector without data, and a matrix with data", async () => {
   const range = { step: "60" };
   const { data: none } = await getJson(await setup(0), "index/volume_range", range);
   assert.deepEqual([none.resultType, none.result], ["vector", []]);
@@ -91,7 +91,7 @@ test("volumes of small streams are accurate before and after a flush", async () 
   const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   const sizes = { a: 240, b: 1800, c: 5520, d: 26_400 };
   for (const [app, bytes] of Object.entries(sizes)) {
-    // For half an hour, from the beginning of a step on.
+    // Spread the lines over half an hour, starting just after a step boundary.
     const line = "x".repeat(bytes / 120);
     await server.push(
       { app },
@@ -129,7 +129,7 @@ test("volumes of short steps add up to the total", async () => {
   }
 });
 
-test("the first point is where the time begins, the others on the grid of the step", async () => {
+test("the first point is at the start time, and later points are aligned to the step", async () => {
   const server = await setup(3000);
   const start = String(1_700_000_005_000_000_000n);
   const end = String(1_700_000_607_000_000_000n);

@@ -33,7 +33,7 @@ const MATCH = parameter("match[]", "Stream selectors; `match` is an alias.", {
   defaultValue: "every stream",
 });
 
-const LABEL_NAMES = [OPTIONAL_SELECTOR, ...BOUNDS, STRICT];
+const LABEL_PARAMETERS = [OPTIONAL_SELECTOR, ...BOUNDS, STRICT];
 const LIST_RESPONSE_DOC = jsonResponseDoc(
   "Sorted; without `data` when there are none.",
   '{"status":"success","data":["app"]}',
@@ -96,14 +96,14 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...METADATA_GROUP,
       summary: "Names of labels.",
-      parameters: LABEL_NAMES,
+      parameters: LABEL_PARAMETERS,
       responses: { 200: LIST_RESPONSE_DOC },
     }),
     route(methods, "/loki/api/v1/label", handleNames, {
       newline: false,
       ...METADATA_GROUP,
       summary: "Names of labels.",
-      parameters: LABEL_NAMES,
+      parameters: LABEL_PARAMETERS,
       responses: { 200: LIST_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/labels",
     }),
@@ -111,7 +111,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...METADATA_GROUP,
       summary: "Values of a label.",
-      parameters: [NAME, ...LABEL_NAMES],
+      parameters: [NAME, ...LABEL_PARAMETERS],
       responses: { 200: LIST_RESPONSE_DOC },
     }),
     route(methods, "/loki/api/v1/series", series, {
@@ -127,7 +127,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...LEGACY_GROUP,
       summary: "Names of labels.",
-      parameters: LABEL_NAMES,
+      parameters: LABEL_PARAMETERS,
       responses: { 200: LEGACY_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/labels",
     }),
@@ -135,7 +135,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       newline: false,
       ...LEGACY_GROUP,
       summary: "Values of a label.",
-      parameters: [NAME, ...LABEL_NAMES],
+      parameters: [NAME, ...LABEL_PARAMETERS],
       responses: { 200: LEGACY_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/label/{name}/values",
     }),
@@ -179,7 +179,10 @@ function parseSelectorRequest(
   return { start, end, matchers: text === "" ? [] : parseSelector(text, { checked }) };
 }
 
-/** The selectors of `match[]` and `match`, each once. None, or `{}` alone, stands for every stream. */
+/**
+ * Parses the distinct selectors in `match[]` and `match`. Returns an empty list, which matches
+ * every stream, if there is no selector or only `{}`.
+ */
 function parseMatcherGroups(form: Form): (readonly Matcher[])[] {
   const texts = [...new Set([...form.all("match"), ...form.all("match[]")])].sort();
   const groups = texts.map((text) => parseSelector(text));

@@ -6,7 +6,7 @@ import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.t
 const SELECTOR_PARAMS = { query: '{c="lv"}', "match[]": '{c="lv"}' };
 const PATHS = ["label/ww/values", "labels", "series", "detected_labels"];
 
-const at = (second: number) => String(START + BigInt(second) * 1_000_000_000n);
+const timestampAt = (second: number) => String(START + BigInt(second) * 1_000_000_000n);
 
 async function setup(): Promise<InMemoryServer> {
   const server = await new InMemoryServer().start();
@@ -18,7 +18,11 @@ async function setup(): Promise<InMemoryServer> {
 test("label results for a time range are the same before and after a flush", async () => {
   const server = await setup();
   const send = async (path: string, from: number, to: number, params = {}) => {
-    const response = await server.get(path, { start: at(from), end: at(to), ...params });
+    const response = await server.get(path, {
+      start: timestampAt(from),
+      end: timestampAt(to),
+      ...params,
+    });
     const text = await response.text();
     // The order of series is unspecified.
     return path === "series" ? text.match(/\{"c[^}]*\}/g)?.sort() : text;
@@ -51,9 +55,9 @@ test("label results for a time range are the same before and after a flush", asy
   assert.deepEqual(await queryAll(), before);
 });
 
-test("{} is every stream for names, and rejected for values", async () => {
+test("the selector {} matches every stream for label names, but is rejected for label values", async () => {
   const server = await setup();
-  const whole = { query: "{}", end: at(20_000) };
+  const whole = { query: "{}", end: timestampAt(20_000) };
   const names = await server.get("labels", whole);
   assert.equal(await names.text(), '{"status":"success","data":["c","was","ww"]}\n');
   assert.equal((await server.get("label/ww/values", whole)).status, 400);
@@ -69,13 +73,17 @@ test("every route rejects an end before the start", async () => {
   }
 });
 
-test("a stream is listed for the whole millisecond of its line, in memory as in the index", async () => {
+test("time ranges match at millisecond resolution, both in memory and in the index", async () => {
   const server = await new InMemoryServer().start();
   await server.push({ c: "lv", ww: "job" }, [[1.0004, "crash"]]);
   for (const location of ["memory", "store"]) {
     for (const path of PATHS) {
       for (const params of [{}, SELECTOR_PARAMS]) {
-        const response = await server.get(path, { start: at(1), end: at(1), ...params });
+        const response = await server.get(path, {
+          start: timestampAt(1),
+          end: timestampAt(1),
+          ...params,
+        });
         assert.match(await response.text(), /"ww"|"job"/, `${path} in ${location}`);
       }
     }

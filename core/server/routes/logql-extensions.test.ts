@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import type { Limits } from "../../model/limits.ts";
 
-const AT = String(START + 60n * 10n ** 9n);
+const QUERY_TIME = String(START + 60n * 10n ** 9n);
 
 /** Returns two servers with the same lines, one unflushed and one flushed. */
 async function setup(limits: Partial<Limits> = {}): Promise<readonly InMemoryServer[]> {
@@ -45,7 +45,10 @@ async function readData(response: Response): Promise<Body["data"]> {
   return (JSON.parse(text) as Body).data;
 }
 
-/** Values of a label in the order of the stream of lines. */
+/**
+ * Runs a streaming query and returns each line's value of `label`, separated by spaces. A missing
+ * label is shown as "-".
+ */
 async function streamLabelValues(
   server: InMemoryServer,
   query: string,
@@ -101,7 +104,7 @@ test("json --arrays descends into arrays, plain json leaves them out", async () 
 test("approx_count_distinct of a label counts its values", async () => {
   for (const server of await setup()) {
     const send = (rest: string) =>
-      server.get("query", { query: `approx_count_distinct${rest}`, time: AT });
+      server.get("query", { query: `approx_count_distinct${rest}`, time: QUERY_TIME });
     const counts = async (rest: string) =>
       (await readData(await send(rest))).result.map(({ metric, value }) => [metric, value[1]]);
     const byApp = [
@@ -125,7 +128,7 @@ test("count_distinct and approx_count_distinct count series", async () => {
     for (const op of ["count_distinct", "approx_count_distinct"]) {
       const inner = '(sum by (app, user) (count_over_time({app=~".+"} | json [1m])))';
       const { result } = await readData(
-        await server.get("query", { query: `${op} by (app) ${inner}`, time: AT }),
+        await server.get("query", { query: `${op} by (app) ${inner}`, time: QUERY_TIME }),
       );
       assert.deepEqual(
         result.map(({ metric, value }) => [metric["app"], value[1]]),
@@ -141,19 +144,19 @@ test("count_distinct and approx_count_distinct count series", async () => {
 test("approx_topk is available only if shard_aggregations lists it", async () => {
   const query = 'approx_topk(1, sum by (user) (count_over_time({app="shop"} | json [1m])))';
   for (const server of await setup({ shardAggregations: ["approx_topk"] })) {
-    const { result } = await readData(await server.get("query", { query, time: AT }));
+    const { result } = await readData(await server.get("query", { query, time: QUERY_TIME }));
     assert.deepEqual(
       result.map(({ metric, value }) => [metric["user"], value[1]]),
       [["ann", "2"]],
     );
     const grouped = await server.get("query", {
       query: query.replace("approx_topk", "approx_topk by (app) "),
-      time: AT,
+      time: QUERY_TIME,
     });
     assert.equal(grouped.status, 400);
   }
   for (const server of await setup()) {
-    const response = await server.get("query", { query, time: AT });
+    const response = await server.get("query", { query, time: QUERY_TIME });
     assert.deepEqual(
       [response.status, await response.text()],
       [400, "parse error at line 1, col 1: syntax error: unexpected IDENTIFIER"],
@@ -166,12 +169,12 @@ test("variants run only with enable_multi_variant_queries", async () => {
   const query = `variants(count_over_time${range}, sum(bytes_over_time${range})) of ${range}`;
 
   for (const server of await setup({ enableMultiVariantQueries: true })) {
-    const { result } = await readData(await server.get("query", { query, time: AT }));
+    const { result } = await readData(await server.get("query", { query, time: QUERY_TIME }));
     const names = new Set(result.map(({ metric }) => metric["__variant__"]));
     assert.deepEqual([...names].sort(), ["0", "1"]);
   }
   for (const server of await setup()) {
-    const response = await server.get("query", { query, time: AT });
+    const response = await server.get("query", { query, time: QUERY_TIME });
     assert.deepEqual(
       [response.status, (await response.text()).trimEnd()],
       [400, "multi variant queries are disabled for this instance"],

@@ -1,6 +1,6 @@
 /**
- * Tests deliberate differences from Loki, where its recorded response (fixtures/api) is a bug.
- * Differences in pushes and commands are tested with those.
+ * Tests the read routes on which lokits deliberately differs from Loki, because Loki's recorded
+ * response (fixtures/api) is a bug.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -52,7 +52,7 @@ test("multi-tenant label and series requests succeed, whereas Loki 3.7.6 hangs",
   assert.equal((JSON.parse(text) as { data: unknown[] }).data.length, 2);
 });
 
-test("recent lines count in index/stats and detected_labels, where Loki finds some or none", async () => {
+test("index/stats and detected_labels include all recent lines, whereas Loki misses some", async () => {
   const server = await setup();
   for (const location of ["memory", "bucket"]) {
     if (location === "bucket") await server.flush();
@@ -75,13 +75,13 @@ test("index/shards works with and without a size, whereas Loki 3.7.6 returns 400
   }
 });
 
-test("/api/prom/label/NAME/values has values, where Loki has names or nothing", async () => {
+test("/api/prom/label/NAME/values returns label values, whereas Loki returns names or nothing", async () => {
   const server = await setup();
   const path = `/api/prom/label/app/values?start=${START}&end=${START + 60_000_000_000n}`;
   assert.equal(await (await server.request(path)).text(), '{"values":["a0","a1","a2"]}\n');
 });
 
-test("an interval with a limit gives as many lines as there are, where Loki loses recent ones", async () => {
+test("a query with interval and limit returns all expected lines, whereas Loki loses recent ones", async () => {
   const server = await setup();
   await server.push(
     { app: "b" },
@@ -96,7 +96,7 @@ test("an interval with a limit gives as many lines as there are, where Loki lose
   );
 });
 
-test("volumes over one step are a matrix, as over several", async () => {
+test("volume_range returns a matrix even for a single step", async () => {
   const server = await setup();
   const { data } = await getJson(server, "index/volume_range", { query: SELECTOR, step: "1d" });
   assert.equal((data as { resultType: string }).resultType, "matrix");

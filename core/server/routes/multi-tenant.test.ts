@@ -79,7 +79,7 @@ test("a stream's own __tenant_id__ label is renamed", async () => {
   });
 });
 
-test("metrics keep tenants apart and add them up", async () => {
+test("metric queries return one series per tenant, and sum() aggregates across tenants", async () => {
   const server = await setup();
   const time = String(1_700_000_060n * 10n ** 9n);
   const values = async (query: string) => {

@@ -23,7 +23,7 @@ export function openApiRoute(
     },
     {
       ...STATUS_GROUP,
-      ours: true,
+      isExtension: true,
       summary: "This API as an OpenAPI 3.1 document.",
       responses: { 200: jsonResponseDoc("The document.") },
     },

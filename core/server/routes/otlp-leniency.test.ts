@@ -5,7 +5,7 @@ import { queryAllEntries } from "../../../fixtures/api/replay-push.ts";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 import { DEFAULT_LIMITS, OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
 
-const text = (key: string, value: string) => ({ key, value: { stringValue: value } });
+const stringAttribute = (key: string, value: string) => ({ key, value: { stringValue: value } });
 
 interface PushInput {
   readonly resource?: object;
@@ -14,7 +14,11 @@ interface PushInput {
   readonly body?: string;
 }
 
-/** Pushes one record and returns the status and the stored entry. */
+/**
+ * Pushes one record as two tenants and returns the status and stored entry for each. `found` is
+ * from the tenant with the default rules, and `withoutLabels` from a tenant whose rules turn no
+ * attribute into a label.
+ */
 async function pushRecord({ resource, record, type = "application/json", body }: PushInput) {
   const tenants = { none: { otlp: { ...DEFAULT_LIMITS.otlp, resource: [] } } };
   const limits = { rejectOldSamples: false, maxQueryLengthMs: 0 };
@@ -42,7 +46,12 @@ test("a Content-Type may have parameters and capitals", async () => {
 });
 
 test("a record with malformed ids or unusual attribute names is stored", async () => {
-  const attributes = [text("서울", "1"), text("부산", "2"), text("", "3"), text(".", "4")];
+  const attributes = [
+    stringAttribute("서울", "1"),
+    stringAttribute("부산", "2"),
+    stringAttribute("", "3"),
+    stringAttribute(".", "4"),
+  ];
   const { found } = await pushRecord({ record: { traceId: "0102", spanId: "01", attributes } });
   assert.deepEqual([found.status, found.entries], [204, 1]);
   assert.deepEqual(found.metadata, {
@@ -55,8 +64,8 @@ test("a record with malformed ids or unusual attribute names is stored", async (
   });
 });
 
-test("all of the labels that OpenTelemetry has by default may come at once", async () => {
-  const attributes = OTLP_INDEX_LABELS.map((name) => text(name, "v"));
+test("a resource with all default index label attributes is accepted", async () => {
+  const attributes = OTLP_INDEX_LABELS.map((name) => stringAttribute(name, "v"));
   const { found } = await pushRecord({ resource: { attributes } });
   assert.deepEqual([found.status, found.entries], [204, 1]);
   assert.equal(Object.keys(found.labels!).length, OTLP_INDEX_LABELS.length);
@@ -64,7 +73,7 @@ test("all of the labels that OpenTelemetry has by default may come at once", asy
 
 test("service_name is added when the rules leave no label", async () => {
   const { withoutLabels } = await pushRecord({
-    resource: { attributes: [text("service.name", "shop")] },
+    resource: { attributes: [stringAttribute("service.name", "shop")] },
   });
   assert.deepEqual([withoutLabels.status, withoutLabels.labels], [204, { service_name: "shop" }]);
   const nameless = (await pushRecord({})).withoutLabels;

@@ -58,7 +58,10 @@ export function otlpRoutes(
   ];
 }
 
-/** `ExportLogsServiceResponse{1: {1: rejected_log_records, 2: error_message}}`, in the form of the request. */
+/**
+ * Builds an `ExportLogsServiceResponse{1: {1: rejected_log_records, 2: error_message}}`, as JSON or
+ * protobuf to match the request.
+ */
 function partialResponse({ rejectedRecords, message }: PartialSuccess, type: string): Response {
   if (/^\s*application\/json/i.test(type)) {
     const partialSuccess = { rejectedLogRecords: String(rejectedRecords), errorMessage: message };
@@ -69,7 +72,7 @@ function partialResponse({ rejectedRecords, message }: PartialSuccess, type: str
   return new Response(new ProtoWriter().bytes(1, partial).take(), { headers });
 }
 
-/** `google.rpc.Status{2: message}` */
+/** Builds an error response whose body is the protobuf `google.rpc.Status{2: message}`. */
 function statusResponse(status: number, text: string): Response {
   return new Response(new ProtoWriter().string(2, text).take(), {
     status,

@@ -1,4 +1,7 @@
-/** Operators alert on `loki_panic_total`, so it must count only bugs in this program. */
+/**
+ * Tests which errors increment `loki_panic_total`. Operators alert on this metric, so it must count
+ * only bugs in lokits.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testQuery } from "../../../fixtures/http/fakes.ts";

@@ -13,7 +13,7 @@ function setup(pathPrefix = "") {
   return createTestApp({ query }, { pathPrefix });
 }
 
-const NAMES = '{"status":"success","data":["app"]}\n';
+const LABELS_RESPONSE = '{"status":"success","data":["app"]}\n';
 
 async function assertReaches(path: string, want: string, prefix?: string): Promise<void> {
   const [status, , text] = await sendRequest(setup(prefix), path);
@@ -25,20 +25,20 @@ async function assertNotFound(path: string): Promise<void> {
   assert.deepEqual([status, text], [404, "404 page not found\n"], path);
 }
 
-test("letters of a path may be escaped once, by either case of hex", async () => {
-  await assertReaches("/loki/api/v1/labels", NAMES);
-  await assertReaches("/loki/api/v1/%6cabels", NAMES);
-  await assertReaches("/loki/api/v1/%6Cabels", NAMES);
-  await assertReaches("/%6c%6f%6b%69/api/v1/%6c%61%62%65%6c%73", NAMES);
-  await assertReaches("/loki/api/v%31/labels", NAMES);
-  await assertReaches("/loki/api/v1/index%5fx/%2e%2e/labels", NAMES);
-  await assertReaches("/pre%66ix/loki/api/v1/labels", NAMES, "/prefix");
+test("percent-encoded letters in a path are decoded, with uppercase or lowercase hex", async () => {
+  await assertReaches("/loki/api/v1/labels", LABELS_RESPONSE);
+  await assertReaches("/loki/api/v1/%6cabels", LABELS_RESPONSE);
+  await assertReaches("/loki/api/v1/%6Cabels", LABELS_RESPONSE);
+  await assertReaches("/%6c%6f%6b%69/api/v1/%6c%61%62%65%6c%73", LABELS_RESPONSE);
+  await assertReaches("/loki/api/v%31/labels", LABELS_RESPONSE);
+  await assertReaches("/loki/api/v1/index%5fx/%2e%2e/labels", LABELS_RESPONSE);
+  await assertReaches("/pre%66ix/loki/api/v1/labels", LABELS_RESPONSE, "/prefix");
 });
 
 test("repeated slashes are collapsed", async () => {
-  await assertReaches("//loki/api/v1/labels", NAMES);
-  await assertReaches("/loki//api/v1///labels", NAMES);
-  await assertReaches("/prefix//loki/api/v1/labels", NAMES, "/prefix");
+  await assertReaches("//loki/api/v1/labels", LABELS_RESPONSE);
+  await assertReaches("/loki//api/v1///labels", LABELS_RESPONSE);
+  await assertReaches("/prefix//loki/api/v1/labels", LABELS_RESPONSE, "/prefix");
   await assertNotFound("//loki/api/v1/labels//");
   await assertNotFound("//");
 });
@@ -53,7 +53,7 @@ test("double escapes, escaped separators and invalid escapes match no route", as
   await assertNotFound("/loki/api/v1/%ef%bd%8cabels");
 });
 
-test("a part of the path is decoded once", async () => {
+test("a path parameter is decoded exactly once", async () => {
   const values = (name: string) => `{"status":"success","data":["${name}"]}\n`;
   const path = (name: string) => `/loki/api/v1/label/${name}/values`;
   await assertReaches(path("app"), values("app"));

@@ -1,4 +1,7 @@
-/** Patterns over HTTP, from a push to the filter that finds the lines again. */
+/**
+ * Tests the `patterns` route against an in-memory server, including that each returned pattern
+ * works as a `|>` line filter.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
@@ -97,7 +100,7 @@ test("invalid queries get 400, and a server without patterns responds 404", asyn
   assert.deepEqual(await send({ query: '{app="x"}' }, without), [404, "not found"]);
 });
 
-test("steps without lines are 0 between the first line and the last", async () => {
+test("empty steps between the first and last line have a count of 0", async () => {
   const server = await new InMemoryServer({ patterns: true }).start();
   await server.push({ app: "x" }, [
     [1, "job 1 done"],

@@ -17,7 +17,7 @@ const STACKS = [
   { frames: [OTHER, OUTER], count: 300 },
 ];
 
-function setup(own: Partial<Profiler> = {}) {
+function setup(overrides: Partial<Profiler> = {}) {
   const clock = new SimClock(5_000_000_000n);
   const calls: unknown[] = [];
   const profiler: Profiler = {
@@ -36,7 +36,7 @@ function setup(own: Partial<Profiler> = {}) {
         ],
       };
     },
-    ...own,
+    ...overrides,
   };
   const commandLine = ["lokits", "serve", "-target=all"];
   return { app: createTestApp({ profiler, commandLine, clock }), calls };
@@ -65,32 +65,32 @@ function decodePacked(packed: number | Uint8Array | undefined): number[] {
 function decodeProfile(bytes: Uint8Array) {
   const profile = decodeFields(bytes);
   const strings = profile.get(6)!.map((text) => new TextDecoder().decode(text as Uint8Array));
-  const all = (field: number) =>
+  const readMessages = (field: number) =>
     (profile.get(field) ?? []).map((message) => decodeFields(message as Uint8Array));
-  const at = (fields: ReturnType<typeof decodeFields>, field: number) =>
+  const readNumber = (fields: ReturnType<typeof decodeFields>, field: number) =>
     Number(fields.get(field)?.[0]);
-  const functions = new Map(all(5).map((fields) => [at(fields, 1), fields]));
-  const locations = new Map(all(4).map((fields) => [at(fields, 1), fields]));
+  const functions = new Map(readMessages(5).map((fields) => [readNumber(fields, 1), fields]));
+  const locations = new Map(readMessages(4).map((fields) => [readNumber(fields, 1), fields]));
   const formatLocation = (id: number) => {
     const line = decodeFields(locations.get(id)!.get(4)![0] as Uint8Array);
-    const own = functions.get(at(line, 1))!;
-    assert.equal(at(own, 2), at(own, 3));
-    return `${strings[at(own, 2)]} ${strings[at(own, 4)]}:${at(line, 2)}`;
+    const functionFields = functions.get(readNumber(line, 1))!;
+    assert.equal(readNumber(functionFields, 2), readNumber(functionFields, 3));
+    return `${strings[readNumber(functionFields, 2)]} ${strings[readNumber(functionFields, 4)]}:${readNumber(line, 2)}`;
   };
   const valueType = (fields: ReturnType<typeof decodeFields>) =>
-    `${strings[at(fields, 1)]}/${strings[at(fields, 2)]}`;
+    `${strings[readNumber(fields, 1)]}/${strings[readNumber(fields, 2)]}`;
   assert.equal(strings[0], "");
   return {
-    types: all(1).map(valueType),
-    samples: all(2).map((fields) => ({
+    types: readMessages(1).map(valueType),
+    samples: readMessages(2).map((fields) => ({
       stack: decodePacked(fields.get(1)?.[0]).map(formatLocation),
       values: decodePacked(fields.get(2)?.[0]),
     })),
     functions: functions.size,
-    time: at(profile, 9),
-    duration: at(profile, 10),
-    periodType: all(11).map(valueType),
-    period: at(profile, 12),
+    time: readNumber(profile, 9),
+    duration: readNumber(profile, 10),
+    periodType: readMessages(11).map(valueType),
+    period: readNumber(profile, 12),
   };
 }
 
@@ -119,7 +119,7 @@ test("the CPU profile reports samples and time per stack", async () => {
   assert.deepEqual(calls, [2000]);
 });
 
-test("profile takes 30 seconds unless a whole number of them is given, and at most 600", async () => {
+test("the CPU profile duration defaults to 30 seconds and is limited to 600", async () => {
   const { app, calls } = setup();
   for (const query of [
     "",
@@ -163,7 +163,7 @@ test("only one CPU profile runs at a time, and a failure does not block the next
   assert.deepEqual((await second).samples, []);
 });
 
-test("heap counts objects by their kind, the most first", async () => {
+test("the heap profile counts objects by type, most frequent first", async () => {
   const { app, calls } = setup();
   const { types, samples } = await fetchProfile(app, "/debug/pprof/heap");
   assert.deepEqual(types, ["inuse_objects/count"]);
@@ -180,7 +180,7 @@ test("heap counts objects by their kind, the most first", async () => {
   assert.deepEqual(calls, [{ collect: false }, { collect: true }]);
 });
 
-test("cmdline is the command line, as Go writes it", async () => {
+test("cmdline returns the arguments separated by NUL, as in Go", async () => {
   const want = [200, TEXT_CONTENT_TYPE, "lokits\0serve\0-target=all"];
   assert.deepEqual(await sendRequest(setup().app, "/debug/pprof/cmdline"), want);
 });

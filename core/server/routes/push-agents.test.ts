@@ -13,9 +13,9 @@ import { createHttpApp } from "./app.ts";
 
 const FOLDER = new URL("../../../fixtures/push/agents/", import.meta.url);
 const LIMITS: Limits = { ...DEFAULT_LIMITS, allowStructuredMetadata: true };
-/** 2023-11-14T22:13:20Z, the second of all entries. */
-const SECOND = 1_700_000_000_000_000_000n;
-const POD =
+/** 2023-11-14T22:13:20Z in nanoseconds. All recorded entries fall within this second. */
+const BASE_TIME = 1_700_000_000_000_000_000n;
+const POD_LABELS =
   '{app="shop", component="api", container="api", filename="/var/log/pods/prod_shop-7d9_1f/api/0.log", instance="shop", job="prod/shop", namespace="prod", node_name="n1", pod="shop-7d9", stream="stderr"}';
 
 type Stored = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>];
@@ -24,36 +24,36 @@ type Stored = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>]
 const EXPECTED: Readonly<Record<string, readonly Stored[]>> = {
   promtail: [
     [
-      POD,
-      [SECOND + 1n, 'level=info msg="listening" addr=:8080'],
-      [SECOND + 2n, 'tab\tquote " backslash \\ 한글 \u{1f600}'],
-      [SECOND + 3n, ""],
-      [SECOND + 999_999_999n, "x".repeat(5000)],
+      POD_LABELS,
+      [BASE_TIME + 1n, 'level=info msg="listening" addr=:8080'],
+      [BASE_TIME + 2n, 'tab\tquote " backslash \\ 한글 \u{1f600}'],
+      [BASE_TIME + 3n, ""],
+      [BASE_TIME + 999_999_999n, "x".repeat(5000)],
     ],
-    ['{job="quote\\"s", path="C:\\\\logs"}', [SECOND + 4n, "escaped labels"]],
+    ['{job="quote\\"s", path="C:\\\\logs"}', [BASE_TIME + 4n, "escaped labels"]],
   ],
   "promtail-large": [
     [
       '{job="batch"}',
       ...Array.from({ length: 2000 }, (_, row): [bigint, string] => [
-        SECOND + BigInt(row * 1000),
+        BASE_TIME + BigInt(row * 1000),
         `row=${row} ${(row * 2_654_435_761).toString(16).repeat(1 + (row % 60))}`,
       ]),
     ],
   ],
-  "promtail-old-json": [['{job="old"}', [SECOND + 1n, "old form"]]],
-  "grafana-agent": [['{agent_hostname="n1", job="varlogs"}', [SECOND + 1n, "from the agent"]]],
+  "promtail-old-json": [['{job="old"}', [BASE_TIME + 1n, "old form"]]],
+  "grafana-agent": [['{agent_hostname="n1", job="varlogs"}', [BASE_TIME + 1n, "from the agent"]]],
   alloy: [
     [
       '{job="loki.source.kubernetes.pods", service_name="shop"}',
-      [SECOND + 1n, "with metadata", { trace_id: "5b8efff798038103", pod: "shop-7d9" }],
+      [BASE_TIME + 1n, "with metadata", { trace_id: "5b8efff798038103", pod: "shop-7d9" }],
     ],
   ],
   "otelcol-loki-exporter": [
     [
       '{exporter="OTLP", job="prod/shop", level="INFO"}',
       [
-        SECOND + 1n,
+        BASE_TIME + 1n,
         '{"body":"order shipped","traceid":"5b8efff798038103d269b633813fc60c","severity":"INFO"}',
       ],
     ],
@@ -62,7 +62,7 @@ const EXPECTED: Readonly<Record<string, readonly Stored[]>> = {
     [
       '{k8s_pod_name="shop-7d9", service_name="shop", service_namespace="prod"}',
       [
-        SECOND + 1n,
+        BASE_TIME + 1n,
         "order shipped",
         {
           host_name: "n1",
@@ -82,17 +82,17 @@ const EXPECTED: Readonly<Record<string, readonly Stored[]>> = {
   "fluent-bit": [
     [
       '{container="api", job="fluent-bit"}',
-      [SECOND + 123_456_789n, '{"log":"a line\\n","stream":"stdout"}'],
-      [SECOND + 123_456_790n, 'key="value" 한글 \u001b[31mred'],
+      [BASE_TIME + 123_456_789n, '{"log":"a line\\n","stream":"stdout"}'],
+      [BASE_TIME + 123_456_790n, 'key="value" 한글 \u001b[31mred'],
     ],
   ],
-  "fluent-bit-gzip": [['{job="fluent-bit"}', [SECOND + 1n, "packed", { trace_id: "00ff" }]]],
-  vector: [['{agent="vector"}', [SECOND + 1n, '{"message":"from vector"}']]],
-  fluentd: [['{worker="0"}', [SECOND + 1n, 'message="from fluentd"']]],
+  "fluent-bit-gzip": [['{job="fluent-bit"}', [BASE_TIME + 1n, "packed", { trace_id: "00ff" }]]],
+  vector: [['{agent="vector"}', [BASE_TIME + 1n, '{"message":"from vector"}']]],
+  fluentd: [['{worker="0"}', [BASE_TIME + 1n, 'message="from fluentd"']]],
   "grafana-alert-history": [
     [
       '{folderUID="f1", from="state-history", group="g1", orgID="1"}',
-      [SECOND + 1n, '{"schemaVersion":1,"previous":"Normal","current":"Alerting"}'],
+      [BASE_TIME + 1n, '{"schemaVersion":1,"previous":"Normal","current":"Alerting"}'],
     ],
   ],
 };
@@ -107,7 +107,7 @@ for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".http")))
       },
     };
     const limits = { of: () => LIMITS };
-    const app = createHttpApp(testServices({ pusher, limits, clock: new SimClock(SECOND) }));
+    const app = createHttpApp(testServices({ pusher, limits, clock: new SimClock(BASE_TIME) }));
     const request = parseRawRequest(readFileSync(new URL(name, FOLDER)));
     const tenant = request.headers.get("x-scope-orgid");
     // An agent that sends no tenant was set up for a server without authentication.

@@ -88,8 +88,8 @@ const snappy = (bytes: Uint8Array) => snappyEncodeBlock(bytes);
 const encodePush = (stream: ProtoWriter) => new ProtoWriter().message(1, stream).take();
 const otlpBody = (record: string) =>
   `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${record}]}]}]}`;
-const good = '{"streams":[]}';
-const random = (size: number, seed: number) => {
+const VALID_BODY = '{"streams":[]}';
+const randomBytes = (size: number, seed: number) => {
   let state = seed | 1;
   return Uint8Array.from({ length: size }, () => {
     state ^= state << 13;
@@ -100,50 +100,64 @@ const random = (size: number, seed: number) => {
 };
 
 const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegExp }>> = {
-  "json: nothing": { body: "", text: /the body ends there/ },
-  "json: a text": { body: '"x"', text: /expected \{ of a push/ },
+  "json: an empty body": { body: "", text: /the body ends there/ },
+  "json: a string": { body: '"x"', text: /expected \{ of a push/ },
   "json: an array": { body: "[]", text: /expected \{ of a push/ },
-  "json: two values": { body: `${good}${good}`, text: /expected nothing after the end/ },
-  "json: a comma too many": { body: '{"streams":[],}', text: /expected a string for the name/ },
-  "json: a BOM": { body: `\ufeff${good}`, text: /expected \{ of a push/ },
+  "json: two values": {
+    body: `${VALID_BODY}${VALID_BODY}`,
+    text: /expected nothing after the end/,
+  },
+  "json: a trailing comma": { body: '{"streams":[],}', text: /expected a string for the name/ },
+  "json: a BOM": { body: `\ufeff${VALID_BODY}`, text: /expected \{ of a push/ },
   "json: UTF-16": {
-    body: Uint8Array.from([...good].flatMap((char) => [char.charCodeAt(0), 0])),
+    body: Uint8Array.from([...VALID_BODY].flatMap((char) => [char.charCodeAt(0), 0])),
     text: /expected /,
   },
   "json: bytes of a protobuf push": {
     body: snappy(encodePush(new ProtoWriter().string(1, "{}"))),
     text: /expected \{ of a push/,
   },
-  "json: gzip without saying so": { body: gzipSync(good), text: /expected \{ of a push/ },
-  "json: no gzip that says so": { body: good, encoding: "gzip", text: /^gzip: invalid header\n$/ },
+  "json: gzip without Content-Encoding": {
+    body: gzipSync(VALID_BODY),
+    text: /expected \{ of a push/,
+  },
+  "json: plain text declared as gzip": {
+    body: VALID_BODY,
+    encoding: "gzip",
+    text: /^gzip: invalid header\n$/,
+  },
   "json: gzip cut short": {
-    body: gzipSync(good).subarray(0, 20),
+    body: gzipSync(VALID_BODY).subarray(0, 20),
     encoding: "gzip",
     text: /^unexpected EOF\n$/,
   },
   "json: gzip cut in its header": {
-    body: gzipSync(good).subarray(0, 9),
+    body: gzipSync(VALID_BODY).subarray(0, 9),
     encoding: "gzip",
     text: /^unexpected EOF\n$/,
   },
-  "json: gzip with another checksum": {
-    body: gzipSync(good).map((byte, at, { length }) => (at === length - 8 ? byte ^ 1 : byte)),
+  "json: gzip with a wrong checksum": {
+    body: gzipSync(VALID_BODY).map((byte, at, { length }) => (at === length - 8 ? byte ^ 1 : byte)),
     encoding: "gzip",
     text: /^gzip body: /,
   },
   "json: empty gzip": { body: "", encoding: "gzip", text: /^EOF/ },
-  "json: no deflate": { body: "\xff\xff", encoding: "deflate", text: /^deflate body: / },
-  "json: zstd, which pushes do not have": {
-    body: good,
+  "json: invalid deflate data": { body: "\xff\xff", encoding: "deflate", text: /^deflate body: / },
+  "json: the unsupported encoding zstd": {
+    body: VALID_BODY,
     encoding: "zstd",
     text: /"zstd" not supported/,
   },
-  "json: two encodings": { body: good, encoding: "gzip, gzip", text: /"gzip, gzip" not supported/ },
-  "json: values that are no list": {
+  "json: two encodings": {
+    body: VALID_BODY,
+    encoding: "gzip, gzip",
+    text: /"gzip, gzip" not supported/,
+  },
+  "json: values that are not an array": {
     body: '{"streams":[{"stream":{"a":"b"},"values":{"1":"x"}}]}',
     text: /expected \[ of the values/,
   },
-  "json: an entry of nothing": {
+  "json: an empty entry": {
     body: '{"streams":[{"stream":{"a":"b"},"values":[[]]}]}',
     text: /a string for the timestamp/,
   },
@@ -155,11 +169,11 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     body: '{"streams":[{"stream":{"a":"b"},"values":[["1","x",["a"]]]}]}',
     text: /expected \{ of structured metadata/,
   },
-  "json: half an escape": {
+  "json: an incomplete escape": {
     body: '{"streams":[{"stream":{"a":"\\u12"},"values":[]}]}',
     text: /four hex digits/,
   },
-  "json: deep": { body: `{"x":${"[".repeat(200)}`, text: /nested deeper than 100/ },
+  "json: excessive nesting": { body: `{"x":${"[".repeat(200)}`, text: /nested deeper than 100/ },
   "json: a label without a name": {
     body: '{"streams":[{"stream":{"":"b"},"values":[["1","x"]]}]}',
     text: /^couldn't parse labels: 1:2: parse error: /,
@@ -176,17 +190,17 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     body: '{"streams":[{"stream":{"a":"b"},"values":[["1.5","x"]]}]}',
     text: /decimal nanoseconds/,
   },
-  "json of old: a time that is no date": {
+  "legacy json: an invalid date": {
     path: "/api/prom/push",
     body: '{"streams":[{"labels":"{a=\\"b\\"}","entries":[{"ts":"2023-02-30T00:00:00Z","line":"x"}]}]}',
     text: /a time in RFC 3339/,
   },
-  "json of old: labels that are an object": {
+  "legacy json: labels as an object": {
     path: "/api/prom/push",
     body: '{"streams":[{"labels":{"a":"b"}}]}',
     text: /a string for the labels/,
   },
-  "protobuf: labels that are no UTF-8": {
+  "protobuf: invalid UTF-8 in labels": {
     type: PROTO_TYPE,
     body: snappy(
       encodePush(
@@ -195,7 +209,7 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     ),
     text: /^couldn't parse labels: 1:4: parse error: invalid UTF-8 rune/,
   },
-  "otlp json: a time that is no number": {
+  "otlp json: a negative timestamp": {
     path: OTLP,
     body: otlpBody('{"timeUnixNano":"-1"}'),
     text: /decimal nanoseconds/,
@@ -205,38 +219,38 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     body: otlpBody('{"traceId":"xyz"}'),
     text: /a trace id in hexadecimal/,
   },
-  "otlp json: a whole number with a fraction": {
+  "otlp json: a fractional intValue": {
     path: OTLP,
     body: otlpBody('{"body":{"intValue":"1.5"}}'),
     text: /a whole number/,
   },
-  "otlp json: bytes that are no base64": {
+  "otlp json: invalid base64": {
     path: OTLP,
     body: otlpBody('{"body":{"bytesValue":"*"}}'),
     text: /bytes in base64/,
   },
-  "protobuf: nothing": { type: PROTO_TYPE, body: "", text: /^snappy: corrupt input/ },
+  "protobuf: an empty body": { type: PROTO_TYPE, body: "", text: /^snappy: corrupt input/ },
   "protobuf: JSON": {
     type: PROTO_TYPE,
-    body: good,
+    body: VALID_BODY,
     text: /^snappy: corrupt input, the body is JSON/,
   },
-  "protobuf: not packed": {
+  "protobuf: an uncompressed body": {
     type: PROTO_TYPE,
     body: encodePush(new ProtoWriter().string(1, '{a="b"}')),
     text: /^snappy: corrupt input/,
   },
-  "protobuf: cut": {
+  "protobuf: a truncated body": {
     type: PROTO_TYPE,
     body: snappy(encodePush(new ProtoWriter().string(1, '{a="b"}'))).subarray(0, 6),
     text: /^snappy: corrupt input/,
   },
-  "protobuf: packed garbage": {
+  "protobuf: compressed garbage": {
     type: PROTO_TYPE,
-    body: snappy(random(50, 7)),
+    body: snappy(randomBytes(50, 7)),
     text: /^(proto: |unexpected EOF)/,
   },
-  "protobuf: a field of another kind": {
+  "protobuf: a wrong wire type": {
     type: PROTO_TYPE,
     body: snappy(new ProtoWriter().uint(1, 5).take()),
     text: /wrong wireType = 0 for field 1/,
@@ -246,28 +260,28 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     body: snappy(Uint8Array.of(0x0a, 0x7f, 0x0a)),
     text: /^unexpected EOF/,
   },
-  "protobuf: labels that are none": {
+  "protobuf: malformed labels": {
     type: PROTO_TYPE,
     body: snappy(encodePush(new ProtoWriter().string(1, "a=b"))),
     text: /^couldn't parse labels: /,
   },
-  "otlp: no content type that is known": {
+  "otlp: an unknown content type": {
     path: OTLP,
     type: "text/json",
     body: "{}",
     text: /^content type: text\/json is not supported/,
   },
-  "otlp json: a push of Loki's": {
+  "otlp json: resourceLogs as an object": {
     path: OTLP,
     body: '{"resourceLogs":{"streams":[]}}',
     text: /expected \[ of resourceLogs/,
   },
-  "otlp json: a record that is a text": {
+  "otlp json: a record that is a string": {
     path: OTLP,
     body: otlpBody('"x"'),
     text: /expected \{ of a log record/,
   },
-  "otlp json: cut": {
+  "otlp json: a truncated body": {
     path: OTLP,
     body: otlpBody("{").slice(0, -8),
     text: /the body ends there|expected/,
@@ -280,10 +294,24 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     body: "x",
     text: /^unsupported content encoding snappy: only gzip, lz4 and zstd are supported/,
   },
-  "otlp: no zstd that says so": { path: OTLP, body: "{}", encoding: "zstd", text: /^zstd body: / },
-  "otlp: no lz4 that says so": { path: OTLP, body: "{}", encoding: "lz4", text: /^lz4 body: / },
-  "no type": { type: " ", body: good, text: /^mime: no media type/ },
-  "half a type": { type: "application/", body: good, text: /^mime: expected token after slash/ },
+  "otlp: plain text declared as zstd": {
+    path: OTLP,
+    body: "{}",
+    encoding: "zstd",
+    text: /^zstd body: /,
+  },
+  "otlp: plain text declared as lz4": {
+    path: OTLP,
+    body: "{}",
+    encoding: "lz4",
+    text: /^lz4 body: /,
+  },
+  "a blank content type": { type: " ", body: VALID_BODY, text: /^mime: no media type/ },
+  "a content type without a subtype": {
+    type: "application/",
+    body: VALID_BODY,
+    text: /^mime: expected token after slash/,
+  },
 };
 
 for (const [name, { text, ...input }] of Object.entries(INVALID_BODIES)) {
@@ -323,14 +351,14 @@ test("size limits apply to compressed and decompressed bodies in every encoding"
   assert.equal(over.status, 413);
   assert.match(over.text, /request body too large: \d+ bytes decompressed, limit \d+/);
 
-  const plain = await serve({ pushBytesMax: good.length }).push({ body: good });
+  const plain = await serve({ pushBytesMax: VALID_BODY.length }).push({ body: VALID_BODY });
   assert.equal(plain.status, 204);
-  const large = await serve({ pushBytesMax: good.length - 1 }).push({ body: good });
+  const large = await serve({ pushBytesMax: VALID_BODY.length - 1 }).push({ body: VALID_BODY });
   assert.deepEqual(
     [large.status, large.text],
     [
       413,
-      `request body too large: ${good.length} bytes, limit ${good.length - 1} (distributor.max_recv_msg_size)\n`,
+      `request body too large: ${VALID_BODY.length} bytes, limit ${VALID_BODY.length - 1} (distributor.max_recv_msg_size)\n`,
     ],
   );
 });
@@ -341,7 +369,7 @@ const ZSTD_OF_ZEROS = [
   ...[((65_536 << 3) & 0xff) | 0x03, (65_536 >> 5) & 0xff, (65_536 >> 13) & 0xff, 0x00],
 ];
 
-test("a hundred thousand labels are rejected in a second, with a response of some kilobytes", async () => {
+test("a stream with 100,000 labels is rejected quickly, with a short error message", async () => {
   const labels = Object.fromEntries(Array.from({ length: 100_000 }, (_, i) => [`label_${i}`, "v"]));
   const body = JSON.stringify({ streams: [{ stream: labels, values: [["1", "x"]] }] });
   const { push } = serve();
@@ -354,7 +382,7 @@ test("a hundred thousand labels are rejected in a second, with a response of som
   assert.ok(user + system < 5_000_000, `${user + system} µs`);
 });
 
-test("a hundred thousand attributes of a record are rejected, and the record beside it is stored", async () => {
+test("an OTLP record with 100,000 attributes is rejected, and the other record is stored", async () => {
   const value = { stringValue: "v" };
   const attributes = Array.from({ length: 100_000 }, (_, i) => ({ key: `attribute.${i}`, value }));
   const record = JSON.stringify({ timeUnixNano: "1", body: { stringValue: "x" }, attributes });
@@ -371,7 +399,7 @@ test("a hundred thousand attributes of a record are rejected, and the record bes
   );
 });
 
-test("a hundred thousand streams, most of them bad, are one response of bounded size", async () => {
+test("a push of 100,000 mostly invalid streams gets an error message of bounded size", async () => {
   const streams = Array.from({ length: 100_000 }, (_, i) => {
     return {
       stream: { app: `a${i}`, [i === 5 ? "ok" : "x".repeat(20)]: "v" },
@@ -419,7 +447,7 @@ test("randomly corrupted bodies never cause a server error", async () => {
     const bytes =
       typeof input.body === "string" ? utf8(input.body) : (input.body as Uint8Array<ArrayBuffer>);
     for (let round = 0; round < 400; round++) {
-      const noise = random(8, seed + 31 * round);
+      const noise = randomBytes(8, seed + 31 * round);
       const changed = bytes.slice(0, round % 4 === 0 ? noise[0]! % bytes.length : bytes.length);
       for (let at = 1; at < 1 + (round % 5); at++)
         changed[(noise[at]! * 7919) % changed.length] = noise[at + 1]!;

@@ -45,7 +45,7 @@ function serve() {
     stored.length = 0;
     const headers: Record<string, string> = { "Content-Type": type, "X-Scope-OrgID": "t" };
     if (encoding !== undefined) headers["Content-Encoding"] = encoding;
-    // A decoder may change what it is given.
+    // Copy the bytes, because a decoder may modify its input.
     const body = bytes.slice() as Uint8Array<ArrayBuffer>;
     const response = await app.fetch(
       new Request(`http://loki${path}`, { method: "POST", headers, body }),
@@ -84,12 +84,13 @@ const otlpJson = utf8(
 );
 const attribute = (key: string, value: ProtoWriter) =>
   new ProtoWriter().string(1, key).message(2, value);
-const fixed = (writer: ProtoWriter) => {
+/** Prepends an OTLP log record's timestamp, which is field 1 of type fixed64. */
+const withTimestampField = (writer: ProtoWriter) => {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, BigInt(NOW) * 1_000_000_000n, true);
   return Uint8Array.of((1 << 3) | 1, ...bytes, ...writer.take());
 };
-const record = fixed(
+const record = withTimestampField(
   new ProtoWriter()
     .string(3, "INFO")
     .message(5, new ProtoWriter().string(1, "first"))
@@ -126,7 +127,7 @@ const withEncoding = (format: BodyFormat, encoding: string, bytes: Uint8Array): 
 });
 const plain: Readonly<Record<string, BodyFormat>> = {
   json: { path: PUSH, type: JSON_TYPE, bytes: json, framed: true },
-  "json of old": { path: "/api/prom/push", type: JSON_TYPE, bytes: legacy, framed: true },
+  "legacy json": { path: "/api/prom/push", type: JSON_TYPE, bytes: legacy, framed: true },
   protobuf: { path: PUSH, type: PROTO_TYPE, bytes: snappyEncodeBlock(proto), framed: true },
   "otlp json": { path: OTLP, type: JSON_TYPE, bytes: otlpJson, framed: true },
   "otlp protobuf": { path: OTLP, type: PROTO_TYPE, bytes: otlpProto, framed: false },
@@ -158,11 +159,11 @@ for (const [name, format] of Object.entries(FORMATS)) {
 
   test(`${name} with any byte changed causes no server error`, async () => {
     const { push, lines } = serve();
-    for (let at = 0; at < format.bytes.length; at++) {
+    for (let offset = 0; offset < format.bytes.length; offset++) {
       for (const bits of [0x01, 0x20, 0x80]) {
-        const bytes = format.bytes.map((byte, index) => (index === at ? byte ^ bits : byte));
+        const bytes = format.bytes.map((byte, index) => (index === offset ? byte ^ bits : byte));
         const { status, text } = await push(format, bytes);
-        const where = `byte ${at} ^ ${bits}: ${status} ${text}`;
+        const where = `byte ${offset} ^ ${bits}: ${status} ${text}`;
         assert.ok([204, 400, 413].includes(status), where);
         // Only a per-stream rejection may store the other streams.
         if (status !== 204 && !/stream '|required per stream/.test(text))

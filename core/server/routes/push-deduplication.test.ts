@@ -45,7 +45,7 @@ async function send(
   assert.equal(response.status, status, await response.text());
 }
 
-/** Every entry as a text, sorted. */
+/** Queries all entries and returns them as sorted, comparable strings. */
 async function queryEntries(server: InMemoryServer, direction: string): Promise<string[]> {
   const params = {
     query: '{run=~".+"}',
@@ -98,7 +98,7 @@ async function countEntries(server: InMemoryServer): Promise<number> {
 /** Long enough for a WAL checkpoint, but too short for a flush. */
 const CHECKPOINT_MS = 2 * DEFAULT_INGESTER.wal.checkpointDurationMs;
 
-/** Chunks of a few lines, of one block each or of many; and one chunk of one block. */
+/** Chunk size settings that put the entries into one block, many blocks or many chunks. */
 const SIZES = {
   "one block": { chunkBlockSize: 1 << 18, chunkTargetSize: 1 << 20 },
   "many blocks": { chunkBlockSize: 60, chunkTargetSize: 1 << 20 },
@@ -125,20 +125,23 @@ for (const [sizes, ingester] of Object.entries(SIZES)) {
 
     test(`run ${index + 1}, ${sizes}: the entries match Loki's when spread over memory and store`, async () => {
       const server = await setup({ ingester });
-      for (const [at, push] of run.pushes.entries()) {
-        if (at % 7 === 6) await server.flush();
-        if (at % 11 === 10) await server.restart();
+      for (const [pushIndex, push] of run.pushes.entries()) {
+        if (pushIndex % 7 === 6) await server.flush();
+        if (pushIndex % 11 === 10) await server.restart();
         await send(server, push);
         // Resend entries that may have been flushed already.
-        if (at % 5 === 4) await send(server, run.pushes[at - 3]!);
+        if (pushIndex % 5 === 4) await send(server, run.pushes[pushIndex - 3]!);
       }
       await check(server, run, "in store and memory");
     });
   }
 }
 
-/** Few times, lines and pairs, so that most entries differ in one thing only. */
-const step = fc.oneof(
+/**
+ * Generates a push, a flush or a restart. Entries are drawn from very few values, so that
+ * duplicates and near-duplicates are common.
+ */
+const stepArbitrary = fc.oneof(
   { weight: 6, arbitrary: fc.array(entryArbitrary(), { minLength: 1, maxLength: 8 }) },
   { weight: 1, arbitrary: fc.constant("flush" as const) },
   { weight: 1, arbitrary: fc.constant("restart" as const) },
@@ -156,7 +159,7 @@ function entryArbitrary() {
 test("entries are deduplicated by timestamp, line and metadata across flushes and restarts", async () => {
   const sizes = fc.constantFrom(...Object.values(SIZES), { chunkBlockSize: 8, chunkTargetSize: 0 });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 14 }), sizes, async (steps, ingester) => {
+    fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 14 }), sizes, async (steps, ingester) => {
       const server = await setup({ ingester });
       const want = new Map<string, Entry>();
       for (const action of steps) {

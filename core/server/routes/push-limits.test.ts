@@ -16,7 +16,7 @@ import type { Limits } from "../../model/limits.ts";
 
 const filler = (size: number) => "x".repeat(size);
 const now = String(START);
-/** One line of so many bytes. */
+/** Builds a push with one line of `size` bytes. */
 const line = (size: number) => [stream({ app: "x" }, [now, filler(size)])];
 const streams = (count: number) =>
   Array.from({ length: count }, (_, index) => stream({ app: `a${index}` }, [now, "l"]));
@@ -28,11 +28,11 @@ interface Case {
   readonly before?: (server: PushServer) => Promise<unknown>;
   readonly push: (size: number) => PushedStream[];
   /** The largest accepted size. */
-  readonly at: number;
+  readonly maxAccepted: number;
   readonly status: number;
   readonly text: string;
   readonly reason: string;
-  /** The lines and bytes discarded at size `at + 1`. */
+  /** The lines and bytes that are discarded when the size exceeds the limit by one. */
   readonly discarded: readonly [lines: number, bytes: number];
 }
 
@@ -54,7 +54,7 @@ const CASES: Readonly<Record<string, Case>> = {
   ingestion_burst_size_mb: {
     limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100 },
     push: line,
-    at: 100,
+    maxAccepted: 100,
     status: 429,
     text: rateLimitMessage(10, 1, 101),
     reason: "rate_limited",
@@ -69,7 +69,7 @@ const CASES: Readonly<Record<string, Case>> = {
     cluster: { distributors: 2 },
     before: exhaustBurst,
     push: line,
-    at: 50,
+    maxAccepted: 50,
     status: 429,
     text: rateLimitMessage(50, 1, 51),
     reason: "rate_limited",
@@ -80,7 +80,7 @@ const CASES: Readonly<Record<string, Case>> = {
     cluster: { distributors: 2 },
     before: exhaustBurst,
     push: line,
-    at: 25,
+    maxAccepted: 25,
     status: 429,
     text: rateLimitMessage(25, 1, 26),
     reason: "rate_limited",
@@ -89,7 +89,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "ingestion_rate_mb counts metadata where it is allowed": {
     limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100, allowStructuredMetadata: true },
     push: (size) => [stream({ app: "x" }, [now, filler(90), { k: filler(size - 91) }])],
-    at: 100,
+    maxAccepted: 100,
     status: 429,
     text: rateLimitMessage(10, 1, 101),
     reason: "rate_limited",
@@ -98,7 +98,7 @@ const CASES: Readonly<Record<string, Case>> = {
   per_stream_rate_limit_burst: {
     limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 100 },
     push: line,
-    at: 100,
+    maxAccepted: 100,
     status: 429,
     text: streamRateMessage(101),
     reason: "per_stream_rate_limit",
@@ -108,7 +108,7 @@ const CASES: Readonly<Record<string, Case>> = {
     limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 100 },
     before: exhaustBurst,
     push: line,
-    at: 10,
+    maxAccepted: 10,
     status: 429,
     text: streamRateMessage(11),
     reason: "per_stream_rate_limit",
@@ -117,7 +117,7 @@ const CASES: Readonly<Record<string, Case>> = {
   max_streams_per_user: {
     limits: { maxStreamsPerUser: 3 },
     push: streams,
-    at: 3,
+    maxAccepted: 3,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
@@ -126,7 +126,7 @@ const CASES: Readonly<Record<string, Case>> = {
   max_global_streams_per_user: {
     limits: { maxGlobalStreamsPerUser: 4 },
     push: streams,
-    at: 4,
+    maxAccepted: 4,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
@@ -136,7 +136,7 @@ const CASES: Readonly<Record<string, Case>> = {
     limits: { maxGlobalStreamsPerUser: 8 },
     cluster: { ingesters: 4, replicationFactor: 3 },
     push: streams,
-    at: 6,
+    maxAccepted: 6,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
@@ -145,7 +145,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "max_streams_per_user below the share of the global limit": {
     limits: { maxStreamsPerUser: 2, maxGlobalStreamsPerUser: 8 },
     push: streams,
-    at: 2,
+    maxAccepted: 2,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
@@ -154,7 +154,7 @@ const CASES: Readonly<Record<string, Case>> = {
   max_label_name_length: {
     limits: { maxLabelNameLength: 8 },
     push: (size) => [stream({ [filler(size)]: "v" }, [now, "line"])],
-    at: 8,
+    maxAccepted: 8,
     status: 400,
     text: `stream '{xxxxxxxxx="v"}' has label name too long: 'xxxxxxxxx'`,
     reason: "label_name_too_long",
@@ -163,7 +163,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "max_label_value_length, in bytes": {
     limits: { maxLabelValueLength: 8 },
     push: (size) => [stream({ app: `é${filler(size - 2)}` }, [now, "line"], [now, "two"])],
-    at: 8,
+    maxAccepted: 8,
     status: 400,
     text: `stream '{app="éxxxxxxx"}' has label value too long: 'éxxxxxxx'`,
     reason: "label_value_too_long",
@@ -177,7 +177,7 @@ const CASES: Readonly<Record<string, Case>> = {
         "line",
       ]),
     ],
-    at: 2,
+    maxAccepted: 2,
     status: 400,
     text: `entry for stream '{l0="v", l1="v", l2="v"}' has 3 label names; limit 2`,
     reason: "max_label_names_per_series",
@@ -191,7 +191,7 @@ const CASES: Readonly<Record<string, Case>> = {
         "line",
       ]),
     ],
-    at: 2,
+    maxAccepted: 2,
     status: 400,
     text: `entry for stream '{l0="v", l1="v", l2="v", service_name="v"}' has 3 label names; limit 2`,
     reason: "max_label_names_per_series",
@@ -200,7 +200,7 @@ const CASES: Readonly<Record<string, Case>> = {
   max_line_size: {
     limits: { maxLineSize: 64 },
     push: line,
-    at: 64,
+    maxAccepted: 64,
     status: 400,
     text: `Max entry size '64' bytes exceeded for stream '{app="x"}' while adding an entry with length '65' bytes`,
     reason: "line_too_long",
@@ -209,7 +209,7 @@ const CASES: Readonly<Record<string, Case>> = {
   reject_old_samples_max_age: {
     limits: { rejectOldSamplesMaxAgeMs: 60_000 },
     push: (age) => [stream({ app: "x" }, [secondsAfter(-age), "line"])],
-    at: 60,
+    maxAccepted: 60,
     status: 400,
     text: `entry for stream '{app="x"}' has timestamp too old: 2023-11-14T22:12:19Z, oldest acceptable timestamp is: 2023-11-14T22:12:20Z; see reject_old_samples and reject_old_samples_max_age in limits_config`,
     reason: "greater_than_max_sample_age",
@@ -218,7 +218,7 @@ const CASES: Readonly<Record<string, Case>> = {
   creation_grace_period: {
     limits: { creationGracePeriodMs: 60_000 },
     push: (ahead) => [stream({ app: "x" }, [secondsAfter(ahead), "line"])],
-    at: 60,
+    maxAccepted: 60,
     status: 400,
     text: `entry for stream '{app="x"}' has timestamp too new: 2023-11-14T22:14:21Z`,
     reason: "too_far_in_future",
@@ -229,7 +229,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: (count) => [
       stream({ app: "x" }, [now, "line", Object.fromEntries(count > 0 ? [["k", "v"]] : [])]),
     ],
-    at: 0,
+    maxAccepted: 0,
     status: 400,
     text: "stream '{app=\"x\"}' includes structured metadata, but this feature is disallowed. Please see `limits_config.allow_structured_metadata` or contact your Loki administrator to enable it",
     reason: "disallowed_structured_metadata",
@@ -238,7 +238,7 @@ const CASES: Readonly<Record<string, Case>> = {
   max_structured_metadata_size: {
     limits: { allowStructuredMetadata: true, maxStructuredMetadataSize: 16 },
     push: (size) => [stream({ app: "x" }, [now, "line", { key: filler(size - 3) }])],
-    at: 16,
+    maxAccepted: 16,
     status: 400,
     text: "stream '{app=\"x\"}' has structured metadata too large: '17' bytes, limit: '16' bytes. Please see `limits_config.max_structured_metadata_size` or contact your Loki administrator to increase it",
     reason: "structured_metadata_too_large",
@@ -253,17 +253,17 @@ const CASES: Readonly<Record<string, Case>> = {
         Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, "v"])),
       ]),
     ],
-    at: 2,
+    maxAccepted: 2,
     status: 400,
     text: "stream '{app=\"x\"}' has too many structured metadata labels: '3', limit: '2'. Please see `limits_config.max_structured_metadata_entries_count` or contact your Loki administrator to increase it",
     reason: "structured_metadata_too_many",
     discarded: [1, 4],
   },
-  "ingester.max_chunk_age: half of it behind the newest": {
+  "a line's lag behind the newest line (half of ingester.max_chunk_age)": {
     limits: {},
     before: ({ push }) => push(stream({ app: "x" }, [now, "newest"])),
     push: (seconds) => [stream({ app: "x" }, [secondsAfter(-seconds), "line"])],
-    at: 3600,
+    maxAccepted: 3600,
     status: 400,
     text: `entry with timestamp 2023-11-14 21:13:19 +0000 UTC ignored, reason: 'entry too far behind, oldest acceptable timestamp is: 2023-11-14T21:13:20Z',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}; to accept late lines, set ingester.accept_late_lines: true`,
     reason: "too_far_behind",
@@ -273,7 +273,7 @@ const CASES: Readonly<Record<string, Case>> = {
     limits: { unorderedWrites: false },
     before: ({ push }) => push(stream({ app: "x" }, [now, "newest"])),
     push: (seconds) => [stream({ app: "x" }, [secondsAfter(-seconds), "line"])],
-    at: 0,
+    maxAccepted: 0,
     status: 400,
     text: `entry with timestamp 2023-11-14 22:13:19 +0000 UTC ignored, reason: 'entry out of order',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}; to accept them, set limits_config.unordered_writes: true`,
     reason: "out_of_order",
@@ -287,7 +287,7 @@ const CASES: Readonly<Record<string, Case>> = {
         [now, "line"],
       ),
     ],
-    at: 0,
+    maxAccepted: 0,
     status: 400,
     text: `missing required labels 'app' for user 't' for stream '{team="v", zone="v"}' (policy: '')`,
     reason: "missing_enforced_labels",
@@ -296,19 +296,19 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 for (const [name, testCase] of Object.entries(CASES)) {
-  const { limits, cluster, before, push, at, status, text, reason, discarded } = testCase;
-  test(`${name}: under, at, over`, async () => {
+  const { limits, cluster, before, push, maxAccepted, status, text, reason, discarded } = testCase;
+  test(`${name}: accepted up to the limit and rejected above it`, async () => {
     const send = async (size: number) => {
       const server = createPushServer(limits, cluster);
       await before?.(server);
       const response = await server.push(...push(size));
-      return { answer: response, discards: server.samples(/^loki_discarded/) };
+      return { response, discards: server.samples(/^loki_discarded/) };
     };
-    for (const size of [at - 1, at].filter((item) => item >= 0)) {
-      const { answer: response, discards } = await send(size);
+    for (const size of [maxAccepted - 1, maxAccepted].filter((item) => item >= 0)) {
+      const { response, discards } = await send(size);
       assert.deepEqual([response, discards], [{ status: 204, text: "" }, []], `of ${size}`);
     }
-    const { answer: response, discards } = await send(at + 1);
+    const { response, discards } = await send(maxAccepted + 1);
     assert.deepEqual(response, { status, text: `${text}\n` });
     const labels = `{reason="${reason}",tenant="t"}`;
     assert.deepEqual(discards, [
@@ -319,7 +319,7 @@ for (const [name, testCase] of Object.entries(CASES)) {
 }
 
 test("a limit of 0 means unlimited", async () => {
-  const none = {
+  const unlimited = {
     maxLabelNameLength: 0,
     maxLabelValueLength: 0,
     maxLabelNamesPerSeries: 0,
@@ -338,7 +338,7 @@ test("a limit of 0 means unlimited", async () => {
   const metadata = Object.fromEntries(
     Array.from({ length: 200 }, (_, i) => [`k${i}`, filler(500)]),
   );
-  const response = await createPushServer(none).push(
+  const response = await createPushServer(unlimited).push(
     stream(labels, ["1", filler(300_000), metadata]),
     ...streams(6000),
   );
@@ -418,10 +418,10 @@ test("good streams of a push are stored, and each bad one is reported", async ()
   assert.equal(response.status, 400);
   const tooLong = (name: string, size: number) =>
     `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes`;
-  const NONE = "error at least one label pair is required per stream";
+  const NO_LABELS_MESSAGE = "error at least one label pair is required per stream";
   assert.equal(
     response.text,
-    `1 errors like: ${tooLong("bad-1", 9)}; 1 errors like: ${NONE}; 1 errors like: ${tooLong("bad-2", 10)}\n`,
+    `1 errors like: ${tooLong("bad-1", 9)}; 1 errors like: ${NO_LABELS_MESSAGE}; 1 errors like: ${tooLong("bad-2", 10)}\n`,
   );
   assert.deepEqual(server.samples(/^loki_ingester_streams_created/), [
     'loki_ingester_streams_created_total{tenant="t"} 2',

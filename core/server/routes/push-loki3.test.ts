@@ -81,7 +81,7 @@ test("block_ingestion_policy_until with status 200 discards silently", async () 
   assert.equal(server.samples(/^loki_discarded_samples/).length, 1);
 });
 
-test("policy_enforced_labels: those of all streams, and those of the policy", async () => {
+test("policy_enforced_labels requires both the global labels and those of the stream's policy", async () => {
   const enforcedLabels = new Map([
     ["*", ["team"]],
     ["beta", ["zone"]],
@@ -99,27 +99,29 @@ test("policy_enforced_labels: those of all streams, and those of the policy", as
   assert.equal(await pushError({ app: "1", team: "money", zone: "z" }), "");
 });
 
-test("shard_streams.time_sharding_enabled: old lines and new ones come in any order", async () => {
+test("with time sharding, old and new lines are accepted in any order", async () => {
   const shardStreams = {
     enabled: false,
     loggingEnabled: false,
     desiredRate: 0,
     timeShardsAfterMs: 40 * MINUTE_MS,
   };
-  const at = (minutes: number) => String(START - BigInt(minutes) * 60n * SECOND);
+  const minutesAgo = (minutes: number) => String(START - BigInt(minutes) * 60n * SECOND);
   const order = [0, 300, 40, 41, 100, 5];
   const push = async (limits: Partial<Limits>) => {
     const server = createPushServer(limits);
     const statuses: number[] = [];
     for (const minutes of order) {
-      statuses.push((await server.push(stream({ app: "x" }, [at(minutes), "line"]))).status);
+      statuses.push(
+        (await server.push(stream({ app: "x" }, [minutesAgo(minutes), "line"]))).status,
+      );
     }
     return { statuses, stored: server.stored() };
   };
   assert.deepEqual((await push({})).statuses, [204, 400, 204, 204, 400, 204]);
   const { statuses, stored } = await push({ shardStreams });
   assert.deepEqual(statuses, Array(6).fill(204));
-  // The hour of 22:13:20 begins 800 s before START.
+  // START is 22:13:20, which is 800 s past the hour.
   const hour = Number(START / SECOND) - 800;
   const shard = (first: number) => `{__time_shard__="${first}_${first + 3600}", app="x"}`;
   assert.deepEqual(stored, {
@@ -130,7 +132,7 @@ test("shard_streams.time_sharding_enabled: old lines and new ones come in any or
   });
 });
 
-test("divideByTime() keeps every line once, and a stream that has nothing old as it is", () => {
+test("shardByTime() puts each line in one shard and leaves a stream without old lines unchanged", () => {
   const times = [
     0n,
     3_599_999_999_000n,
@@ -154,11 +156,11 @@ test("divideByTime() keeps every line once, and a stream that has nothing old as
     ],
   );
   assert.deepEqual(shardByTime(example, { ...bounds, recentMs: 0 }), [example]);
-  const centuries = pushStream(
+  const manyHours = pushStream(
     { app: "x" },
     Array.from({ length: 3000 }, (_, row) => [BigInt(row) * 3_600_000_000_000n, "l"]),
   );
-  const many = shardByTime(centuries, { recentMs: Infinity, lengthMs: 3_600_000 });
+  const many = shardByTime(manyHours, { recentMs: Infinity, lengthMs: 3_600_000 });
   assert.equal(many.length, 1025);
   assert.equal(
     many.reduce((sum, { rows }) => sum + rows.rows, 0),
@@ -166,7 +168,7 @@ test("divideByTime() keeps every line once, and a stream that has nothing old as
   );
 });
 
-test("discover_generic_fields: from labels, metadata, JSON or logfmt, under one name", () => {
+test("discover_generic_fields extracts a field from labels, metadata, JSON or logfmt", () => {
   const fields = [
     { name: "org", names: ["org_id", "orgId"] },
     { name: "trace", names: ["trace_id"] },
@@ -247,7 +249,8 @@ test("OTLP pushes have the same limits and get OTLP error responses", async () =
       }),
     });
     const bytes = new Uint8Array(await response.arrayBuffer());
-    // Field 2 of a status is its message; below 128 bytes its size is one byte.
+    // Skip the tag and length of the google.rpc.Status message field. A length below 128 takes one
+    // byte.
     const text = new TextDecoder().decode(bytes.subarray(bytes[1]! < 128 ? 2 : 3));
     const discarded = server.samples(/^loki_discarded_samples/).join();
     return { status: response.status, text, discarded };

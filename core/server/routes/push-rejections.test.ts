@@ -15,12 +15,12 @@ import type { Limits } from "../../model/limits.ts";
 
 const now = String(START);
 const filler = (size: number) => "x".repeat(size);
-const before = (seconds: number) => String(START - BigInt(seconds) * SECOND);
+const secondsAgo = (seconds: number) => String(START - BigInt(seconds) * SECOND);
 const tooLongMessage = (name: string, size: number) =>
   `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes`;
 const NO_LABELS_MESSAGE = "error at least one label pair is required per stream";
 
-const COUNTED = /^loki_(discarded|distributor_(lines|bytes))/;
+const PUSH_METRICS = /^loki_(discarded|distributor_(lines|bytes))/;
 
 test("unparsable labels reject the whole push before anything is counted", async () => {
   const server = createPushServer({});
@@ -31,7 +31,7 @@ test("unparsable labels reject the whole push before anything is counted", async
       text: "couldn't parse labels: 1:3: parse error: unexpected character inside braces: '-'\n",
     },
   );
-  assert.deepEqual([server.stored(), server.samples(COUNTED)], [{}, []]);
+  assert.deepEqual([server.stored(), server.samples(PUSH_METRICS)], [{}, []]);
 });
 
 test("an empty push succeeds, as do empty streams with any labels", async () => {
@@ -39,24 +39,24 @@ test("an empty push succeeds, as do empty streams with any labels", async () => 
   for (const streams of [[], [stream({})], [stream({ a: "1", b: "2" })]]) {
     assert.deepEqual(await server.push(...streams), { status: 204, text: "" });
   }
-  assert.deepEqual([server.stored(), server.samples(COUNTED)], [{}, []]);
+  assert.deepEqual([server.stored(), server.samples(PUSH_METRICS)], [{}, []]);
 });
 
 /** Input that violates several limits, and the reason that must be reported. */
 const PRECEDENCE_CASES: Readonly<
   Record<string, readonly [limits: Partial<Limits>, pushed: PushedStream, reason: string]>
 > = {
-  "a count of names before the length of one": [
+  "label count before label name length": [
     { maxLabelNamesPerSeries: 1, maxLabelNameLength: 2 },
     stream({ abc: "1", d: "2" }, [now, "l"]),
     "max_label_names_per_series",
   ],
-  "a name's length before its value's": [
+  "label name length before label value length": [
     { maxLabelNameLength: 2, maxLabelValueLength: 2 },
     stream({ abc: "123" }, [now, "l"]),
     "label_name_too_long",
   ],
-  "one label after the other": [
+  "an earlier label before a later one": [
     { maxLabelNameLength: 2, maxLabelValueLength: 2 },
     stream({ a: "123", bcd: "1" }, [now, "l"]),
     "label_value_too_long",
@@ -73,12 +73,12 @@ const PRECEDENCE_CASES: Readonly<
   ],
   "too old before too long": [
     { maxLineSize: 2 },
-    stream({ a: "1" }, [before(8 * 86_400), "line"]),
+    stream({ a: "1" }, [secondsAgo(8 * 86_400), "line"]),
     "greater_than_max_sample_age",
   ],
   "too new before too long": [
     { maxLineSize: 2 },
-    stream({ a: "1" }, [before(-3600), "line"]),
+    stream({ a: "1" }, [secondsAgo(-3600), "line"]),
     "too_far_in_future",
   ],
   "too long before metadata that is not allowed": [
@@ -134,7 +134,7 @@ test("equal errors are grouped across streams in order of first occurrence", asy
 test("discarded lines and bytes are counted by reason and tenant", async () => {
   const server = createPushServer({ maxLineSize: 8, maxStreamsPerUser: 1, maxLabelValueLength: 4 });
   const streams = [
-    stream({ app: "a" }, [now, "good"], [now, filler(9)], [before(8 * 86_400), "old"]),
+    stream({ app: "a" }, [now, "good"], [now, filler(9)], [secondsAgo(8 * 86_400), "old"]),
     stream({ app: "value" }, [now, "12"], [now, "345"]),
     stream({ app: "more" }, [now, "one"]),
   ];
@@ -197,7 +197,7 @@ test("only valid lines consume the rate limit, and a rate-limited push stores no
   assert.equal((await server.pushAs("u", stream({ app: "b" }, [now, "abc"]))).status, 204);
 });
 
-test("an ingester lists ten of a stream's rejections, and says how many there are", async () => {
+test("the error lists a stream's first ten rejected lines and their total count", async () => {
   const server = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 20 });
   const lines = Array.from(
     { length: 14 },
@@ -230,7 +230,7 @@ test("every stream that the ingester rejects is reported, last first", async () 
   assert.deepEqual(server.stored()['{app="good"}'], 1);
 });
 
-test("max_line_size_truncate: what is cut ends with the identifier", async () => {
+test("truncation with max_line_size_truncate_identifier is accepted and counted", async () => {
   const server = createPushServer({
     maxLineSize: 8,
     maxLineSizeTruncate: true,
@@ -259,7 +259,7 @@ test("the error points out timestamps that are not in nanoseconds", async () => 
     assert.deepEqual([status, text.startsWith(entry)], [400, true], text);
     assert.ok(text.endsWith(` (nanoseconds expected, the number looks like ${unit})\n`), text);
   }
-  for (const time of ["1", before(30 * 86_400)]) {
+  for (const time of ["1", secondsAgo(30 * 86_400)]) {
     const { text } = await createPushServer({}).push(stream({ app: "x" }, [time, "l"]));
     assert.match(
       text,
@@ -304,7 +304,7 @@ test("a partly rejected OTLP push is a partial success", async () => {
   };
   assert.deepEqual(await push([now, "new"]), [204, ""]);
   // The distributor rejects the long one, the ingester the late ones.
-  const late = before(2 * 3600);
+  const late = secondsAgo(2 * 3600);
   const [status, text] = await push([now, "more"], [late, "a"], [now, "too long"], [late, "b"]);
   const { partialSuccess } = JSON.parse(text);
   assert.deepEqual([status, partialSuccess.rejectedLogRecords], [200, "3"]);

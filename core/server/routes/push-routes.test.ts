@@ -185,7 +185,7 @@ test("lines with non-string or non-UTF-8 label values are stored", async () => {
   const body = `{"streams":[
     {"stream":{"app":"a","pid":12,"up":true},"values":[["${clock.now()}","x"]]},
     {"stream":{"file":"caf\u00e9.log"},"values":[["${clock.now()}","y"]]}]}`;
-  // As Latin-1, in which every character is its byte.
+  // Encode as Latin-1, so that "é" becomes a byte that is invalid UTF-8.
   const bytes = Uint8Array.from(body, (char) => char.charCodeAt(0));
   const headers = { "Content-Type": "application/json", "X-Scope-OrgID": "t" };
   const response = await app.request("/loki/api/v1/push", { method: "POST", headers, body: bytes });

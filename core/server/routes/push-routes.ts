@@ -31,12 +31,12 @@ export function pushRoutes(
   settings: HttpSettings,
 ): Route[] {
   const { clock, metrics } = services;
-  const gate = new InflightPushLimiter({
+  const limiter = new InflightPushLimiter({
     pushesMax: settings.pushesInflightMax,
     bytesMax: settings.pushBytesInflightMax,
     meter: metrics,
   });
-  const pushDeps: PushBodyDeps = { gate, clock, settings };
+  const pushDeps: PushBodyDeps = { limiter, clock, settings };
   const deduplicator = new IdempotencyCache(metrics);
 
   async function push({ request }: RouteCall): Promise<Response> {

@@ -11,8 +11,8 @@ const SECOND = 1_000_000_000n;
 const STREAMS = 8;
 const LINE = "x".repeat(512);
 
-/** The end of a range of so many seconds. */
-const until = (seconds: number) => ({ end: String(START + BigInt(seconds) * SECOND) });
+/** Returns the `end` parameter for a range that lasts `seconds`. */
+const endAfter = (seconds: number) => ({ end: String(START + BigInt(seconds) * SECOND) });
 
 interface TestRequest {
   readonly limits: Partial<Limits>;
@@ -23,14 +23,17 @@ interface TestRequest {
 interface Case {
   readonly buildRequest: (size: number) => TestRequest;
   /** The largest accepted size. */
-  readonly at: number;
+  readonly maxAccepted: number;
   readonly status: number;
   readonly text: string;
   /** Whether the lines are flushed before the query. */
   readonly stored?: boolean;
 }
 
-/** Eight streams of one line of 512 bytes each, one a second. */
+/**
+ * Starts a server where each of two tenants has eight streams. Each stream has one 512-byte line,
+ * and the lines are one second apart.
+ */
 async function setup(
   limits: Partial<Limits>,
   { stored = false, tenants = {} }: { stored?: boolean; tenants?: Record<string, Partial<Limits>> },
@@ -38,8 +41,8 @@ async function setup(
   const http = { authEnabled: true, multiTenantQueries: true };
   const server = await new InMemoryServer({ limits, tenants, http }).start();
   for (const tenant of ["a", "b"]) {
-    for (let at = 0; at < STREAMS; at++) {
-      await server.push({ app: `a${at}`, zone: "z" }, [[at, LINE]], tenant);
+    for (let index = 0; index < STREAMS; index++) {
+      await server.push({ app: `a${index}`, zone: "z" }, [[index, LINE]], tenant);
     }
   }
   if (stored) await server.flush();
@@ -62,13 +65,17 @@ const TOO_LONG =
 const HOUR_MAX = { maxQueryLengthMs: 3_600_000, volumeEnabled: true };
 /** Creates a max_query_length case for a route. The size is the range in seconds. */
 const queryLengthCase = (path: string, params = {}): Case => ({
-  buildRequest: (seconds) => ({ path, limits: HOUR_MAX, params: { ...params, ...until(seconds) } }),
-  at: 3600,
+  buildRequest: (seconds) => ({
+    path,
+    limits: HOUR_MAX,
+    params: { ...params, ...endAfter(seconds) },
+  }),
+  maxAccepted: 3600,
   status: 400,
   text: TOO_LONG,
 });
-const SIZE = STREAMS * LINE.length;
-/** The names of so many apps. */
+const TOTAL_BYTES = STREAMS * LINE.length;
+/** Returns a regex that matches the first `count` apps. */
 const apps = (count: number) => Array.from({ length: count }, (_, i) => `a${i}`).join("|");
 
 const CASES: Readonly<Record<string, Case>> = {
@@ -85,35 +92,35 @@ const CASES: Readonly<Record<string, Case>> = {
   "max_query_length, index/volume_range": queryLengthCase("index/volume_range", {
     query: '{app="a1"}',
   }),
-  "max_query_length, of a range that reaches back": {
+  "max_query_length, a range selector": {
     buildRequest: (seconds) => instant(`count_over_time({app="a1"}[${seconds}s])`, HOUR_MAX),
-    at: 3600,
+    maxAccepted: 3600,
     status: 400,
     text: `${TOO_LONG}\n`,
   },
-  "max_query_length, of the time asked for and a range together": {
+  "max_query_length, the query range plus a range selector": {
     buildRequest: (seconds) =>
       range(
         `count_over_time({app="a1"}[${seconds}s])`,
         { ...HOUR_MAX, splitQueriesByIntervalMs: 0 },
-        // From and to a multiple of the step.
+        // Both bounds are multiples of the step.
         { start: String(START - 20n * SECOND), end: String(START + 1780n * SECOND) },
       ),
-    at: 1800,
+    maxAccepted: 1800,
     status: 400,
     text: `${TOO_LONG}\n`,
   },
   max_query_range: {
     buildRequest: (seconds) =>
       instant(`rate({app="a1"}[${seconds}s])`, { maxQueryRangeMs: 60_000 }),
-    at: 60,
+    maxAccepted: 60,
     status: 400,
     text: "[interval] value exceeds limit: [1m1s] > [1m]\n",
   },
-  "max_query_series, at once": {
+  "max_query_series, an instant query": {
     buildRequest: (count) =>
       instant(`count_over_time({app=~"${apps(count)}"}[1m])`, { maxQuerySeries: 5 }),
-    at: 5,
+    maxAccepted: 5,
     status: 400,
     text: "maximum of series (5) reached for a single query\n",
   },
@@ -122,32 +129,32 @@ const CASES: Readonly<Record<string, Case>> = {
       range(
         `count_over_time({app=~"${apps(count)}"}[1s])`,
         { maxQuerySeries: 5 },
-        { step: "1", ...until(60) },
+        { step: "1", ...endAfter(60) },
       ),
-    at: 5,
+    maxAccepted: 5,
     status: 400,
     text: "maximum of series (5) reached for a single query\n",
   },
   max_entries_limit_per_query: {
     buildRequest: (limit) =>
       range('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) }),
-    at: 10,
+    maxAccepted: 10,
     status: 400,
     text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
   },
-  "max_entries_limit_per_query is for lines": {
+  "max_entries_limit_per_query, ignored by metric queries": {
     buildRequest: (limit) =>
       limit > 10
         ? range('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) })
         : range('rate({app="a1"}[1m])', { maxEntriesLimitPerQuery: 10 }, { limit: "5000" }),
-    at: 10,
+    maxAccepted: 10,
     status: 400,
     text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
   },
   max_streams_matchers_per_query: {
     buildRequest: (count) =>
       range(`{app="a1"${', zone="z"'.repeat(count - 1)}}`, { maxStreamsMatchersPerQuery: 3 }),
-    at: 3,
+    maxAccepted: 3,
     status: 400,
     text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
   },
@@ -156,50 +163,53 @@ const CASES: Readonly<Record<string, Case>> = {
       instant(`rate({app="a1"}[1m]) + rate({app="a1"${', zone="z"'.repeat(count - 1)}}[1m])`, {
         maxStreamsMatchersPerQuery: 3,
       }),
-    at: 3,
+    maxAccepted: 3,
     status: 400,
     text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
   },
   max_chunks_per_query: {
     stored: true,
     buildRequest: (count) => range(`{app=~"${apps(count)}"}`, { maxChunksPerQuery: 3 }),
-    at: 3,
+    maxAccepted: 3,
     status: 400,
     text: "the query would fetch too many chunks (4 > max_chunks_per_query 3): narrow the time range or the selector\n",
   },
-  "max_query_bytes_read, lines": {
-    buildRequest: (over) => range('{zone="z"}', { maxQueryBytesRead: SIZE - over }),
-    at: 0,
+  "max_query_bytes_read, a log query": {
+    buildRequest: (excessBytes) =>
+      range('{zone="z"}', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
+    maxAccepted: 0,
     status: 400,
     text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query",
   },
-  "max_query_bytes_read, numbers": {
-    buildRequest: (over) => instant('rate({zone="z"}[5m])', { maxQueryBytesRead: SIZE - over }),
-    at: 0,
+  "max_query_bytes_read, a metric query": {
+    buildRequest: (excessBytes) =>
+      instant('rate({zone="z"}[5m])', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
+    maxAccepted: 0,
     status: 400,
     text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query",
   },
   max_querier_bytes_read: {
-    buildRequest: (over) => range('{zone="z"}', { maxQuerierBytesRead: SIZE - over }),
-    at: 0,
+    buildRequest: (excessBytes) =>
+      range('{zone="z"}', { maxQuerierBytesRead: TOTAL_BYTES - excessBytes }),
+    maxAccepted: 0,
     status: 400,
     text: "query too large to execute on a single querier: (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings",
   },
-  "max_querier_bytes_read, of one of the pieces of split_queries_by_interval": {
-    // START is two and a half seconds into a piece of four: two lines, four, and two.
-    buildRequest: (over) =>
+  "max_querier_bytes_read, per split of split_queries_by_interval": {
+    // The query is split into 4-second intervals, and the largest split has four lines.
+    buildRequest: (excessBytes) =>
       range('{zone="z"}', {
-        maxQuerierBytesRead: 4 * LINE.length - over,
+        maxQuerierBytesRead: 4 * LINE.length - excessBytes,
         splitQueriesByIntervalMs: 4000,
       }),
-    at: 0,
+    maxAccepted: 0,
     status: 400,
     text: "query too large to execute on a single querier: (query: 2.0 KiB, limit: 2.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings",
   },
   required_labels: {
     buildRequest: (missing) =>
       range(['{app="a1", zone="z"}', '{app="a1"}'][missing]!, { requiredLabels: ["zone", "app"] }),
-    at: 0,
+    maxAccepted: 0,
     status: 400,
     text: "stream selector is missing required matchers [zone], labels present in the query were [app]",
   },
@@ -208,39 +218,39 @@ const CASES: Readonly<Record<string, Case>> = {
       instant(`rate({app="a1"${', zone="z"'.repeat(3 - missing)}}[1m])`, {
         minimumLabelsNumber: 3,
       }),
-    at: 1,
+    maxAccepted: 1,
     status: 400,
     text: "stream selector has less label matchers than required: (present: [app, zone], number_present: 2, required_number_label_matchers: 3)",
   },
   max_query_parallelism: {
-    buildRequest: (less) => range('{app="a1"}', { maxQueryParallelism: 2 - less }),
-    at: 1,
+    buildRequest: (reduction) => range('{app="a1"}', { maxQueryParallelism: 2 - reduction }),
+    maxAccepted: 1,
     status: 429,
     text: "querying is disabled, please contact your Loki operator",
   },
   "max_query_parallelism, labels": {
-    buildRequest: (less) => ({
+    buildRequest: (reduction) => ({
       path: "labels",
-      limits: { maxQueryParallelism: 2 - less },
+      limits: { maxQueryParallelism: 2 - reduction },
       params: {},
     }),
-    at: 1,
+    maxAccepted: 1,
     status: 429,
     text: "querying is disabled, please contact your Loki operator",
   },
   "max_query_parallelism, series": {
-    buildRequest: (less) => ({
+    buildRequest: (reduction) => ({
       path: "series",
-      limits: { maxQueryParallelism: 2 - less },
+      limits: { maxQueryParallelism: 2 - reduction },
       params: {},
     }),
-    at: 1,
+    maxAccepted: 1,
     status: 429,
     text: "querying is disabled, please contact your Loki operator",
   },
   tsdb_max_query_parallelism: {
-    buildRequest: (less) => range('{app="a1"}', { tsdbMaxQueryParallelism: 2 - less }),
-    at: 1,
+    buildRequest: (reduction) => range('{app="a1"}', { tsdbMaxQueryParallelism: 2 - reduction }),
+    maxAccepted: 1,
     status: 429,
     text: "querying is disabled, please contact your Loki operator",
   },
@@ -250,7 +260,7 @@ const CASES: Readonly<Record<string, Case>> = {
       params: { query: '{zone="z"}' },
       limits: { volumeEnabled: off === 0 },
     }),
-    at: 0,
+    maxAccepted: 0,
     status: 404,
     text: "not found",
   },
@@ -260,7 +270,7 @@ const CASES: Readonly<Record<string, Case>> = {
       params: { query: `{app=~"${apps(count)}"}` },
       limits: { volumeEnabled: true, volumeMaxSeries: 3 },
     }),
-    at: 3,
+    maxAccepted: 3,
     status: 500,
     text: "the query hit the max number of series limit (limit: 3 series)\n",
   },
@@ -270,7 +280,7 @@ const CASES: Readonly<Record<string, Case>> = {
       params: { query: `{app=~"${apps(count)}"}`, limit: "1", step: "60" },
       limits: { volumeEnabled: true, volumeMaxSeries: 3 },
     }),
-    at: 3,
+    maxAccepted: 3,
     status: 500,
     text: "the query hit the max number of series limit (limit: 3 series)\n",
   },
@@ -279,28 +289,30 @@ const CASES: Readonly<Record<string, Case>> = {
       instant('variants(rate({app="a1"}[1m])) of ({app="a1"}[1m])', {
         enableMultiVariantQueries: off === 0,
       }),
-    at: 0,
+    maxAccepted: 0,
     status: 400,
     text: "multi variant queries are disabled for this instance\n",
   },
 };
 
-for (const [name, { buildRequest, at, status, text, stored = false }] of Object.entries(CASES)) {
-  test(`${name}: under, at, over`, async () => {
+for (const [name, { buildRequest, maxAccepted, status, text, stored = false }] of Object.entries(
+  CASES,
+)) {
+  test(`${name}: accepted up to the limit and rejected above it`, async () => {
     const send = async (size: number) => {
       const { limits, path, params } = buildRequest(size);
       return await (await setup(limits, { stored })).getText(path, params);
     };
-    for (const size of [at - 1, at].filter((item) => item >= 0)) {
+    for (const size of [maxAccepted - 1, maxAccepted].filter((item) => item >= 0)) {
       const passed = await send(size);
       assert.equal(passed.status, 200, `of ${size}: ${passed.text}`);
     }
-    assert.deepEqual(await send(at + 1), { status, text });
+    assert.deepEqual(await send(maxAccepted + 1), { status, text });
   });
 }
 
 test("a limit of 0 means unlimited", async () => {
-  const none = {
+  const unlimited = {
     maxQueryLengthMs: 0,
     maxQueryRangeMs: 0,
     maxQuerySeries: 0,
@@ -316,13 +328,13 @@ test("a limit of 0 means unlimited", async () => {
     splitQueriesByIntervalMs: 0,
     minimumLabelsNumber: 0,
   };
-  const server = await setup(none, { stored: true });
-  const year = { start: "0" };
+  const server = await setup(unlimited, { stored: true });
+  const sinceEpoch = { start: "0" };
   const requests: [string, Record<string, string>][] = [
-    ["query_range", { query: '{zone="z"}', limit: "100000", ...year }],
+    ["query_range", { query: '{zone="z"}', limit: "100000", ...sinceEpoch }],
     ["query", { query: 'rate({zone="z"}[10y])' }],
-    ["series", year],
-    ["index/volume", { query: '{zone="z"}', ...year }],
+    ["series", sinceEpoch],
+    ["index/volume", { query: '{zone="z"}', ...sinceEpoch }],
   ];
   for (const [path, params] of requests) {
     const { status, text } = await server.getText(path, params);

@@ -19,7 +19,7 @@ const SECOND = 1_000_000_000n;
 const http = { authEnabled: true, multiTenantQueries: true };
 type PerTenant = Record<string, Partial<Limits>>;
 
-const at = (second: number) => String(START + BigInt(second) * SECOND);
+const timestampAt = (second: number) => String(START + BigInt(second) * SECOND);
 
 /**
  * Pushes ten lines per tenant, ten seconds apart and each in its own stream, then advances the
@@ -36,7 +36,7 @@ async function setup(limits: Partial<Limits>, tenants: PerTenant = {}): Promise<
   return server;
 }
 
-const LINES = { query: '{all="yes"}', end: at(100), direction: "forward" };
+const LOG_QUERY_PARAMS = { query: '{all="yes"}', end: timestampAt(100), direction: "forward" };
 
 /**
  * Each case has a request, a reader of its response, and the expected value for a number of visible
@@ -52,44 +52,50 @@ const LOOKBACK_CASES: readonly (readonly [
   [
     "lines",
     "query_range",
-    LINES,
+    LOG_QUERY_PARAMS,
     ({ data }: { data: { result: { values: unknown[] }[] } }) =>
       data.result.flatMap(({ values }) => values).length,
     (lines) => lines,
   ],
   [
-    "numbers, however far their range reaches",
+    "metric queries with a long range",
     "query",
-    { query: 'sum(count_over_time({all="yes"}[1h]))', time: at(100) },
+    { query: 'sum(count_over_time({all="yes"}[1h]))', time: timestampAt(100) },
     ({ data }: { data: { result: { value: [number, string] }[] } }) => data.result[0]?.value[1],
     (lines) => (lines === 0 ? undefined : String(lines)),
   ],
   [
     "label values",
     "label/app/values",
-    { end: at(100) },
+    { end: timestampAt(100) },
     ({ data = [] }: { data?: string[] }) => data.length,
     (lines) => lines,
   ],
   [
     "label names",
     "labels",
-    { end: at(100) },
+    { end: timestampAt(100) },
     ({ data = [] }: { data?: string[] }) => data,
     (lines) => (lines === 0 ? [] : ["all", "app"]),
   ],
-  ["series", "series", { end: at(100) }, ({ data }: { data: unknown[] }) => data.length, (n) => n],
+  [
+    "series",
+    "series",
+    { end: timestampAt(100) },
+    ({ data }: { data: unknown[] }) => data.length,
+    (n) => n,
+  ],
   [
     "index/stats",
     "index/stats",
-    { ...LINES },
+    { ...LOG_QUERY_PARAMS },
     ({ streams }: { streams: number }) => streams,
     (lines) => lines,
   ],
   [
     "index/volume",
     "index/volume",
-    { ...LINES, targetLabels: "app" },
+    { ...LOG_QUERY_PARAMS, targetLabels: "app" },
     ({ data }: { data: { result: unknown[] } }) => data.result.length,
     (lines) => lines,
   ],
@@ -112,9 +118,9 @@ for (const [name, path, params, read, want] of LOOKBACK_CASES) {
     }
   });
 
-  test(`max_query_lookback: ${name} from before it are an empty success`, async () => {
+  test(`max_query_lookback: ${name} entirely before the lookback give an empty result`, async () => {
     const server = await setup({ maxQueryLookbackMs: 40_000, volumeEnabled: true });
-    const before = { ...params, end: at(59), time: at(59) };
+    const before = { ...params, end: timestampAt(59), time: timestampAt(59) };
     const { status, text } = await server.getText(path, before);
     assert.equal(status, 200, text);
     assert.deepEqual(read(JSON.parse(text) as never), want(0));
@@ -125,7 +131,7 @@ test("max_query_lookback: an offset beyond the lookback is rejected", async () =
   const send = async (offset: number) => {
     const server = await setup({ maxQueryLookbackMs: 40_000 });
     const query = `sum(count_over_time({all="yes"}[10s] offset ${offset}s))`;
-    return await server.getText("query", { query, time: at(100) });
+    return await server.getText("query", { query, time: timestampAt(100) });
   };
   assert.equal((await send(39)).status, 200);
   assert.equal((await send(40)).status, 200);
@@ -137,14 +143,14 @@ test("max_query_lookback: an offset beyond the lookback is rejected", async () =
 
 test("max_query_length applies after max_query_lookback has clamped the range", async () => {
   const limits = { maxQueryLookbackMs: 60_000, maxQueryLengthMs: 60_000 };
-  const year = { ...LINES, start: "0" };
-  assert.equal((await (await setup(limits)).getText("query_range", year)).status, 200);
+  const sinceEpoch = { ...LOG_QUERY_PARAMS, start: "0" };
+  assert.equal((await (await setup(limits)).getText("query_range", sinceEpoch)).status, 200);
   assert.equal(
-    (await (await setup(limits)).getText("series", { start: "0", end: at(100) })).status,
+    (await (await setup(limits)).getText("series", { start: "0", end: timestampAt(100) })).status,
     200,
   );
   const shorter = { ...limits, maxQueryLengthMs: 59_000 };
-  assert.deepEqual(await (await setup(shorter)).getText("query_range", year), {
+  assert.deepEqual(await (await setup(shorter)).getText("query_range", sinceEpoch), {
     status: 400,
     text: "the query time range exceeds the limit (query length: 1m0s, limit: 59s); shorten the range or raise limits_config.max_query_length",
   });
@@ -155,11 +161,14 @@ test("blocked_queries: by text, by pattern, by hash, and by kind", async () => {
   const limited = '{app="a1"}';
   const filter = '{app="a1"} |= "x"';
   const metric = 'rate({app="a1"}[1m])';
-  const blocked = async (own: Partial<Limits["blockedQueries"][number]>) => {
-    const server = await setup({ blockedQueries: [{ ...rule, ...own }] });
+  const blocked = async (overrides: Partial<Limits["blockedQueries"][number]>) => {
+    const server = await setup({ blockedQueries: [{ ...rule, ...overrides }] });
     const found: string[] = [];
     for (const query of [limited, filter, metric]) {
-      const { status, text } = await server.getText("query_range", { query, end: at(100) });
+      const { status, text } = await server.getText("query_range", {
+        query,
+        end: timestampAt(100),
+      });
       if (status === 200) continue;
       assert.deepEqual({ status, text }, { status: 400, text: "query blocked by policy\n" });
       found.push(query);
@@ -180,7 +189,7 @@ test("blocked_queries: by text, by pattern, by hash, and by kind", async () => {
 test("a multi-tenant query gets the strictest non-zero limit", async () => {
   const queryBoth = async (tenants: PerTenant, path: string, params: Record<string, string>) =>
     await (await setup({}, tenants)).getText(path, params, "a|b");
-  const series = { query: 'count_over_time({app="a9"}[1m])', time: at(100) };
+  const series = { query: 'count_over_time({app="a9"}[1m])', time: timestampAt(100) };
   const cases = [
     [5, 0, 200],
     [0, 1, 400],
@@ -193,52 +202,64 @@ test("a multi-tenant query gets the strictest non-zero limit", async () => {
     assert.equal((await queryBoth(tenants, "query", series)).status, status, `${a} and ${b}`);
   }
   const entries = { a: { maxEntriesLimitPerQuery: 0 }, b: { maxEntriesLimitPerQuery: 7 } };
-  assert.equal((await queryBoth(entries, "query_range", { ...LINES, limit: "7" })).status, 200);
-  assert.deepEqual(await queryBoth(entries, "query_range", { ...LINES, limit: "8" }), {
+  assert.equal(
+    (await queryBoth(entries, "query_range", { ...LOG_QUERY_PARAMS, limit: "7" })).status,
+    200,
+  );
+  assert.deepEqual(await queryBoth(entries, "query_range", { ...LOG_QUERY_PARAMS, limit: "8" }), {
     status: 400,
     text: "max entries limit per query exceeded, limit > max_entries_limit (8 > 7)",
   });
   const length = { a: { maxQueryLengthMs: 3_600_000 }, b: { maxQueryLengthMs: 60_000 } };
   assert.match(
-    (await queryBoth(length, "labels", { end: at(61) })).text,
+    (await queryBoth(length, "labels", { end: timestampAt(61) })).text,
     /length: 1m1s, limit: 1m\); .*max_query_length$/,
   );
-  assert.equal((await queryBoth(length, "labels", { end: at(60) })).status, 200);
+  assert.equal((await queryBoth(length, "labels", { end: timestampAt(60) })).status, 200);
   const lookback = { a: { maxQueryLookbackMs: 0 }, b: { maxQueryLookbackMs: 15_000 } };
-  const { text } = await queryBoth(lookback, "label/app/values", { end: at(100) });
+  const { text } = await queryBoth(lookback, "label/app/values", { end: timestampAt(100) });
   assert.deepEqual(JSON.parse(text).data, ["a9"]);
   const required = { a: { requiredLabels: ["zone"] }, b: { requiredLabels: ["all"] } };
-  assert.match((await queryBoth(required, "query_range", LINES)).text, /missing .* \[zone\]/);
+  assert.match(
+    (await queryBoth(required, "query_range", LOG_QUERY_PARAMS)).text,
+    /missing .* \[zone\]/,
+  );
   const fewest = { a: { minimumLabelsNumber: 0 }, b: { minimumLabelsNumber: 2 } };
-  assert.match((await queryBoth(fewest, "query_range", LINES)).text, /number_present: 1, /);
+  assert.match(
+    (await queryBoth(fewest, "query_range", LOG_QUERY_PARAMS)).text,
+    /number_present: 1, /,
+  );
   const volumes = { a: { volumeEnabled: true }, b: { volumeEnabled: false } };
-  assert.equal((await queryBoth(volumes, "index/volume", LINES)).status, 404);
+  assert.equal((await queryBoth(volumes, "index/volume", LOG_QUERY_PARAMS)).status, 404);
   const pattern = { pattern: ".*", regex: true, types: [], hash: 0 };
   const blocked = { b: { blockedQueries: [pattern] } };
-  assert.equal((await queryBoth(blocked, "query_range", LINES)).text, "query blocked by policy\n");
+  assert.equal(
+    (await queryBoth(blocked, "query_range", LOG_QUERY_PARAMS)).text,
+    "query blocked by policy\n",
+  );
 });
 
 test("limits are per tenant, and a change applies to the next request", async () => {
   const tenants: PerTenant = { a: { maxEntriesLimitPerQuery: 5 } };
   const server = await setup({}, tenants);
   const send = async (tenant: string) =>
-    (await server.getText("query_range", { ...LINES, limit: "6" }, tenant)).status;
+    (await server.getText("query_range", { ...LOG_QUERY_PARAMS, limit: "6" }, tenant)).status;
   assert.deepEqual([await send("a"), await send("b")], [400, 200]);
   tenants["a"] = { maxEntriesLimitPerQuery: 6 };
   tenants["b"] = { maxEntriesLimitPerQuery: 5 };
   assert.deepEqual([await send("a"), await send("b")], [200, 400]);
 });
 
-test("query_timeout: under, at, over", async () => {
+test("a query fails once it reaches query_timeout", async () => {
   const runWithDuration = async (
     ms: number,
     limits: Partial<Limits> = { queryTimeoutMs: 5000 },
   ) => {
     const clock = new SimClock(START);
     const query = testQuery({ labelNames: () => clock.sleep(ms).then(() => ["app"]) });
-    const own = { of: () => ({ ...DEFAULT_LIMITS, ...limits }) };
-    const app = createHttpApp(testServices({ clock, query, limits: own }));
-    const pending = Promise.resolve(app.request("/loki/api/v1/labels", TENANT));
+    const overrides = { of: () => ({ ...DEFAULT_LIMITS, ...limits }) };
+    const app = createHttpApp(testServices({ clock, query, limits: overrides }));
+    const pending = Promise.resolve(app.request("/loki/api/v1/labels", REQUEST_INIT));
     await settle();
     await clock.advance(ms + 1);
     const response = await pending;
@@ -255,10 +276,10 @@ test("query_timeout: under, at, over", async () => {
   assert.equal((await runWithDuration(86_400_000, { queryTimeoutMs: 0 })).status, 200);
 });
 
-const TENANT = { headers: { "X-Scope-OrgID": "a", upgrade: "websocket" } };
+const REQUEST_INIT = { headers: { "X-Scope-OrgID": "a", upgrade: "websocket" } };
 
 /** Opens tails over fake sockets and records their close reasons. */
-function setupTails(own: Partial<Services>, limits: Partial<Limits>) {
+function setupTails(overrides: Partial<Services>, limits: Partial<Limits>) {
   const closes: string[] = [];
   const gone: AbortController[] = [];
   const upgrade: Services["upgrade"] = (_request, _env, run) => {
@@ -278,9 +299,9 @@ function setupTails(own: Partial<Services>, limits: Partial<Limits>) {
   };
   const of = (tenant: string) => ({ ...DEFAULT_LIMITS, ...(tenant === "a" ? limits : {}) });
   const query = testQuery({ tail: waiting });
-  const app = createHttpApp(testServices({ query, upgrade, limits: { of }, ...own }));
+  const app = createHttpApp(testServices({ query, upgrade, limits: { of }, ...overrides }));
   const follow = async (tenant = "a", text = '{app="a1"}') => {
-    const headers = { ...TENANT.headers, "X-Scope-OrgID": tenant };
+    const headers = { ...REQUEST_INIT.headers, "X-Scope-OrgID": tenant };
     const path = `/loki/api/v1/tail?${new URLSearchParams({ query: text })}`;
     assert.equal((await app.request(path, { headers })).status, 200);
     await settle();
@@ -288,7 +309,7 @@ function setupTails(own: Partial<Services>, limits: Partial<Limits>) {
   return { follow, closes, gone };
 }
 
-test("max_concurrent_tail_requests: under, at, over, and free again when one goes", async () => {
+test("max_concurrent_tail_requests rejects excess tails until one disconnects", async () => {
   const { follow, closes, gone } = setupTails({}, { maxConcurrentTailRequests: 2 });
   for (let tail = 0; tail < 2; tail++) await follow();
   await follow("b");
@@ -314,8 +335,8 @@ test("a tail enforces the matcher limit", async () => {
     wait: (signal: AbortSignal) => server.clock.sleep(3_600_000, signal),
     close: () => {},
   });
-  const parts = { sources: [], follow, search: portableSearch, clock: server.clock };
-  const query = new Querier({ ...parts, limits: { of } });
+  const deps = { sources: [], follow, search: portableSearch, clock: server.clock };
+  const query = new Querier({ ...deps, limits: { of } });
   const { follow: send, closes } = setupTails({ query, clock: server.clock }, limits);
   await send("a", '{app="a1"}');
   assert.deepEqual(closes, []);

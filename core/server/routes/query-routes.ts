@@ -1,4 +1,7 @@
-/** `query`, `query_range` and the old `/api/prom/query`. */
+/**
+ * The routes that run LogQL queries: `query` (instant), `query_range` and the legacy
+ * `/api/prom/query`.
+ */
 
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
@@ -24,7 +27,7 @@ import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/
 import { chunkedResponse, JSON_TYPE } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
-  AROUND,
+  CONTEXT_PARAMETERS,
   DIRECTION,
   jsonResponseDoc,
   LEGACY_GROUP,
@@ -143,7 +146,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       newline: false,
       ...READ_GROUP,
       summary: "Range query: lines, or metric values at each step.",
-      parameters: [...RANGE, STRICT, CURSOR, STREAM, ...AROUND],
+      parameters: [...RANGE, STRICT, CURSOR, STREAM, ...CONTEXT_PARAMETERS],
       responses: {
         200: jsonResponseDoc(
           "Streams or a matrix, with statistics.",

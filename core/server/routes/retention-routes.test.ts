@@ -11,20 +11,20 @@ import { createHttpApp } from "./app.ts";
 import { retentionRoutes } from "./retention-routes.ts";
 
 async function setup(authEnabled = true) {
-  const world = new CompactorTestEnv({ nowMs: DAY_0 + 40 * DAY_MS + 12 * HOUR_MS });
+  const env = new CompactorTestEnv({ nowMs: DAY_0 + 40 * DAY_MS + 12 * HOUR_MS });
   for (const tenant of ["shop", "bank"]) {
-    world.limit(tenant, { retentionPeriodMs: 20 * DAY_MS });
+    env.limit(tenant, { retentionPeriodMs: 20 * DAY_MS });
     const streamOnDay = (day: number) => ({
       tenant,
       labels: { app: tenant },
       lines: [{ timeMs: DAY_0 + day * DAY_MS, line: "x" }],
     });
-    await world.store([19, 21, 30].map(streamOnDay));
+    await env.store([19, 21, 30].map(streamOnDay));
   }
-  const options = world.options();
+  const options = env.options();
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled };
   const routes = retentionRoutes({
-    outlook: createRetentionForecast(options),
+    forecast: createRetentionForecast(options),
     freeBytes: async () => 7,
     limits: options.tenantLimits,
     settings,
@@ -37,7 +37,7 @@ async function setup(authEnabled = true) {
     for await (const { key } of options.locations[0]!.objects.list("")) all.push(key);
     return all;
   };
-  return { world, send, keys, getJson: async (query: string) => await (await send(query)).json() };
+  return { env, send, keys, getJson: async (query: string) => await (await send(query)).json() };
 }
 
 test("retention previews the tenant's deletions and writes nothing", async () => {
@@ -52,19 +52,19 @@ test("retention previews the tenant's deletions and writes nothing", async () =>
   assert.equal((await send("preview=soon")).status, 400);
 });
 
-test("retention names the tenant's rules that wait to be confirmed", async () => {
-  const { world, getJson } = await setup();
-  await runRetention(world.options());
-  for (const tenant of ["shop", "bank"]) world.limit(tenant, { retentionPeriodMs: DAY_MS });
+test("retention lists the tenant's rule changes that await confirmation", async () => {
+  const { env, getJson } = await setup();
+  await runRetention(env.options());
+  for (const tenant of ["shop", "bank"]) env.limit(tenant, { retentionPeriodMs: DAY_MS });
   const { waiting, would_go, if_confirmed } = await getJson("preview=0s");
   assert.deepEqual(waiting, ["tenant shop: 480h becomes 24h"]);
   assert.deepEqual([would_go.lines, if_confirmed.lines], [0, 2]);
 });
 
 test("retention hides the total store size from a tenant", async () => {
-  const { sizes: own } = await (await setup()).getJson("sizes=true");
-  assert.deepEqual(Object.keys(own), ["tenant_bytes"]);
+  const { sizes: tenantSizes } = await (await setup()).getJson("sizes=true");
+  assert.deepEqual(Object.keys(tenantSizes), ["tenant_bytes"]);
   const { sizes: all } = await (await setup(false)).getJson("sizes=true");
-  assert.ok(own.tenant_bytes > 0 && all.store_bytes > own.tenant_bytes);
+  assert.ok(tenantSizes.tenant_bytes > 0 && all.store_bytes > tenantSizes.tenant_bytes);
   assert.equal(all.free_bytes, 7);
 });

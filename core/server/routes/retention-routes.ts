@@ -22,7 +22,7 @@ import type { HttpSettings } from "../http/services.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 export interface RetentionRouteDeps {
-  readonly outlook: RetentionForecast;
+  readonly forecast: RetentionForecast;
   /** Returns the free space of the chunk disk, or undefined if chunks are not on a disk. */
   readonly freeBytes: () => Promise<number | undefined>;
   readonly limits: LimitsProvider;
@@ -30,7 +30,7 @@ export interface RetentionRouteDeps {
 }
 
 export function retentionRoutes({
-  outlook,
+  forecast,
   freeBytes,
   limits,
   settings,
@@ -38,24 +38,24 @@ export function retentionRoutes({
   async function retention(call: RouteCall): Promise<Response> {
     const tenant = resolveTenant(call.request.headers.get(TENANT_HEADER), settings);
     const params = parseRequestUrl(call.request).searchParams;
-    const ahead = params.get("preview");
-    const preview = ahead
-      ? await outlook.preview(tenant, parsePreviewMs(ahead), call.signal)
+    const previewDuration = params.get("preview");
+    const preview = previewDuration
+      ? await forecast.preview(tenant, parsePreviewMs(previewDuration), call.signal)
       : undefined;
     const { retentionPeriodMs, retentionStream } = limits.of(tenant);
     const body = {
-      enabled: outlook.settings.enabled,
+      enabled: forecast.settings.enabled,
       period_seconds: retentionPeriodMs / 1000,
       streams: retentionStream.map(({ selector, priority, periodMs }) => ({
         selector: printMatchers(selector),
         priority,
         period_seconds: periodMs / 1000,
       })),
-      retention_size: outlook.settings.sizeBytes,
-      waiting: await outlook.waiting(tenant),
+      retention_size: forecast.settings.sizeBytes,
+      waiting: await forecast.waiting(tenant),
       ...(preview && {
-        would_go: formatLosses(preview.losses),
-        if_confirmed: formatLosses(preview.withheld),
+        would_go: formatRemovalReport(preview.losses),
+        if_confirmed: formatRemovalReport(preview.withheld),
       }),
       ...(params.get("sizes") === "true" && { sizes: await sizes(tenant, call) }),
     };
@@ -64,19 +64,19 @@ export function retentionRoutes({
 
   /** The total size reveals other tenants' usage, so it needs admin rights on all tenants. */
   async function sizes(tenant: Tenant, { request, signal }: RouteCall): Promise<object> {
-    const { own, all } = await outlook.weigh(tenant, signal);
+    const { own, all } = await forecast.weigh(tenant, signal);
     const grants = getCredential(request)?.grants;
-    const seesAll = !settings.authEnabled || (grants !== undefined && administersAll(grants));
+    const maySeeTotal = !settings.authEnabled || (grants !== undefined && administersAll(grants));
     return {
       tenant_bytes: own,
-      ...(seesAll && { store_bytes: all, free_bytes: await freeBytes() }),
+      ...(maySeeTotal && { store_bytes: all, free_bytes: await freeBytes() }),
     };
   }
 
   return [
     route(["GET"], "/loki/api/v1/retention", retention, {
       ...DELETE_GROUP,
-      ours: true,
+      isExtension: true,
       summary: "Retention settings, a preview of deletions, and the size of the store. Read-only.",
       parameters: [
         parameter(
@@ -107,6 +107,6 @@ function parsePreviewMs(text: string): number {
   }
 }
 
-function formatLosses({ total, streams, days }: RemovalReport): object {
+function formatRemovalReport({ total, streams, days }: RemovalReport): object {
   return { ...total, streams, days };
 }

@@ -1,4 +1,7 @@
-/** Rules and alerts: Loki's API for groups, under its two prefixes, and Prometheus' for their state. */
+/**
+ * The ruler's HTTP routes: Loki's API for managing rule groups (under `/loki/api/v1` and
+ * `/api/prom`), and the Prometheus API for the current state of rules and alerts.
+ */
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -14,7 +17,7 @@ import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 const GROUP_BYTES_MAX = 1024 * 1024;
 
-const ACCEPTED = '{"status":"success","data":null,"errorType":"","error":""}';
+const ACCEPTED_BODY = '{"status":"success","data":null,"errorType":"","error":""}';
 
 /** `ruler` is called for each request, so that it can be loaded lazily. */
 export function ruleRoutes(
@@ -34,25 +37,27 @@ export function ruleRoutes(
         throw error;
       }
     };
-  const json = (operation: Operation<string>) =>
+  const jsonHandler = (operation: Operation<string>) =>
     handler(operation, (text) => jsonResponse(text, JSON_TYPE.metric));
-  const yaml = (operation: Operation<string>) =>
+  const yamlHandler = (operation: Operation<string>) =>
     handler(operation, (text) =>
       sizedResponse(text, { headers: { "Content-Type": "application/yaml" } }),
     );
-  const change = (operation: Operation<void>) =>
-    handler(operation, () => jsonResponse(ACCEPTED, JSON_TYPE.metric, 202));
+  const mutationHandler = (operation: Operation<void>) =>
+    handler(operation, () => jsonResponse(ACCEPTED_BODY, JSON_TYPE.metric, 202));
 
-  const rules = json((api, { tenant, request, signal }) =>
+  const rules = jsonHandler((api, { tenant, request, signal }) =>
     api.rules(tenant, parseFilter(request), signal),
   );
-  const alerts = json((api, { tenant, signal }) => api.alerts(tenant, signal));
-  const list = yaml((api, { tenant, namespace }) => api.list(tenant, namespace));
-  const get = yaml((api, { tenant, namespace, group }) => api.get(tenant, namespace!, group!));
-  const remove = change((api, { tenant, namespace, group }) =>
+  const alerts = jsonHandler((api, { tenant, signal }) => api.alerts(tenant, signal));
+  const list = yamlHandler((api, { tenant, namespace }) => api.list(tenant, namespace));
+  const get = yamlHandler((api, { tenant, namespace, group }) =>
+    api.get(tenant, namespace!, group!),
+  );
+  const remove = mutationHandler((api, { tenant, namespace, group }) =>
     api.remove(tenant, namespace!, group),
   );
-  const set = change(async (api, { tenant, namespace, request }) => {
+  const set = mutationHandler(async (api, { tenant, namespace, request }) => {
     const body = await readBodyWithTimeout(request, GROUP_BYTES_MAX, {
       clock,
       ms: settings.readTimeoutMs,
@@ -152,22 +157,22 @@ export const NO_RULER: RuleApi = {
 
 // API documentation of the rule and alert routes.
 
-const READING = { group: "Rules", tenants: "one", access: "read" } as const;
-const CHANGING = { ...READING, access: { reading: "read", changing: "admin" } } as const;
+const READ_DOC = { group: "Rules", tenants: "one", access: "read" } as const;
+const READ_WRITE_DOC = { ...READ_DOC, access: { reading: "read", changing: "admin" } } as const;
 
-const GROUPS = {
+const GROUP_RESPONSES = {
   200: { text: "Groups as they are stored.", type: "application/yaml" },
   400: { text: "A rule group or file is invalid.", type: "text/plain" },
   404: { text: "No rule groups were found.", type: "text/plain" },
 };
 
-const CHANGED = {
-  ...GROUPS,
+const MUTATION_RESPONSES = {
+  ...GROUP_RESPONSES,
   202: { text: "The change is stored.", type: "application/json" },
   500: { text: "The rule directory is read-only.", type: "text/plain" },
 };
 
-const STATE = {
+const STATE_RESPONSES = {
   200: {
     text: "The Prometheus response format; `warnings` lists rulers that did not respond.",
     type: "application/json",
@@ -176,7 +181,7 @@ const STATE = {
 
 const RULE_DOCS = {
   rules: {
-    ...READING,
+    ...READ_DOC,
     summary: "Active rules, with their health and alerts.",
     parameters: [
       {
@@ -190,15 +195,23 @@ const RULE_DOCS = {
       { name: "rule_name[]", type: "list", text: "Only these rules." },
       { name: "exclude_alerts", type: "boolean", text: "Without the alerts." },
     ],
-    responses: STATE,
+    responses: STATE_RESPONSES,
   },
-  alerts: { ...READING, summary: "Alerts that are pending or firing.", responses: STATE },
-  all: { ...READING, summary: "All rule groups, by namespace.", responses: GROUPS },
+  alerts: {
+    ...READ_DOC,
+    summary: "Alerts that are pending or firing.",
+    responses: STATE_RESPONSES,
+  },
+  all: { ...READ_DOC, summary: "All rule groups, by namespace.", responses: GROUP_RESPONSES },
   namespace: {
-    ...CHANGING,
+    ...READ_WRITE_DOC,
     summary: "The groups of a namespace. POST adds or replaces one, DELETE removes all.",
     body: { types: ["application/yaml"], text: "For POST: one rule group." },
-    responses: CHANGED,
+    responses: MUTATION_RESPONSES,
   },
-  group: { ...CHANGING, summary: "One rule group. DELETE removes it.", responses: CHANGED },
+  group: {
+    ...READ_WRITE_DOC,
+    summary: "One rule group. DELETE removes it.",
+    responses: MUTATION_RESPONSES,
+  },
 } satisfies Record<string, RouteDoc>;

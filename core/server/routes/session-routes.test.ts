@@ -10,7 +10,7 @@ import { createAuthMiddleware } from "../http/auth-middleware.ts";
 const PATH = "/loki/api/v1/session";
 
 /** A stub with only the method that the auth middleware calls. */
-const SIGN_IN = {
+const STUB_AUTHENTICATOR = {
   authenticate: async (authorization: string | null) =>
     authorization === null
       ? { kind: "unknown", challenge: 'Basic realm="r", charset="UTF-8"' }
@@ -25,7 +25,7 @@ const SIGN_IN = {
 } as unknown as Authenticator;
 
 const gate = createAuthMiddleware({
-  signIn: SIGN_IN,
+  signIn: STUB_AUTHENTICATOR,
   tenants: { authEnabled: true, multiTenantQueries: false },
   openPaths: [],
   adminRoutes: "loopback",

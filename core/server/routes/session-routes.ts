@@ -83,7 +83,7 @@ export function sessionRoutes(
     route(["GET"], "/loki/api/v1/session", session, {
       ...STATUS_GROUP,
       group: "Reading",
-      ours: true,
+      isExtension: true,
       summary: "The caller's identity and tenants, and the server's enabled features.",
       responses: {
         200: jsonResponseDoc(

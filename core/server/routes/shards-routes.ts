@@ -19,7 +19,7 @@ const TARGET_BYTES = parameter("targetBytesPerShard", "Target size of a shard, s
 const BYTES_DEFAULT = 600 * 2 ** 20;
 /** More shards than this would be impractical to run. */
 const SHARDS_MAX = 1 << 16;
-const FINGERPRINTS = 2n ** 64n;
+const FINGERPRINT_COUNT = 2n ** 64n;
 
 export function shardsRoutes(deps: ReadRouteDeps): Route[] {
   async function shards(call: RouteCall): Promise<Response> {
@@ -61,23 +61,24 @@ export interface SizedShard {
 }
 
 /**
- * Equal ranges of fingerprints, a power of two of them: fingerprints are hashes, so equal ranges hold
- * about equal parts of everything.
+ * Splits the fingerprint space into equal ranges, doubling their number until each is within the
+ * target size. Fingerprints are hashes, so each range is assumed to hold an equal share of the
+ * data.
  */
 export function splitIntoShards(stats: IndexStats, targetBytes: number): SizedShard[] {
   let count = 1;
   while (count < SHARDS_MAX && stats.bytes / count > targetBytes) count *= 2;
-  const width = FINGERPRINTS / BigInt(count);
-  const part = (total: number) => Math.ceil(total / count);
+  const rangeSize = FINGERPRINT_COUNT / BigInt(count);
+  const perShard = (total: number) => Math.ceil(total / count);
   const share = {
-    streams: part(stats.streams),
-    chunks: part(stats.chunks),
-    bytes: part(stats.bytes),
-    entries: part(stats.entries),
+    streams: perShard(stats.streams),
+    chunks: perShard(stats.chunks),
+    bytes: perShard(stats.bytes),
+    entries: perShard(stats.entries),
   };
   return Array.from({ length: count }, (_, index) => {
-    const min = BigInt(index) * width;
-    return { min, max: min + width - 1n, stats: share };
+    const min = BigInt(index) * rangeSize;
+    return { min, max: min + rangeSize - 1n, stats: share };
   });
 }
 

@@ -60,8 +60,13 @@ for (const [place, flushed] of PLACES) {
       assert.deepEqual(times, sorted);
       assert.equal(new Set(lines.map(({ line }) => line)).size, 2 * SECONDS);
     }
-    const few = { query: '{app="a"}', limit: "2", stream: "true", direction: "forward" };
-    assert.deepEqual(await readNdjson(await server.get("query_range", few)), [
+    const smallLimitParams = {
+      query: '{app="a"}',
+      limit: "2",
+      stream: "true",
+      direction: "forward",
+    };
+    assert.deepEqual(await readNdjson(await server.get("query_range", smallLimitParams)), [
       { labels: { app: "a" }, line: "a n=000", timestamp: "2023-11-14T22:13:20Z" },
       { labels: { app: "a" }, line: "a n=001", timestamp: "2023-11-14T22:13:21Z" },
     ]);
@@ -95,7 +100,7 @@ for (const [place, flushed] of PLACES) {
     }
   });
 
-  test(`streams give cursors too, from ${place}`, async () => {
+  test(`streamed responses support cursors, from ${place}`, async () => {
     const server = await setup(flushed);
     const query = { query: '{app=~".+"}', stream: "true", direction: "backward" };
     const seen: string[] = [];
@@ -122,33 +127,46 @@ for (const [place, flushed] of PLACES) {
       const { data } = (await response.json()) as PageBody;
       return data.result.map(({ values }) => values.map(([, line]) => line));
     };
-    const at = (second: number) => String(START + BigInt(second) * 10n ** 9n);
+    const timestampAt = (second: number) => String(START + BigInt(second) * 10n ** 9n);
     const query = '{app=~".+"}';
-    const one = { query, time: at(100), line: "b n=100", before: "2", after: "1" };
-    assert.deepEqual(await send(one), [["b n=098", "b n=099", "b n=100", "b n=101"]]);
-    const hash = fnv1(new TextEncoder().encode(one.line)).toString(16);
-    const byHash = { ...one, line: "", line_hash: hash };
-    assert.deepEqual(await send(byHash), await send(one));
+    const singleLineParams = {
+      query,
+      time: timestampAt(100),
+      line: "b n=100",
+      before: "2",
+      after: "1",
+    };
+    assert.deepEqual(await send(singleLineParams), [["b n=098", "b n=099", "b n=100", "b n=101"]]);
+    const hash = fnv1(new TextEncoder().encode(singleLineParams.line)).toString(16);
+    const byHash = { ...singleLineParams, line: "", line_hash: hash };
+    assert.deepEqual(await send(byHash), await send(singleLineParams));
     assert.deepEqual(await send({ ...byHash, line_hash: "1" }), [
       404,
-      `no such line at ${at(100)}\n`,
+      `no such line at ${timestampAt(100)}\n`,
     ]);
     assert.deepEqual(await send({ ...byHash, line_hash: "0x1" }), [
       400,
       'line_hash "0x1" is not a hexadecimal number of 32 bits',
     ]);
-    const both = { query, time: at(0), before: "2", after: "1" };
-    assert.deepEqual(await send(both), [
+    const bothStreamsParams = { query, time: timestampAt(0), before: "2", after: "1" };
+    assert.deepEqual(await send(bothStreamsParams), [
       ["a n=000", "a n=001"],
       ["b n=000", "b n=001"],
     ]);
-    for (const time of [at(100).slice(0, -9), `${at(100).slice(0, -9)}.000`])
-      assert.deepEqual(await send({ ...one, time }), await send(one), `time=${time}`);
-    const last = { query: '{app="a"}', time: at(SECONDS - 1) };
+    for (const time of [timestampAt(100).slice(0, -9), `${timestampAt(100).slice(0, -9)}.000`])
+      assert.deepEqual(
+        await send({ ...singleLineParams, time }),
+        await send(singleLineParams),
+        `time=${time}`,
+      );
+    const last = { query: '{app="a"}', time: timestampAt(SECONDS - 1) };
     const [lines] = (await send(last)) as string[][];
     assert.deepEqual([lines!.length, lines![0], lines!.at(-1)], [11, "a n=389", "a n=399"]);
-    assert.deepEqual(await send({ query, time: at(1000) }), [404, `no such line at ${at(1000)}\n`]);
-    assert.deepEqual(await send({ ...one, before: "1001" }), [
+    assert.deepEqual(await send({ query, time: timestampAt(1000) }), [
+      404,
+      `no such line at ${timestampAt(1000)}\n`,
+    ]);
+    assert.deepEqual(await send({ ...singleLineParams, before: "1001" }), [
       400,
       "too many lines of context (before: 1001, limit: 1000)\n",
     ]);
@@ -179,7 +197,7 @@ for (const [place, flushed] of PLACES) {
       "-a103 :a104 -a105",
       ":a000 -a001",
     ]);
-    // Two groups that touch are one.
+    // Adjacent groups are merged.
     assert.deepEqual(await groups({ ...forward, before: "1", after: "2" }), [
       "-a004 :a005 -a006 -a007",
       "-a098 :a099 :a100 -a101 -a102 -a103 :a104 -a105 -a106",
@@ -192,9 +210,14 @@ for (const [place, flushed] of PLACES) {
       ":a100 :a099 -a098 -a097",
       ":a104 -a103 -a102",
     ]);
-    // A limit counts lines that match, and takes the first of them in time.
-    const two = { query: '{app=~".+"} |= "n=1"', direction: "forward", limit: "2", after: "1" };
-    assert.deepEqual(await groups(two), [":a100 -a101", ":b100 -b101"]);
+    // The limit counts only matching lines, not context lines.
+    const limitedParams = {
+      query: '{app=~".+"} |= "n=1"',
+      direction: "forward",
+      limit: "2",
+      after: "1",
+    };
+    assert.deepEqual(await groups(limitedParams), [":a100 -a101", ":b100 -b101"]);
   });
 }
 
@@ -304,10 +327,15 @@ test("before and after add neighbors to a response that is not streamed", async 
     { app: "x" },
     [..."abXcdefXg"].map((line, second) => [second, line]),
   );
-  const get = (more: Record<string, string>) =>
-    server.get("query_range", { query: '{app="x"} |= "X"', before: "2", after: "1", ...more });
-  const text = async (more: Record<string, string>) => {
-    const { data } = JSON.parse(await (await get(more)).text());
+  const get = (extraParams: Record<string, string>) =>
+    server.get("query_range", {
+      query: '{app="x"} |= "X"',
+      before: "2",
+      after: "1",
+      ...extraParams,
+    });
+  const text = async (extraParams: Record<string, string>) => {
+    const { data } = JSON.parse(await (await get(extraParams)).text());
     return data.result[0].values.map(([, line]: string[]) => line).join("");
   };
   assert.equal(await text({ direction: "forward" }), "abXcefXg");

@@ -1,4 +1,7 @@
-/** The `tail` routes stream live query results over a WebSocket. */
+/**
+ * The `tail` routes, which stream live query results over a WebSocket, with their JSON frame
+ * encoding and metrics.
+ */
 
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
@@ -136,9 +139,9 @@ function parseTailRequest(form: Form, now: bigint): TailRequest {
   return { query: regexp === "" ? query : `${query} |~ ${quote(regexp)}`, start, limit, delayMs };
 }
 
-// Frames of a tail as JSON: every entry is a stream of its own, as in Loki.
-
-/** `{"streams":[{"stream":{…},"values":[["<ns>","line"]]}],"dropped_entries":[…],"dropped_more":7}`; what is empty is left out. */
+/**
+ * Encodes a frame as `{"streams":[{"stream":{…},"values":[["<ns>","line"]]}],"dropped_entries":[…],"dropped_more":7}`, omitting empty members. As in Loki, each entry is a separate stream.
+ */
 export function encodeTailFrame(
   { entries, dropped, droppedMore = 0 }: TailFrame,
   options: EncodeOptions = {},
@@ -164,7 +167,7 @@ function encodeTailEntry(entry: TailEntry, options: EncodeOptions): string {
   return `{"stream":${jsonStreamLabels(labels)},"values":[${encodeEntry(entry, options)}]}`;
 }
 
-/** The frames of `/api/prom/tail`. */
+/** Encodes a frame in the legacy format of `/api/prom/tail`. */
 export function encodeLegacyTailFrame({ entries, dropped, droppedMore = 0 }: TailFrame): string {
   const streams = entries.map(
     ({ labels, time, line }) =>
@@ -174,15 +177,14 @@ export function encodeLegacyTailFrame({ entries, dropped, droppedMore = 0 }: Tai
     ({ time, labels }) => `{"timestamp":"${time}","labels":${quoteJson(printLabels(labels))}}`,
   );
   const dropList = drops.length === 0 ? "null" : `[${drops.join(",")}]`;
-  const more = droppedMore === 0 ? "" : `,"dropped_more":${droppedMore}`;
-  return `{"streams":[${streams.join(",")}],"dropped_entries":${dropList}${more}}\n`;
+  const droppedMoreJson = droppedMore === 0 ? "" : `,"dropped_more":${droppedMore}`;
+  return `{"streams":[${streams.join(",")}],"dropped_entries":${dropList}${droppedMoreJson}}\n`;
 }
-
-// Metrics of active tails and the bytes that they send.
 
 /** The most distinct streams counted per tail. */
 const STREAMS_MAX = 10_000;
 
+/** Reports the number of active tails and the streams and bytes that they send. */
 class TailMetrics {
   readonly #meter: Meter;
   readonly #tails = new Set<Set<string>>();

@@ -12,7 +12,7 @@ const VICTIM = "victim";
 const SECRET = "sesame";
 
 /** Tenant ids that careless normalization could turn into the victim's. */
-const SPELLINGS: readonly string[] = [
+const HOSTILE_TENANT_IDS: readonly string[] = [
   "%76ictim",
   "%2576ictim",
   "victi%6D",
@@ -130,9 +130,9 @@ test("control: the victim can read its own secret", async () => {
 
 for (const multiTenantQueries of [false, true]) {
   const mode = multiTenantQueries ? "multi-tenant queries" : "one tenant a query";
-  test(`${mode}: no spelling of a foreign tenant's name is that tenant`, async () => {
+  test(`${mode}: no variant of the victim's tenant ID can read the victim's data`, async () => {
     const server = await setup({ multiTenantQueries });
-    for (const tenant of SPELLINGS) {
+    for (const tenant of HOSTILE_TENANT_IDS) {
       for (const url of readUrls()) {
         const response = await server.request(url, { headers: { "X-Scope-OrgID": tenant } });
         assertNoLeak(await response.text(), `${tenant} at ${url}`);
@@ -145,10 +145,10 @@ test("only X-Scope-OrgID selects the tenant", async () => {
   const server = await setup();
   for (const others of OTHER_HEADERS) {
     for (const url of readUrls()) {
-      const own = await server.request(url, {
+      const attackerResponse = await server.request(url, {
         headers: { "X-Scope-OrgID": "attacker", ...others },
       });
-      assertNoLeak(await own.text(), `${JSON.stringify(others)} at ${url}`);
+      assertNoLeak(await attackerResponse.text(), `${JSON.stringify(others)} at ${url}`);
       const anonymous = await server.request(url, { headers: others });
       const text = await anonymous.text();
       assertNoLeak(text, `${JSON.stringify(others)} alone at ${url}`);
@@ -172,7 +172,7 @@ test("a repeated tenant header does not expose the second tenant", async () => {
   }
 });
 
-test("nothing in a path or a parameter names a tenant", async () => {
+test("paths and query parameters cannot select a tenant", async () => {
   const server = await setup();
   const headers = { "X-Scope-OrgID": "attacker" };
   const inPath = ["..%2fvictim", "%2e%2e%2fvictim", "%252e%252e%252fvictim", "victim", "%00victim"];
@@ -200,7 +200,7 @@ test("data pushed under a hostile tenant id stays under its own prefix", async (
     streams: [{ stream: { app: "evil" }, values: [[START, "evil"]] }],
   });
   const accepted: string[] = [];
-  for (const tenant of SPELLINGS) {
+  for (const tenant of HOSTILE_TENANT_IDS) {
     const headers = { "X-Scope-OrgID": tenant, "Content-Type": "application/json" };
     const init = { method: "POST", headers, body };
     const { status } = await server.request("/loki/api/v1/push", init);

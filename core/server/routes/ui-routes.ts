@@ -63,7 +63,7 @@ export function uiRoutes(page: UiSource): Route[] {
       route(["GET"], "/", index, {
         anyMethod: true,
         ...PUBLIC_GROUP,
-        ours: true,
+        isExtension: true,
         summary: "The web UI.",
         responses: {
           200: { text: "The page.", type: "text/html" },
@@ -75,7 +75,7 @@ export function uiRoutes(page: UiSource): Route[] {
     withGzip(
       route(["GET"], "/page/:name", file, {
         ...PUBLIC_GROUP,
-        ours: true,
+        isExtension: true,
         summary: "A static file of the web UI.",
         parameters: [parameter("name", "The file name.", { required: true })],
         responses: {

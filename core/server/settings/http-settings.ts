@@ -27,7 +27,7 @@ export function httpSettings(
     multiTenantQueries: config.bool("querier.multi_tenant_queries_enabled"),
     pathPrefix: config.text("server.http_path_prefix"),
     pushBytesMax: fitToMemory("distributor.max_recv_msg_size", 1 / 8),
-    // A larger body could never be admitted, but would be decompressed first.
+    // Cap this at the in-flight limit. A larger body would be decompressed only to be rejected.
     pushDecompressedBytesMax: Math.min(
       inflight,
       fitToMemory("distributor.max_decompressed_size", 1 / 8),

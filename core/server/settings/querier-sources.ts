@@ -1,4 +1,7 @@
-/** What a querier reads: ingester and store, or one of them by `query_store_only` and `query_ingester_only`. */
+/**
+ * Selects the sources that a querier reads: by default both the ingesters and the store, or only
+ * one of them if `query_store_only` or `query_ingester_only` is set.
+ */
 import type { Config } from "../../config/config.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 
@@ -7,14 +10,19 @@ export interface AvailableSources {
   /** The chunks that the store's index lists. */
   readonly store: LogSource;
   /** The store, including flushed chunks that only the ingesters know of so far. */
-  readonly named: LogSource;
+  readonly storeWithRecentChunks: LogSource;
 }
 
-/** The ingester comes first: lines move from there to the store while a query runs. */
+/**
+ * Returns the sources in read order. The ingesters come first, so that lines flushed during the
+ * query are still found in the store.
+ */
 export function querierSources(
   config: Config,
-  { ingester, store, named }: AvailableSources,
+  { ingester, store, storeWithRecentChunks }: AvailableSources,
 ): readonly LogSource[] {
   if (config.bool("querier.query_store_only")) return [store];
-  return config.bool("querier.query_ingester_only") ? [ingester] : [ingester, named];
+  return config.bool("querier.query_ingester_only")
+    ? [ingester]
+    : [ingester, storeWithRecentChunks];
 }

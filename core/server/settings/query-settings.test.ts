@@ -1,4 +1,6 @@
-/** Settings in the forms that Loki documents, from the file to the response. */
+/**
+ * Tests that query and push settings, written as Loki documents them, take effect in the HTTP API.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
@@ -72,7 +74,7 @@ test("default push limits fit the memory limit, and explicit ones stay", async (
   assert.deepEqual(await limits(65_536, "-compatibility=3"), [100, 512, 512]);
 });
 
-test("the parameters of a request are limited", async () => {
+test("a request with more than 10,000 parameters is rejected", async () => {
   const params = Object.fromEntries(Array.from({ length: 10_001 }, (_, at) => [at, ""]));
   const response = await (await serve("")).get("labels", params);
   assert.match(await response.text(), /too many parameters, the limit is 10000/);

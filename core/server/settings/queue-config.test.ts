@@ -13,11 +13,17 @@ async function loadQueues(...args: readonly string[]) {
 test("the configured addresses select a scheduler ring, scheduler, frontend or downstream URL", async () => {
   const ring = { kind: "scheduler", addresses: "ring" };
   assert.deepEqual(await loadQueues(), [ring, ring]);
-  const seed = { kind: "frontend", addresses: "frontends:9095" };
-  assert.deepEqual(await loadQueues("-querier.frontend-address=frontends:9095"), [seed, seed]);
-  const both = ["-frontend.scheduler-address=s:9095", "-querier.scheduler-address=s:9095"];
+  const frontend = { kind: "frontend", addresses: "frontends:9095" };
+  assert.deepEqual(await loadQueues("-querier.frontend-address=frontends:9095"), [
+    frontend,
+    frontend,
+  ]);
+  const schedulerFlags = [
+    "-frontend.scheduler-address=s:9095",
+    "-querier.scheduler-address=s:9095",
+  ];
   const scheduler = { kind: "scheduler", addresses: "s:9095" };
-  assert.deepEqual(await loadQueues(...both), [scheduler, scheduler]);
+  assert.deepEqual(await loadQueues(...schedulerFlags), [scheduler, scheduler]);
   const [downstream] = await loadQueues("-frontend.downstream-url=http://querier:3100");
   assert.deepEqual(downstream, { kind: "http", url: "http://querier:3100" });
 });

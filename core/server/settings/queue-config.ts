@@ -1,12 +1,15 @@
-/** How frontends and queriers of this configuration find each other. */
+/** Determines from the configuration how queries get from a query frontend to the queriers. */
 import type { Config } from "../../config/config.ts";
 
 export type QueueConfig =
-  /** Schedulers at these names, or those of the scheduler's ring. */
+  /**
+   * Both connect to query schedulers, which are found at these addresses or through the scheduler
+   * ring.
+   */
   | { readonly kind: "scheduler"; readonly addresses: string | "ring" }
   /** Queriers connect directly to the frontend. The address is "" if none is configured. */
   | { readonly kind: "frontend"; readonly addresses: string }
-  /** A querier's HTTP API. */
+  /** The frontend forwards queries to a querier's HTTP API. */
   | { readonly kind: "http"; readonly url: string };
 
 export function frontendQueue(config: Config): QueueConfig {
@@ -28,10 +31,10 @@ function selectQueue(config: Config, scheduler: string): QueueConfig {
 /** The ring is also used when no address is configured. */
 export function usesSchedulerRing(config: Config): boolean {
   if (config.bool("query_scheduler.use_scheduler_ring")) return true;
-  return ADDRESSES.every((path) => config.text(path) === "");
+  return ADDRESS_KEYS.every((path) => config.text(path) === "");
 }
 
-const ADDRESSES = [
+const ADDRESS_KEYS = [
   "frontend.downstream_url",
   "frontend.scheduler_address",
   "frontend_worker.scheduler_address",

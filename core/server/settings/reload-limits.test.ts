@@ -19,15 +19,15 @@ schema_config:
 limits_config: {max_line_size: 8, discover_log_levels: false, shard_streams: {enabled: true}}
 `;
 
-async function load(more = "") {
-  const readFile = async () => CONFIG + more;
+async function load(extraConfig = "") {
+  const readFile = async () => CONFIG + extraConfig;
   return await loadConfig({ args: ["-config.file=c.yaml"], readFile, env: {}, nowMs: 1.7e12 });
 }
 
-/** Runs with a file that a test writes to. */
-async function setup(first: string, more = "runtime_config: {file: o.yaml}\n") {
-  const file = { text: first };
-  const limits = new TenantLimits(await load(more), async () => file.text);
+/** Starts the reload loop on a fake overrides file, which a test changes by setting `file.text`. */
+async function setup(initialOverrides: string, extraConfig = "runtime_config: {file: o.yaml}\n") {
+  const file = { text: initialOverrides };
+  const limits = new TenantLimits(await load(extraConfig), async () => file.text);
   await limits.reload();
   const clock = new SimClock();
   const meter = new Metrics();
@@ -135,7 +135,7 @@ test("a warning about an ineffective override is logged once", async () => {
   stop();
 });
 
-test("per_tenant_override_config is the older name of the file", async () => {
+test("per_tenant_override_config works as a legacy alias of runtime_config.file", async () => {
   const text = "overrides: {a: {max_line_size: 9}}";
   const { push, stop } = await setup(text, "");
   // Without either key there is no file.
@@ -158,9 +158,9 @@ test("overrides configure policies, field discovery and time sharding", async ()
     discover_generic_fields: {fields: {org: [org_id, orgId]}}
     shard_streams: {time_sharding_enabled: true, time_sharding_ignore_recent: 1h}
 `);
-  const own = limits.of("a" as never);
-  assert.deepEqual(own.discoverFields, [{ name: "org", names: ["org_id", "orgId"] }]);
-  assert.equal(own.shardStreams.timeShardsAfterMs, 3_600_000);
+  const tenantLimits = limits.of("a" as never);
+  assert.deepEqual(tenantLimits.discoverFields, [{ name: "org", names: ["org_id", "orgId"] }]);
+  assert.equal(tenantLimits.shardStreams.timeShardsAfterMs, 3_600_000);
   assert.deepEqual(await push("a", "l", { team: "money" }), [
     400,
     "missing required labels 'zone' for user 'a' for stream '{service_name=\"unknown_service\", team=\"money\"}' (policy: 'finance')\n",

@@ -5,7 +5,7 @@ import type { Meter } from "../../ports/meter.ts";
 import type { TenantLimits } from "./tenant-limits.ts";
 
 export interface ReloadDeps {
-  /** 0 disables reloading. */
+  /** The reload interval. 0 disables reloading. */
   readonly everyMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -26,11 +26,11 @@ export async function reloadLimits(limits: TenantLimits, deps: ReloadDeps): Prom
     for (const text of warnings) if (!logged.includes(text)) logger.log("warn", text);
     logged = warnings;
     if (limits.sha256 === undefined) return;
-    meter.gauge(SUCCESSFUL, 1);
+    meter.gauge(SUCCESS_METRIC, 1);
     if (limits.sha256 === hash) return;
-    if (hash !== undefined) meter.gauge(HASH, 0, { sha256: hash });
+    if (hash !== undefined) meter.gauge(HASH_METRIC, 0, { sha256: hash });
     hash = limits.sha256;
-    meter.gauge(HASH, 1, { sha256: hash });
+    meter.gauge(HASH_METRIC, 1, { sha256: hash });
   };
   report();
   while (everyMs > 0) {
@@ -40,11 +40,11 @@ export async function reloadLimits(limits: TenantLimits, deps: ReloadDeps): Prom
       await limits.reload();
       report();
     } catch (error) {
-      meter.gauge(SUCCESSFUL, 0);
+      meter.gauge(SUCCESS_METRIC, 0);
       logger.log("warn", "overrides not reloaded", { err: error });
     }
   }
 }
 
-const SUCCESSFUL = "loki_runtime_config_last_reload_successful";
-const HASH = "loki_runtime_config_hash";
+const SUCCESS_METRIC = "loki_runtime_config_last_reload_successful";
+const HASH_METRIC = "loki_runtime_config_hash";

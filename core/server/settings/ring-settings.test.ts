@@ -1,3 +1,4 @@
+/** Tests how the `target` setting affects the choice of the ring's key-value store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "../../config/config.ts";

@@ -17,10 +17,7 @@ const PATHS: Readonly<Record<RingName, string>> = {
   "pattern-ingester": "ingester.lifecycler",
 };
 
-/**
- * The heartbeat timeouts after which an unhealthy member is forgotten. For ingesters this is
- * opt-in.
- */
+/** The number of heartbeat timeouts after which an unhealthy member is removed from each ring. */
 const FORGET_TIMEOUTS: Readonly<Record<Exclude<RingName, "ingester">, number>> = {
   distributor: 10,
   "query-scheduler": 10,
@@ -32,14 +29,14 @@ const FORGET_TIMEOUTS: Readonly<Record<Exclude<RingName, "ingester">, number>> =
 
 export interface RingConfig {
   readonly name: RingName;
-  /** `memberlist`, `inmemory`, … */
+  /** The type of key-value store, such as `memberlist` or `inmemory`. */
   readonly store: string;
   /** The key in the store, including the prefix. */
   readonly key: string;
   readonly lookup: RingSettings;
-  readonly life: LifecyclerSettings;
+  readonly lifecycler: LifecyclerSettings;
   readonly self: SelfConfig;
-  /** "" for none. */
+  /** The file in which the ring tokens are persisted, or "" if there is none. */
   readonly tokensFile: string;
 }
 
@@ -55,7 +52,7 @@ export interface SelfConfig {
 /** The key-value store through which processes share a ring. */
 export interface RingBackend {
   readonly store: "memberlist" | "consul" | "etcd";
-  /** The path of its `kvstore`. */
+  /** The configuration path of the store's `kvstore` block. */
   readonly block: string;
 }
 
@@ -86,7 +83,7 @@ function kvstorePath(name: RingName): string {
   return `${PATHS[name]}${PATHS[name] === PATHS.ingester ? ".ring" : ""}.kvstore`;
 }
 
-/** Whether a process with these roles needs no other. */
+/** Whether a process with these roles can work alone, because it both ingests and queries. */
 export function isSelfContained(roles: readonly Role[]): boolean {
   return roles.includes("ingester") && roles.includes("querier");
 }
@@ -109,13 +106,16 @@ export function ringConfig(config: Config, name: RingName): RingConfig {
   return name === "ingester" ? ingesterRing(config) : standardRing(config, name);
 }
 
-/** Store, name and address are those that an ingester would have. Members keep nothing over a restart. */
+/**
+ * The pattern ingester ring reuses the ingester ring's store and member identity. Its tokens are
+ * not persisted across restarts.
+ */
 function patternRing(config: Config): RingConfig {
   const name = "pattern-ingester";
   const {
     store,
     self,
-    life,
+    lifecycler,
     lookup: { heartbeatTimeoutMs },
   } = ingesterRing(config);
   return {
@@ -124,10 +124,10 @@ function patternRing(config: Config): RingConfig {
     self,
     key: ringKey(config, name),
     lookup: { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs, quorum: "one" },
-    life: {
+    lifecycler: {
       ...DEFAULT_LIFECYCLER,
-      tokenCount: life.tokenCount,
-      heartbeatPeriodMs: life.heartbeatPeriodMs,
+      tokenCount: lifecycler.tokenCount,
+      heartbeatPeriodMs: lifecycler.heartbeatPeriodMs,
       forgetAfterMs: heartbeatTimeoutMs * FORGET_TIMEOUTS[name] || undefined,
     },
     tokensFile: "",
@@ -148,7 +148,7 @@ function ingesterRing(config: Config): RingConfig {
       zoneAware: config.bool(keyPath("ring.zone_awareness_enabled")),
       excludedZones: splitList(config.text(keyPath("ring.excluded_zones"))),
     },
-    life: {
+    lifecycler: {
       tokenCount: config.number(keyPath("num_tokens")),
       heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),
       joinAfterMs: config.ms(keyPath("join_after")),
@@ -185,7 +185,7 @@ function standardRing(config: Config, name: Exclude<RingName, "ingester">): Ring
       zoneAware: !isBasicRing && config.bool(keyPath("zone_awareness_enabled")),
       quorum: "one",
     },
-    life: {
+    lifecycler: {
       ...DEFAULT_LIFECYCLER,
       tokenCount: readTokenCount(config, name),
       heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),

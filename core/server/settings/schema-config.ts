@@ -49,8 +49,8 @@ export function splitTablePrefix(period: Item): { folders: string; prefix: strin
   return { folders: text.slice(0, at), prefix: text.slice(at) };
 }
 
-/** Types of index that Loki has or had. */
-const OLDER_STORES = [
+/** The index types other than TSDB that Loki supports or once supported. */
+const LEGACY_INDEX_TYPES = [
   ...["boltdb-shipper", "boltdb", "aws", "aws-dynamo", "bigtable", "bigtable-hashed"],
   ...["gcp", "gcp-columnkey", "cassandra", "grpc-store"],
 ];
@@ -61,7 +61,7 @@ const OLDER_STORES = [
 export function findSchemaWriteProblem(config: Config, nowMs: number): string | undefined {
   const schema = readPeriods(config);
   const unrecognized = schema.find(
-    (period) => !isSupportedIndex(period) && !OLDER_STORES.includes(period.store),
+    (period) => !isSupportedIndex(period) && !LEGACY_INDEX_TYPES.includes(period.store),
   );
   if (unrecognized !== undefined) {
     return `Unrecognized storage client ${unrecognized.store}, choose one of: boltdb-shipper, tsdb`;
@@ -90,7 +90,10 @@ export function suggestTsdbMigration(config: Config, nowMs: number): string | un
   return `the index is written as boltdb-shipper, which knows no sizes and no structured metadata; to move on add this period at the end of schema_config.configs: - ${period}`;
 }
 
-/** Today is the first day that lokits can write; what Loki wrote of it before stays in the old table. */
+/**
+ * Suggests how to switch from an unsupported active index to TSDB. The new period must start today
+ * so that lokits can write. Anything that Loki indexed earlier today stays in the old table.
+ */
 function suggestFix(
   schema: Schema,
   { active, item, nowMs }: { active: SchemaPeriod; item: Item; nowMs: number },

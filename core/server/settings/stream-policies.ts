@@ -38,7 +38,10 @@ export function readDiscoveredFields(config: Config): readonly DiscoveredField[]
   }));
 }
 
-/** A tenant's own mapping of a policy takes the place of the distributor's. */
+/**
+ * Reads a mapping from policy names to stream selectors. A tenant's entry for a policy replaces the
+ * distributor's default entry.
+ */
 function readMapping(config: Config, path: string): [string, readonly StreamPolicy[]][] {
   return readMap(config, path).map(([name, streams]) => {
     if (!Array.isArray(streams))

@@ -30,7 +30,7 @@ class RecordingConfig extends Config {
   }
 }
 
-test("each key is read, or setting it gives a warning that says why not", async () => {
+test("every key is either read or marked as ignored", async () => {
   const config = new RecordingConfig([
     new Map(
       Object.entries({
@@ -56,7 +56,7 @@ test("each key is read, or setting it gives a warning that says why not", async 
   assert.deepEqual(problems, []);
 });
 
-test("each limit that is read is used", async () => {
+test("every field of Limits is referenced in the source code", async () => {
   let sources = await readFile(join(ROOT, "cmd/server/storage/served-store.ts"), "utf8");
   for (const name of await readdir(join(ROOT, "core"), { recursive: true })) {
     if (!/\.ts$/.test(name) || /\.test\.ts$|model\/limits\.ts$/.test(name)) continue;
@@ -107,7 +107,7 @@ runtime_config: {file: overrides.yaml}
   assert.equal(limits.of(checkTenant("a")), a, "a file that is wrong changes nothing");
 });
 
-test("rules for attributes of OpenTelemetry are checked", async () => {
+test("OTLP attribute rules are validated", async () => {
   const otlp = (text: string) => `${BASE}limits_config: {otlp_config: ${text}}\n`;
   const assertRejected = (text: string, want: RegExp) => assert.rejects(load(otlp(text)), want);
   await assertRejected(
@@ -121,14 +121,14 @@ test("rules for attributes of OpenTelemetry are checked", async () => {
     () => limitsFrom(loaded.config),
     /otlp_config.scope_attributes has an invalid regex/,
   );
-  const own = limitsFrom(
+  const customLimits = limitsFrom(
     (
       await load(
         otlp("{resource_attributes: {attributes_config: [{action: drop, attributes: [x]}]}}"),
       )
     ).config,
   );
-  assert.deepEqual(own.otlp.resource, [
+  assert.deepEqual(customLimits.otlp.resource, [
     ...DEFAULT_LIMITS.otlp.resource,
     { action: "drop", attributes: ["x"], regex: "" },
   ]);

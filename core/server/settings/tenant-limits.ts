@@ -20,7 +20,7 @@ import {
 
 const MB = 2 ** 20;
 
-/** Limits of every tenant. The file of overrides may be read again at any time. */
+/** Provides the current limits of each tenant. The overrides can be reloaded at any time. */
 export class TenantLimits implements LimitsProvider {
   readonly #loaded: LoadedConfig;
   readonly #readFile: (path: string) => Promise<string>;
@@ -67,7 +67,7 @@ export class TenantLimits implements LimitsProvider {
     return this.#sha256;
   }
 
-  /** Reads the files of overrides again. On any error the limits stay as they were. */
+  /** Reloads the override files. If this throws, the previous limits stay in effect. */
   async reload(): Promise<void> {
     const files: { name: string; text: string }[] = [];
     for (const name of this.#loaded.overrideFiles) {

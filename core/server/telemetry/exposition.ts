@@ -9,18 +9,22 @@ export type Format = "text" | "openmetrics";
 export interface Family {
   readonly kind: Kind;
   readonly help: string;
-  /** By printed labels, `{a="b"}` or "". */
+  /**
+   * The series, keyed by their formatted labels, such as `{a="b"}`. The key is "" for a series
+   * without labels.
+   */
   readonly series: Map<string, Series>;
 }
 
 export interface Series {
+  /** The value of a counter or gauge, or the sum of a histogram. */
   value: number;
   readonly histogram?: Histogram;
 }
 
 export interface Histogram {
   readonly bounds: readonly number[];
-  /** Observations per bucket, the last one for what is above all bounds; not cumulative. */
+  /** The non-cumulative count of each bucket. The last element is the +Inf bucket. */
   readonly counts: Float64Array;
   count: number;
 }
@@ -95,15 +99,15 @@ function printHistogram(
   { sum, histogram, format }: PrintedHistogram,
 ): string {
   const { bounds, counts, count } = histogram;
-  const open = labels === "" ? "{" : `${labels.slice(0, -1)},`;
+  const labelPrefix = labels === "" ? "{" : `${labels.slice(0, -1)},`;
   const printBound = format === "text" ? printNumber : printFloat;
   let text = "";
   let cumulative = 0;
   for (const [index, bound] of bounds.entries()) {
     cumulative += counts[index]!;
-    text += `${name}_bucket${open}le="${printBound(bound)}"} ${cumulative}\n`;
+    text += `${name}_bucket${labelPrefix}le="${printBound(bound)}"} ${cumulative}\n`;
   }
-  text += `${name}_bucket${open}le="+Inf"} ${count}\n`;
+  text += `${name}_bucket${labelPrefix}le="+Inf"} ${count}\n`;
   return `${text}${name}_sum${labels} ${printNumber(sum)}\n${name}_count${labels} ${count}\n`;
 }
 

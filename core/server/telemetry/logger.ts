@@ -1,4 +1,4 @@
-/** The logger that writes lines, as logfmt with Loki's keys or as JSON. */
+/** A structured logger that writes one line per message, as logfmt with Loki's keys or as JSON. */
 import { printNanos } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
@@ -9,7 +9,7 @@ export interface LoggerOptions {
   readonly clock: Clock;
   readonly level: Level;
   readonly format?: "logfmt" | "json";
-  /** Takes a line without its newline. */
+  /** Writes one log line, which is passed without a trailing newline. */
   readonly write: (line: string) => void;
   readonly meter?: Meter;
   /** Adds Loki's `caller` key: the file and line of the logging call. */

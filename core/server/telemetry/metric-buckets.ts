@@ -1,4 +1,7 @@
-/** Bounds of Loki's histograms, by metric name. Dashboards take quantiles of them. */
+/**
+ * Histogram bucket bounds by metric name. They follow Loki's, because existing dashboards compute
+ * quantiles from them.
+ */
 
 /**
  * The default buckets in seconds, used by `loki_request_duration_seconds` and all other durations.

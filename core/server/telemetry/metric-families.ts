@@ -1,6 +1,7 @@
 /**
- * Defines the server's metrics, under Loki's names if any. Series in `initial` are exported from
- * startup, because the rate of an absent counter is not zero.
+ * Defines the server's metrics, using Loki's names where Loki has the same metric. Each row has a
+ * name, a type, a help text and optionally the series to export as zero from startup. Those are
+ * needed because `rate()` of an absent counter returns no data rather than zero.
  */
 import {
   type FamilyDefinition,

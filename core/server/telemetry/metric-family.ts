@@ -2,6 +2,7 @@
 export interface FamilyInfo {
   readonly kind: Kind;
   readonly help: string;
+  /** The label sets of the series that are exported as zero from startup. */
   readonly initial: readonly MetricLabels[];
 }
 

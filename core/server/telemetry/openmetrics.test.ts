@@ -1,12 +1,12 @@
-/** `/metrics` as OpenMetrics 1.0.0, if the client prefers it. */
+/** Tests the OpenMetrics 1.0.0 output of `/metrics`, and how the Accept header selects it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createTestApp } from "../../../fixtures/http/test-app.ts";
 import { negotiateFormat } from "./exposition.ts";
 import { Metrics } from "./metrics.ts";
 
-const TEXT = "text/plain; version=0.0.4; charset=utf-8";
-const OPEN = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+const TEXT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+const OPENMETRICS_TYPE = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 test("counters, gauges and histograms are written in OpenMetrics format", () => {
   const metrics = new Metrics(
@@ -79,8 +79,8 @@ test("/metrics honours Accept and Accept-Encoding", async () => {
     return { got, response };
   };
   for (const [accept, type] of [
-    ["*/*", TEXT],
-    ["application/openmetrics-text", OPEN],
+    ["*/*", TEXT_TYPE],
+    ["application/openmetrics-text", OPENMETRICS_TYPE],
   ] as const) {
     const plain = await check({ Accept: accept });
     assert.equal(plain.got.get("content-type"), type);

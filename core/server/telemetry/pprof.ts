@@ -14,22 +14,22 @@ import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Frame } from "../../ports/profiler.ts";
 
-/** `["cpu", "nanoseconds"]` */
+/** What a value measures and its unit, such as `["cpu", "nanoseconds"]`. */
 export type ValueType = readonly [type: string, unit: string];
 
 export interface Profile {
   readonly types: readonly ValueType[];
   readonly samples: readonly ProfileSample[];
-  /** When it began, Unix nanoseconds. */
+  /** The start of the profile in Unix nanoseconds. */
   readonly time: bigint;
   readonly durationNs?: number;
   readonly period?: { readonly type: ValueType; readonly value: number };
 }
 
 export interface ProfileSample {
-  /** The innermost first. */
+  /** The call stack, innermost frame first. */
   readonly frames: readonly Frame[];
-  /** One for each type. */
+  /** One value for each entry of `Profile.types`. */
   readonly values: readonly number[];
 }
 

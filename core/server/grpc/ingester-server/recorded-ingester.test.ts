@@ -31,8 +31,11 @@ const LIMITS_OF_STEP: Readonly<Record<string, Partial<Limits>>> = {
   "push, too many streams": { maxGlobalStreamsPerUser: 1 },
 };
 
-/** Loki reports errors only for the last stream of a push, so it silently drops this line. */
-const LOST_UNDER_204 = "push, too old in one stream, another stream good";
+/**
+ * The recorded step in which Loki returns success although it drops a line, because it reports
+ * errors only for a push's last stream. lokits returns 400 instead.
+ */
+const SILENT_DROP_STEP = "push, too old in one stream, another stream good";
 
 /** `baseLimits` apply to every step. */
 function setup(baseLimits: Partial<Limits> = {}) {
@@ -62,15 +65,18 @@ function setup(baseLimits: Partial<Limits> = {}) {
   const deps = { source, limits, search: portableSearch, clock };
   net.listen("ingester-0", serveIngester(ingester, deps));
   const peer = net.dialer("test").connect("ingester-0");
-  const limit = (more: Partial<Limits> = {}) => {
-    current = { ...DEFAULT_LIMITS, ...baseLimits, ...more };
+  const setLimits = (overrides: Partial<Limits> = {}) => {
+    current = { ...DEFAULT_LIMITS, ...baseLimits, ...overrides };
   };
-  return { peer, limit };
+  return { peer, limit: setLimits };
 }
 
 type Peer = ReturnType<typeof setup>["peer"];
 
-/** The corpus was pushed in three requests, of which two are in the recording. */
+/**
+ * Pushes the whole corpus directly, because the recording contains only two of the three original
+ * pushes.
+ */
 async function pushCorpus(peer: Peer, tenant: string): Promise<void> {
   const streams = recordedCorpus().map(({ labels, time, line }) => {
     return { labels: printLabels(labels), entries: [{ timestamp: time, line }] };
@@ -79,12 +85,12 @@ async function pushCorpus(peer: Peer, tenant: string): Promise<void> {
   await peer.unary(PUSHER.push.path, PUSHER.push.request.encode({ streams }), { metadata });
 }
 
-const STREAMED: ReadonlySet<string> = new Set([QUERIER.query.path, QUERIER.samples.path]);
+const STREAMING_METHODS: ReadonlySet<string> = new Set([QUERIER.query.path, QUERIER.samples.path]);
 
 async function replayCall(peer: Peer, call: RecordedCall): Promise<Uint8Array[]> {
   const [{ bytes }] = call.messages as [RecordedCall["messages"][0]];
   const metadata = { "x-scope-orgid": call.metadata["x-scope-orgid"]! };
-  if (!STREAMED.has(call.path)) return [await peer.unary(call.path, bytes, { metadata })];
+  if (!STREAMING_METHODS.has(call.path)) return [await peer.unary(call.path, bytes, { metadata })];
   const request = (async function* () {
     yield bytes;
   })();
@@ -140,8 +146,8 @@ for (const [version, tenant, limits] of [
   ["376", "team-a", { shardStreams: { ...shardStreams, enabled: true } }],
 ] as const) {
   test(`the ingester matches the recorded responses of Loki ${version}`, async () => {
-    const { peer, limit } = setup(limits);
-    limit();
+    const { peer, limit: setLimits } = setup(limits);
+    setLimits();
     await pushCorpus(peer, tenant);
     const mismatches: string[] = [];
     const callCounts = new Map<string, number>();
@@ -151,14 +157,14 @@ for (const [version, tenant, limits] of [
       if (call.to !== "ingester-0" || call.step === "push" || call.messages.length === 0) continue;
       const { path, step, n, status } = call;
       if (path === PUSHER.push.path) {
-        limit(LIMITS_OF_STEP[step]);
+        setLimits(LIMITS_OF_STEP[step]);
         const failed = await replayCall(peer, call).then(
           () => undefined,
           (error: RpcFailure) => error,
         );
-        const expected = step === LOST_UNDER_204 ? 400 : (status ?? 0);
+        const expected = step === SILENT_DROP_STEP ? 400 : (status ?? 0);
         if ((failed?.code ?? 0) !== expected) mismatches.push(`${n} ${step}: ${failed?.code}`);
-        limit();
+        setLimits();
         continue;
       }
       if (status !== 0 || path === STREAM_DATA.rates.path || path.startsWith("/grpc.")) continue;
@@ -178,8 +184,8 @@ for (const [version, tenant, limits] of [
 }
 
 test("Tail sends one message per pushed stream, as recorded from Loki", async () => {
-  const { peer, limit } = setup();
-  limit();
+  const { peer, limit: setLimits } = setup();
+  setLimits();
   const calls = recordedCalls("291").filter(
     ({ step, to }) => step === "tail" && to === "ingester-0",
   );

@@ -19,8 +19,11 @@ import { RELEASE } from "../testing/ingesters.ts";
 
 const entries = replicaEntries(new Random(1), 2000);
 const replicas = [{ entries, flushes: [300] }, { entries }, { entries: entries.slice(0, 1500) }];
-/** None of these queries has a required literal. */
-const SELECTIVE = [
+/**
+ * Queries that match few lines. None of them requires a literal substring, so ingesters can filter
+ * only by running the pipeline.
+ */
+const SELECTIVE_QUERIES = [
   '{app="x"} | logfmt | n > 1995',
   '{app="x"} != "level"',
   '{app="x"} |~ "^..[0-9] "',
@@ -30,21 +33,21 @@ const SELECTIVE = [
 
 test("rows that the pipeline drops are not transferred", async () => {
   const { querier, ingesters } = await createReplicaCluster(replicas, { sliceBytes: 80_000 });
-  for (const query of SELECTIVE) {
+  for (const query of SELECTIVE_QUERIES) {
     ingesters.traffic.bytes = 0;
     await runRangeQuery(querier, query);
     assert.ok(ingesters.traffic.bytes < 10_000, `${query}: ${ingesters.traffic.bytes} bytes`);
   }
 });
 
-test("results match one process, also with ingesters that cannot run the pipeline", async () => {
+test("cluster results equal those of a single process, even if some ingesters cannot run the pipeline", async () => {
   const reference = await createLayoutQuerier(entries, MEMORY);
   const variants: ReplicaOptions[] = [
     {},
     { asLoki: true },
     { releaseOf: (name) => (name === "ingester-1" ? "9.0.0" : RELEASE) },
   ];
-  const others = [
+  const otherQueries = [
     '{app="x"} | logfmt | n > 900',
     '{app="x"} | json | __error__ != ""',
     '{app="x"} | logfmt | n > 50 | distinct level',
@@ -54,7 +57,7 @@ test("results match one process, also with ingesters that cannot run the pipelin
       sliceBytes: 80_000,
       ...variant,
     });
-    for (const query of [...SELECTIVE, ...others])
+    for (const query of [...SELECTIVE_QUERIES, ...otherQueries])
       for (const direction of ["forward", "backward"] as const) {
         const options = { direction, limit: 200 };
         assert.deepEqual(
@@ -67,7 +70,7 @@ test("results match one process, also with ingesters that cannot run the pipelin
   }
 });
 
-test("a filter on the label of the tenant is left to the querier, which alone knows it", async () => {
+test("a filter that depends on __tenant_id__ runs on the querier, because ingesters do not have that label", async () => {
   const tenants = ["a", "b"].map(literalTenant);
   const { querier } = await createReplicaCluster(replicas, { tenants });
   const query = '{app="x"} | logfmt | n > 1990 | line_format "{{.__tenant_id__}}" |= "b"';

@@ -1,6 +1,7 @@
 /**
- * `Query` for our queriers, which sort and deduplicate lines themselves: the same messages as Loki's,
- * but block by block and without creating strings.
+ * A faster implementation of the ingester's `Query` gRPC method, used when the caller is a lokits
+ * querier. Such queriers sort and deduplicate lines themselves, so matching rows are sent block by
+ * block, unsorted and without being decoded to strings. The message format is the same as Loki's.
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -24,8 +25,8 @@ import { pickRows } from "../../../storage/chunk/sort.ts";
 import { type IngesterQueryDeps, requestScope } from "./scope.ts";
 
 /** The encoding overhead of an entry, and of a metadata name or value. */
-const ENTRY_BYTES = 20;
-const SYMBOL_BYTES = 3;
+const ENTRY_OVERHEAD_BYTES = 20;
+const SYMBOL_OVERHEAD_BYTES = 3;
 
 export async function* serveRows(
   request: MessageOf<typeof QUERY_REQUEST>,
@@ -46,7 +47,7 @@ export async function* serveRows(
   for (const { stream, spans } of await source.streams(select)) {
     for await (const { block, range } of readBlocks(spans, select, pacer)) {
       const passed = await pipeline.run({ stream, block }, range);
-      for (const { rows, bytes } of cutRows(block, passed.rows.slice())) {
+      for (const { rows, bytes } of splitRowsByMessageSize(block, passed.rows.slice())) {
         if (batchBytes > 0 && batchBytes + bytes > MESSAGE_BYTES) {
           yield encodePush(batch.splice(0));
           batchBytes = 0;
@@ -60,13 +61,17 @@ export async function* serveRows(
   if (batch.length > 0) yield encodePush(batch);
 }
 
-/** The blocks that overlap a time range, each with its rows in that range. */
+/**
+ * Yields each block that overlaps the time range, together with the range of its rows that lie
+ * within it.
+ */
 export async function* readBlocks(
   spans: readonly Span[],
   { from, through }: Pick<Select, "from" | "through">,
   pacer: Pacer,
 ) {
-  const overlaps = (it: Span | BlockHandle) => it.maxTime >= from && it.minTime < through;
+  const overlaps = (candidate: Span | BlockHandle) =>
+    candidate.maxTime >= from && candidate.minTime < through;
   const handles = await Promise.all(spans.filter(overlaps).map((span) => span.open()));
   for (const handle of handles.flat().filter(overlaps)) {
     await pacer.step();
@@ -75,21 +80,21 @@ export async function* readBlocks(
   }
 }
 
-/** Cuts the selected rows into blocks of about one message each. */
-export function* cutRows(block: Block, selection: Uint32Array) {
+/** Splits the selected rows into blocks that each fill about one gRPC message. */
+export function* splitRowsByMessageSize(block: Block, selection: Uint32Array) {
   for (let first = 0, end = 0; first < selection.length; first = end) {
     let bytes = 0;
     while (end < selection.length && bytes < MESSAGE_BYTES)
-      bytes += rowSize(block, selection[end++]!);
+      bytes += estimateRowBytes(block, selection[end++]!);
     yield { rows: pickRows(block, selection.subarray(first, end)), bytes };
   }
 }
 
-function rowSize({ starts, ends, metadata }: Block, row: number): number {
-  let bytes = ENTRY_BYTES + ends[row]! - starts[row]!;
+function estimateRowBytes({ starts, ends, metadata }: Block, row: number): number {
+  let bytes = ENTRY_OVERHEAD_BYTES + ends[row]! - starts[row]!;
   if (metadata === undefined) return bytes;
   const { symbols, firsts, pairs } = metadata;
-  for (let at = 2 * firsts[row]!; at < 2 * firsts[row + 1]!; at++)
-    bytes += SYMBOL_BYTES + (symbols[pairs[at]!]?.length ?? 0);
+  for (let index = 2 * firsts[row]!; index < 2 * firsts[row + 1]!; index++)
+    bytes += SYMBOL_OVERHEAD_BYTES + (symbols[pairs[index]!]?.length ?? 0);
   return bytes;
 }

@@ -26,17 +26,29 @@ export interface IngesterQueryDeps {
   readonly clock: Clock;
   /** Flushed chunks that other processes may not see in the index yet. */
   readonly uploaded?: Pick<UploadedChunks, "names" | "volumes">;
-  /** Decides what a shard means; tsdb is assumed without it. */
+  /**
+   * Determines how shards are computed, which differs between index types. Defaults to TSDB
+   * sharding.
+   */
   readonly schema?: Schema;
-  /** Set where Loki's queriers leave the recent part of the store to the ingesters. */
+  /**
+   * The chunk store. It is set if Loki's queriers expect ingesters to also return recently stored
+   * lines.
+   */
   readonly store?: LogSource | undefined;
-  /** Whether a sample's hash covers its labels. By default it does when the request has a plan. */
+  /**
+   * Decides whether sample hashes include the labels. By default they do if the request carries a
+   * query plan, as requests from Loki 3 do.
+   */
   readonly hashesLabels?: (hasPlan: boolean) => boolean;
 }
 
 export type ScopedRequest = Pick<MessageOf<typeof QUERY_REQUEST>, "start" | "shards" | "deletes">;
 
-/** Restricts a source to the shards of a request, and hides the lines of its pending deletes. */
+/**
+ * Returns a function that restricts a source to the request's shards and hides the lines matched by
+ * the request's pending deletes.
+ */
 export function requestScope(
   request: ScopedRequest,
   call: ServerCallContext,

@@ -13,7 +13,10 @@ import { serveRows } from "./rows.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
 
-/** Without `snapshots` there is no pushdown, as in Loki. */
+/**
+ * Returns all gRPC handlers of an ingester. `snapshots` enables the lokits-only call through which
+ * queriers have the ingester aggregate metric queries (see snapshot.ts).
+ */
 export function serveIngester(
   ingester: Ingester,
   deps: IngesterQueryDeps,

@@ -1,6 +1,11 @@
 /**
- * The ingester's side of rpc/snapshot.ts: its lines as they were when a metric query began. They are
- * described by digests, from which the querier sees what replicas and stored chunks have too.
+ * The ingester's handler for the snapshot call (see core/cluster/rpc/snapshot.ts), which lets a
+ * querier push a metric query down to the ingesters without counting replicated lines twice.
+ *
+ * The ingester takes a snapshot of its in-memory lines and first sends their digests: sums of entry
+ * hashes per fixed-width time cell. By comparing digests, the querier learns which lines other
+ * replicas or stored chunks also have. It then requests windows (time ranges of single streams),
+ * and the ingester returns either their partial aggregate or their rows.
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -36,7 +41,7 @@ import { identityOrder } from "../../../storage/chunk/sort.ts";
 import { computeDigests, encodeDigests } from "../../../storage/segment/digests.ts";
 import { inShards } from "../../../storage/store/index/shard.ts";
 import { openSpan } from "../../../storage/store/open-span.ts";
-import { cutRows, readBlocks } from "./rows.ts";
+import { readBlocks, splitRowsByMessageSize } from "./rows.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 
 type Request = MessageOf<typeof SNAPSHOT_REQUEST>;
@@ -48,14 +53,14 @@ export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memo
 }
 
 interface Snapshot extends PushdownOptions {
-  /** In whole milliseconds, like the querier's windows. */
+  /** The query's time range, extended to whole milliseconds like the querier's windows. */
   readonly bounds: ScanBounds;
   readonly pacer: Pacer;
   readonly decoder: BlockDecoder;
 }
 
-/** Consecutive blocks of a chunk, which become one span. */
-interface Run {
+/** Consecutive blocks of a stream that are described to the querier as a single span. */
+interface BlockRun {
   minTime: bigint;
   maxTime: bigint;
   lineBytes: number;
@@ -63,19 +68,28 @@ interface Run {
   readonly storedAs: ChunkRef | undefined;
 }
 
-/** Where digests do not help, all lines of a run are fetched at once. */
+/**
+ * Size limits of a run. When the querier cannot match a run's digests, it fetches all of the run's
+ * lines at once.
+ */
 const RUN_BYTES_MAX = 4 << 20;
 const RUN_BLOCKS_MAX = 64;
-/** The cells of a run have similar widths, so that a burst does not get those of a quiet hour. */
+/**
+ * The maximum ratio between the digest cell widths in one run. Otherwise a burst of lines would be
+ * merged into the coarse cells of a quiet period.
+ */
 const WIDTH_RATIO_MAX = 4;
 /** The encoded size of a span without its digests. */
 const SPAN_BYTES = 50;
 
-/** The windows of one request. A querier that needs more runs its query without pushdown. */
+/**
+ * A request may have this many windows, plus `WINDOWS_PER_STREAM` for each stream. A querier that
+ * needs more runs its query without pushdown.
+ */
 const WINDOWS_BASE = 100_000;
 const WINDOWS_PER_STREAM = 32;
 
-/** By the bytes of a sealed block, which never change. */
+/** Caches the digests of sealed blocks, keyed by the block's immutable bytes. */
 const sealedDigests = new WeakMap<Uint8Array, Digests>();
 
 export async function* serveSnapshot(
@@ -93,9 +107,16 @@ export async function* serveSnapshot(
   const memoryBytesMax = deps.limits.of(tenant).maxQueryMemoryBytes;
   const pacer = new Pacer(deps.clock, signal);
   const decoder = new BlockDecoder(deps, []);
-  const loan = new BufferLease();
+  const lease = new BufferLease();
   try {
-    const select = { tenant, matchers, from: bounds.low, through: bounds.high + 1n, signal, loan };
+    const select = {
+      tenant,
+      matchers,
+      from: bounds.low,
+      through: bounds.high + 1n,
+      signal,
+      loan: lease,
+    };
     const streams = await inShards(deps.source, opening.shards).streams(select);
     const snapshot = { ...deps, streams, signal, memoryBytesMax, bounds, pacer, decoder };
     yield* describeStreams(snapshot);
@@ -108,24 +129,24 @@ export async function* serveSnapshot(
       yield { isLast: true };
     }
   } finally {
-    loan.end();
+    lease.end();
   }
 }
 
 function checkWindows(
   windows: readonly StreamWindow[],
-  earlier: number,
+  receivedCount: number,
   streamCount: number,
 ): void {
   const max = WINDOWS_BASE + WINDOWS_PER_STREAM * streamCount;
-  if (earlier + windows.length > max)
+  if (receivedCount + windows.length > max)
     throw new BadRequest(`a snapshot request has more than ${max} windows`);
   const unknown = windows.find(({ stream }) => stream >= streamCount);
   if (unknown !== undefined)
     throw new BadRequest(`a window refers to stream ${unknown.stream} of ${streamCount}`);
 }
 
-/** The partial aggregation of the windows or, without a plan, their rows. */
+/** Sends the partial aggregate of the windows if there is a plan, and their rows otherwise. */
 async function* respond(
   plan: Uint8Array,
   windows: readonly StreamWindow[],
@@ -133,15 +154,18 @@ async function* respond(
 ): AsyncGenerator<Response> {
   if (plan.length > 0) {
     const result = await aggregateWindows(plan, windows, snapshot);
-    for (let at = 0; at < result.length; at += MESSAGE_BYTES)
-      yield { result: result.subarray(at, at + MESSAGE_BYTES) };
+    for (let offset = 0; offset < result.length; offset += MESSAGE_BYTES)
+      yield { result: result.subarray(offset, offset + MESSAGE_BYTES) };
     return;
   }
   const { streams, pacer } = snapshot;
   for (const [window, { stream, minTime, maxTime }] of windows.entries()) {
     const bounds = { from: minTime, through: maxTime + 1n };
     for await (const { block, range } of readBlocks(streams[stream]!.spans, bounds, pacer)) {
-      for (const { rows } of cutRows(block, identityOrder(range.end).subarray(range.first)))
+      for (const { rows } of splitRowsByMessageSize(
+        block,
+        identityOrder(range.end).subarray(range.first),
+      ))
         yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
     }
   }
@@ -177,8 +201,8 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
   yield { streams, isLast: true };
 }
 
-async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<Run[]> {
-  const runs: Run[] = [];
+async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<BlockRun[]> {
+  const runs: BlockRun[] = [];
   for (const chunk of chunks) {
     const data = chunk.kind === "memory" ? await chunk.data?.() : undefined;
     if (chunk.kind !== "memory" || data?.kind !== "held")
@@ -198,12 +222,12 @@ async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<Ru
   return runs;
 }
 
-function tryAppend(run: Run, next: Run): boolean {
+function tryAppend(run: BlockRun, next: BlockRun): boolean {
   if (run.storedAs !== next.storedAs || run.digests.length >= RUN_BLOCKS_MAX) return false;
   if (run.lineBytes + next.lineBytes > RUN_BYTES_MAX) return false;
   const widths = [...run.digests, ...next.digests].map(({ widthMs }) => widthMs);
   if (Math.max(...widths) > WIDTH_RATIO_MAX * Math.min(...widths)) return false;
-  // A gap between them would get cells too.
+  // Do not merge across a long gap, because the merged digests would need cells for the whole gap.
   const gapMax = next.maxTime - next.minTime;
   if (next.minTime > run.maxTime + gapMax || next.maxTime < run.minTime - gapMax) return false;
   if (next.minTime < run.minTime) run.minTime = next.minTime;
@@ -213,21 +237,25 @@ function tryAppend(run: Run, next: Run): boolean {
   return true;
 }
 
-/** Undefined without rows in bounds. A head block cannot be cached, so only those rows are digested. */
-async function blockDigests(held: InMemoryBlock, { bounds, decoder, pacer }: Snapshot) {
-  if (held.maxTime < bounds.low || held.minTime > bounds.high) return undefined;
-  const key = "packed" in held.content ? held.content.packed : undefined;
-  // Look again after yielding: the splits of one query want the same blocks.
-  if (!(key && sealedDigests.has(key))) await pacer.step();
-  if (key && sealedDigests.has(key)) return sealedDigests.get(key);
-  const [handle] = await openSpan({ kind: "held", blocks: [held] }, decoder);
+/**
+ * Returns a block's digests, or undefined if the block is outside the query's range. A sealed block
+ * is digested whole and cached. The head block still changes, so only its rows within the range are
+ * digested.
+ */
+async function blockDigests(memoryBlock: InMemoryBlock, { bounds, decoder, pacer }: Snapshot) {
+  if (memoryBlock.maxTime < bounds.low || memoryBlock.minTime > bounds.high) return undefined;
+  const cacheKey = "packed" in memoryBlock.content ? memoryBlock.content.packed : undefined;
+  // Check the cache again after yielding, because concurrent subqueries often need the same blocks.
+  if (!(cacheKey && sealedDigests.has(cacheKey))) await pacer.step();
+  if (cacheKey && sealedDigests.has(cacheKey)) return sealedDigests.get(cacheKey);
+  const [handle] = await openSpan({ kind: "held", blocks: [memoryBlock] }, decoder);
   const whole = await handle!.read();
   const { first, end } = rowsWithin(whole, bounds.low, bounds.high + 1n);
-  const block = key ? whole : sliceRows(whole, first, end);
+  const block = cacheKey ? whole : sliceRows(whole, first, end);
   if (block.rows === 0) return undefined;
   const digests = computeDigests([block]);
   if (digests === undefined) throw new Unavailable("a block covers too much time for digests");
   decoder.release(whole);
-  if (key) sealedDigests.set(key, digests);
+  if (cacheKey) sealedDigests.set(cacheKey, digests);
   return digests;
 }

@@ -1,6 +1,8 @@
 /**
- * The patterns of a cluster. A line is counted by one pattern ingester or, while there is none, by
- * each ingester that has it. So the answer is the sum of all pattern ingesters and one replica per stream.
+ * Answers a log patterns query by collecting counts from the whole cluster. Each line is counted
+ * either by one dedicated pattern ingester or, while none is running, by every ingester that holds
+ * a replica of it. The result is therefore the sum over all pattern ingesters, plus one ingester
+ * replica per stream.
  */
 
 import { BUCKET_MS } from "../../../analysis/patterns/bucket-counts.ts";
@@ -48,25 +50,29 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
         const messages = callServerStream(peers.at(address), PATTERN_INGESTER.query, request, call);
         return [...(await readSums(messages, step)).values()].flat();
       });
-      const sums = await Promise.all([replicas.then(fullestReplicas), ...dedicated]);
+      const sums = await Promise.all([replicas.then(pickMostCompleteReplicas), ...dedicated]);
       return mergePatterns(sums.flat(), step);
     },
   };
 }
 
-/** A replica that restarted or missed pushes has counted fewer lines. */
-function fullestReplicas(responses: readonly SumsByStream[]): PatternSum[] {
-  const lines = (sums: readonly PatternSum[] = []) =>
+/**
+ * For each stream, picks the replica that counted the most lines. The others may have restarted or
+ * missed pushes.
+ */
+function pickMostCompleteReplicas(responses: readonly SumsByStream[]): PatternSum[] {
+  const countLines = (sums: readonly PatternSum[] = []) =>
     sums.reduce((all, { total }) => all + total, 0);
-  const fullest: SumsByStream = new Map();
+  const bestByStream: SumsByStream = new Map();
   for (const [labels, sums] of responses.flatMap((response) => [...response])) {
-    if (lines(sums) > lines(fullest.get(labels))) fullest.set(labels, sums);
+    if (countLines(sums) > countLines(bestByStream.get(labels))) bestByStream.set(labels, sums);
   }
-  // Merging depends on the order, which must not depend on who answered first.
-  return [...fullest.keys()].sort().flatMap((labels) => fullest.get(labels)!);
+  // Sort the streams, because the merge result depends on their order and must not vary with
+  // response timing.
+  return [...bestByStream.keys()].sort().flatMap((labels) => bestByStream.get(labels)!);
 }
 
-/** Pattern ingesters do not name the stream. */
+/** A response message. Only ingesters set `labels`; pattern ingesters do not report per stream. */
 type Message = MessageOf<typeof PATTERNS> & { readonly labels?: string };
 
 async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promise<SumsByStream> {

@@ -1,4 +1,7 @@
-/** The gRPC pattern services of ingesters and pattern ingesters. */
+/**
+ * The gRPC handlers for log patterns. Ordinary ingesters report the patterns of their own streams.
+ * Dedicated pattern ingesters also accept pushes, from which they detect patterns.
+ */
 
 import type { PatternStore } from "../../../analysis/patterns/pattern-store.ts";
 import { handleServerStream } from "../../../cluster/rpc/call.ts";

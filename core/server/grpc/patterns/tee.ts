@@ -30,7 +30,8 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
     );
   const send = async (address: string, tenant: Tenant, streams: readonly PushStream[]) => {
     if (inFlightBytes > IN_FLIGHT_BYTES_MAX) return drop(streams);
-    // Before the first await: the rows are only valid until the push is answered.
+    // Encode before the first await, because the rows are valid only until the push has been
+    // acknowledged.
     const request = encodePush(streams);
     inFlightBytes += request.length;
     try {
@@ -48,7 +49,8 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
       await pusher.push(tenant, streams);
       const members = ring.healthy("write");
       if (members.length === 0) return;
-      // Queriers add up all members, so a stream may move between them.
+      // Simple modulo hashing is enough: queriers sum over all pattern ingesters, so a stream may
+      // move between them.
       const owner = ({ labelText }: PushStream) =>
         members[streamToken(tenant, labelText) % members.length]!.address;
       const batches = groupBy(streams, owner);

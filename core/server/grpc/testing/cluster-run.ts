@@ -23,10 +23,10 @@ export interface ClusterReport {
   readonly queriesFailed: number;
 }
 
-const COUNTS = { ingester: 5, distributor: 2, querier: 2 } as const;
+const MEMBER_COUNTS = { ingester: 5, distributor: 2, querier: 2 } as const;
 const STEP_MS = 1000;
-const STREAMS = 12;
-const TRIES = 8;
+const STREAM_COUNT = 12;
+const PUSH_ATTEMPTS = 8;
 /** Some runs end with faults that last until members have forgotten each other. */
 const LONG_PARTITION_CHANCE = 0.02;
 const LONG_PARTITION_MS = 600_000;
@@ -54,21 +54,21 @@ class ClusterRun {
   readonly faults: string[] = [];
   readonly #seed: number;
   readonly #seconds: number;
-  readonly #kinds: readonly ClusterFault[];
+  readonly #faultKinds: readonly ClusterFault[];
   readonly #bug: InjectedBug | undefined;
   readonly #cluster: SimCluster;
   readonly #acknowledged = new Set<string>();
   readonly #pushed = new Set<string>();
   readonly #counts = { refused: 0, queries: 0, queriesFailed: 0 };
   readonly #problems: string[] = [];
-  readonly #broken = new Set<SimMember>();
+  readonly #faultyMembers = new Set<SimMember>();
   #wasDiskLost = false;
   #isHealed = false;
 
   constructor(seed: number, { seconds = 20, faults = FAULTS, bug }: RunOptions) {
-    [this.#seed, this.#seconds, this.#kinds] = [seed, seconds, faults];
+    [this.#seed, this.#seconds, this.#faultKinds] = [seed, seconds, faults];
     this.#bug = bug;
-    this.#cluster = new SimCluster(seed, COUNTS, bug);
+    this.#cluster = new SimCluster(seed, MEMBER_COUNTS, bug);
   }
 
   async run(): Promise<ClusterReport> {
@@ -76,14 +76,14 @@ class ClusterRun {
     for (const member of members) void this.#cluster.start(member);
     await clock.advance(3000);
     for (let step = 0; step < (this.#seconds * 1000) / STEP_MS; step++) {
-      void this.#push(this.#cluster.of("distributor")[step % COUNTS.distributor]!);
+      void this.#push(this.#cluster.of("distributor")[step % MEMBER_COUNTS.distributor]!);
       if (random.chance(0.22)) this.#injectFault();
       if (random.chance(0.2)) void this.#query(random.pick(this.#cluster.of("querier")));
       await clock.advance(STEP_MS);
       assert(this.#problems.length === 0, this.#problems.join("; "));
     }
     if (random.chance(LONG_PARTITION_CHANCE)) await this.#longPartition(random.pick(members));
-    for (const member of this.#broken) this.#heal(member);
+    for (const member of this.#faultyMembers) this.#heal(member);
     const healedSeconds = Math.floor(clock.nowMs() / 1000);
     for (let ms = 0; this.#ringProblem(healedSeconds) !== undefined; ms += STEP_MS) {
       assert(ms < 2 * HEARTBEAT_TIMEOUT_MS, this.#ringProblem(healedSeconds)!);
@@ -113,13 +113,13 @@ class ClusterRun {
     const fresh = this.#newLines();
     const lines = fresh.map(({ line }) => line);
     const streams = fresh.map(({ stream }) => stream);
-    for (let tries = 0, member = first; tries < TRIES; tries++) {
+    for (let tries = 0, member = first; tries < PUSH_ATTEMPTS; tries++) {
       const pusher = member.running?.pusher;
-      const isNew = this.#bug === "a retry gets new timestamps";
+      const shiftsTimestamps = this.#bug === "a retry gets new timestamps";
       try {
         await pusher?.push(
           SINGLE_TENANT,
-          isNew ? shiftTimestamps(streams, BigInt(tries)) : streams,
+          shiftsTimestamps ? shiftTimestamps(streams, BigInt(tries)) : streams,
         );
         if (pusher !== undefined && !member.running?.clock.isPaused) {
           for (const line of lines) this.#acknowledged.add(line);
@@ -138,7 +138,7 @@ class ClusterRun {
     return Array.from({ length: 3 }, (_, at) => {
       const line = `line ${this.#pushed.size}`;
       this.#pushed.add(line);
-      const labels = { app: "sim", stream: `${random.int(0, STREAMS / 3) * 3 + at}` };
+      const labels = { app: "sim", stream: `${random.int(0, STREAM_COUNT / 3) * 3 + at}` };
       return { line, stream: createStream(labels, clock.now(), line) };
     });
   }
@@ -163,7 +163,7 @@ class ClusterRun {
     // After a disk loss a quorum may lack a line that one ingester has, so the final query reads
     // all ingesters.
     const readsAll = this.#wasDiskLost && this.#isHealed;
-    const response = await (readsAll ? running.auditor : running.querier)
+    const response = await (readsAll ? running.allReplicasQuerier : running.querier)
       .prepare([SINGLE_TENANT], request)
       .run(signal)
       .catch(() => undefined);
@@ -183,18 +183,18 @@ class ClusterRun {
   #injectFault(): void {
     const { clock, random, members } = this.#cluster;
     const member = random.pick(members);
-    const kind = random.pick(this.#kinds);
+    const kind = random.pick(this.#faultKinds);
     // Three replicas tolerate one lost disk; a second might hold the last copy.
-    if (this.#broken.has(member) || (kind === "disk lost" && this.#wasDiskLost)) return;
+    if (this.#faultyMembers.has(member) || (kind === "disk lost" && this.#wasDiskLost)) return;
     const ms = random.int(1000, 15_000);
     this.faults.push(`${Math.round(clock.ticksMs() / 100) / 10} s ${member.name} ${kind} ${ms} ms`);
-    this.#broken.add(member);
+    this.#faultyMembers.add(member);
     if (kind === "killed" || kind === "disk lost") {
       const losesDisk = kind === "disk lost";
       this.#wasDiskLost ||= losesDisk && member.role === "ingester";
       this.#cluster.kill(member, { losesDisk });
     } else if (kind === "paused") member.running?.clock.pause(true);
-    else if (kind === "cut off") member.isCut = true;
+    else if (kind === "cut off") member.isPartitioned = true;
     else if (kind === "slow") member.delayMs = random.int(200, 4000);
     else this.#setClock(member, random.int(-600_000, 600_000));
     void clock.sleep(ms).then(() => this.#heal(member));
@@ -202,10 +202,10 @@ class ClusterRun {
 
   async #longPartition(member: SimMember): Promise<void> {
     const { clock } = this.#cluster;
-    while (this.#broken.size > 0) await clock.advance(STEP_MS);
+    while (this.#faultyMembers.size > 0) await clock.advance(STEP_MS);
     this.faults.push(`${member.name} cut off ${LONG_PARTITION_MS} ms`);
-    this.#broken.add(member);
-    member.isCut = true;
+    this.#faultyMembers.add(member);
+    member.isPartitioned = true;
     await clock.advance(LONG_PARTITION_MS);
   }
 
@@ -215,8 +215,8 @@ class ClusterRun {
   }
 
   #heal(member: SimMember): void {
-    if (!this.#broken.delete(member)) return;
-    member.isCut = false;
+    if (!this.#faultyMembers.delete(member)) return;
+    member.isPartitioned = false;
     member.delayMs = 0;
     this.#setClock(member, 0);
     if (member.running === undefined) void this.#cluster.start(member);
@@ -232,7 +232,7 @@ class ClusterRun {
       const healthy = running!.ring
         .healthy("write")
         .filter(({ heartbeatSeconds }) => heartbeatSeconds > sinceSeconds);
-      if (healthy.length !== COUNTS.ingester)
+      if (healthy.length !== MEMBER_COUNTS.ingester)
         return `${name} sees the ring as ${healthy.map(({ id }) => id).join() || "empty"}`;
     }
     return undefined;

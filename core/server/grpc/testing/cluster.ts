@@ -50,9 +50,9 @@ import {
 export type SimRole = "ingester" | "distributor" | "querier";
 
 const SEEDS = ["10.0.0.1:7946", "10.0.0.6:7946"];
-const KEY = "collectors/ring";
+const RING_KEY = "collectors/ring";
 /** The ticks allowed for handling a message. Longer work continues with the next message. */
-const TURNS = 12;
+const TICKS_PER_MESSAGE = 12;
 const PUSH_TIMEOUT_MS = 5000;
 export const HEARTBEAT_TIMEOUT_MS = 20_000;
 
@@ -69,29 +69,30 @@ export class SimMember {
   readonly host: string;
   disk: SimDisk;
   /** Whether the member is partitioned from all others. */
-  isCut = false;
+  isPartitioned = false;
   delayMs = 0;
   skewMs = 0;
-  boots = 0;
-  running: Running | undefined;
+  startCount = 0;
+  running: MemberProcess | undefined;
 
   constructor(name: string, role: SimRole, host: string, disk: SimDisk) {
     [this.name, this.role, this.host, this.disk] = [name, role, host, disk];
   }
 }
 
-export interface Running {
+/** The components of a member's running process. */
+export interface MemberProcess {
   readonly clock: MemberClock;
-  readonly ending: AbortController;
+  readonly shutdown: AbortController;
   readonly ring: StoredRing;
   readonly pusher: Pusher;
   readonly querier: Querier;
-  /** Waits for every ingester, not for a quorum. */
-  readonly auditor: Querier;
+  /** A querier that waits for every ingester instead of a quorum. */
+  readonly allReplicasQuerier: Querier;
 }
 
 export class SimCluster {
-  readonly clock = new SimClock(undefined, TURNS);
+  readonly clock = new SimClock(undefined, TICKS_PER_MESSAGE);
   readonly random: Random;
   readonly members: readonly SimMember[];
   readonly #bug: InjectedBug | undefined;
@@ -117,7 +118,7 @@ export class SimCluster {
       clock: this.clock,
       link: (from: string, to: string) => this.#link(from, to),
       delayMs: (from: string, to: string) =>
-        1 + Math.max(this.#at(from).delayMs, this.#at(to).delayMs),
+        1 + Math.max(this.#memberAt(from).delayMs, this.#memberAt(to).delayMs),
     };
     this.#rpc = new SimRpc(network);
     this.#gossip = new SimGossip(network);
@@ -127,21 +128,23 @@ export class SimCluster {
     return this.members.filter((member) => member.role === role);
   }
 
-  #at(address: string): SimMember {
+  #memberAt(address: string): SimMember {
     return this.#byAddress.get(address)!;
   }
 
   #link(from: string, to: string): LinkState {
-    const ends = [this.#at(from), this.#at(to)];
-    return ends.some(({ isCut, running }) => isCut || running?.clock.isPaused) ? "silent" : "open";
+    const ends = [this.#memberAt(from), this.#memberAt(to)];
+    return ends.some(({ isPartitioned, running }) => isPartitioned || running?.clock.isPaused)
+      ? "silent"
+      : "open";
   }
 
   async start(member: SimMember): Promise<void> {
     const { host, role, name } = member;
-    member.boots++;
+    member.startCount++;
     const clock = new MemberClock(this.clock);
     clock.skewMs = member.skewMs;
-    const ending = new AbortController();
+    const shutdown = new AbortController();
     const rpcAddress = `${host}:9095`;
     const address = `${host}:7946`;
     const bug = this.#bug;
@@ -150,7 +153,7 @@ export class SimCluster {
     const deps = { clock, random: this.random, logger: NOOP_LOGGER, meter: NOOP_METER };
     const gossip = new GossipMember({
       self: {
-        name: `${name}-${member.boots}`,
+        name: `${name}-${member.startCount}`,
         address,
         meta: new Uint8Array(),
         versions: [1, 5, 2, 0, 0, 0] as const,
@@ -164,7 +167,7 @@ export class SimCluster {
       ...deps,
     });
     store.setBroadcaster((broadcast) => gossip.broadcast(broadcast));
-    const joining = {
+    const joinDeps = {
       find: async () => SEEDS.filter((to) => to !== address),
       join: (addresses: readonly string[]) => gossip.join(addresses),
       isMember: (to: string) =>
@@ -172,19 +175,19 @@ export class SimCluster {
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
       clock,
       logger: NOOP_LOGGER,
-      signal: ending.signal,
+      signal: shutdown.signal,
     };
-    void joinOnce(joining).then(async (reached) => {
-      if (reached === 0) await joinWithRetry(joining, () => {});
+    void joinOnce(joinDeps).then(async (reached) => {
+      if (reached === 0) await joinWithRetry(joinDeps, () => {});
     });
-    void rejoinPeriodically(joining);
+    void rejoinPeriodically(joinDeps);
 
     const rings = new GossipRingStore(store, codec, clock);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: HEARTBEAT_TIMEOUT_MS };
-    const ring = new StoredRing({ store: rings, key: KEY, clock, settings });
+    const ring = new StoredRing({ store: rings, key: RING_KEY, clock, settings });
     const lookupRing = withRingBug(ring, bug);
     const peers = new PeerPool({ dialer: this.#rpc.dialer(rpcAddress), clock, ...POOL_CHECKS });
-    void peers.run(ending.signal);
+    void peers.run(shutdown.signal);
     const limits = { of: () => SIM_LIMITS };
     const pusher = new RingPusher({
       ring: lookupRing,
@@ -193,20 +196,20 @@ export class SimCluster {
       retryMs: PUSH_TIMEOUT_MS,
       pusherAt: (instance) => {
         const client = remotePusher(peers.at(instance.address), PUSH_TIMEOUT_MS);
-        return withPusherBug(client, bug, this.members.indexOf(this.#at(instance.address)));
+        return withPusherBug(client, bug, this.members.indexOf(this.#memberAt(instance.address)));
       },
     });
-    const createQuerier = (over: Ring) => {
-      const sources = [new IngestersSource({ ring: over, peers, clock })];
+    const createQuerier = (sourceRing: Ring) => {
+      const sources = [new IngestersSource({ ring: sourceRing, peers, clock })];
       return new Querier({ sources, limits, clock, search: portableSearch });
     };
     member.running = {
       clock,
-      ending,
+      shutdown,
       ring,
       pusher,
       querier: createQuerier(lookupRing),
-      auditor: createQuerier(requireAllMembers(ring)),
+      allReplicasQuerier: createQuerier(requireAllMembers(ring)),
     };
     if (role !== "ingester") return;
 
@@ -231,7 +234,7 @@ export class SimCluster {
     await lifecycle.start();
     const lifecycler = new Lifecycler({
       store: rings,
-      key: KEY,
+      key: RING_KEY,
       clock,
       random: this.random,
       logger: NOOP_LOGGER,
@@ -248,7 +251,7 @@ export class SimCluster {
   /** Ends the process at once. Its disk stays as the crash leaves it, unless it is lost too. */
   kill(member: SimMember, { losesDisk = false } = {}): void {
     const { running, host } = member;
-    running?.ending.abort();
+    running?.shutdown.abort();
     running?.clock.end();
     this.#rpc.crash(`${host}:9095`);
     this.#gossip.crash(`${host}:7946`);

@@ -46,7 +46,10 @@ export interface TestOptions {
   readonly withinMs?: number;
   /** Makes the ingesters respond like Loki's, without pushdown. */
   readonly asLoki?: boolean;
-  /** The querier has a boltdb-shipper schema, and their statistics are zero, as Loki's after a flush. */
+  /**
+   * Gives the querier a boltdb-shipper schema and makes the ingesters report zero statistics, as
+   * Loki's ingesters do after a flush.
+   */
   readonly flushedToBolt?: boolean;
   readonly settings?: Partial<IngesterSettings>;
   /** Returns a member's release. The querier's is RELEASE. */
@@ -89,7 +92,7 @@ export class TestIngesters {
       link: (from, to) => this.links.get(to) ?? this.links.get(from) ?? "open",
     });
     this.members = Array.from({ length: count }, (_, index) =>
-      this.#member(`ingester-${index}`, options),
+      this.#createMember(`ingester-${index}`, options),
     );
     const store = new MemoryRingStore();
     const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
@@ -144,7 +147,7 @@ export class TestIngesters {
     };
   }
 
-  #member(name: string, options: TestOptions): Member {
+  #createMember(name: string, options: TestOptions): Member {
     const { settings = {}, stored: store, asLoki, releaseOf, workersOf } = options;
     const { clock } = this;
     const limits = { of: () => this.limits };

@@ -22,14 +22,17 @@ export type InjectedBug = (typeof INJECTED_BUGS)[number];
 
 /** Injects the bugs of replica and quorum lookup. */
 export function withRingBug(ring: Ring, bug: InjectedBug | undefined): Ring {
-  const loose = (set: ReplicationSet) => ({ ...set, errorsMax: set.instances.length - 1 });
+  const acceptSingleResponse = (set: ReplicationSet) => ({
+    ...set,
+    errorsMax: set.instances.length - 1,
+  });
   const replicas: Ring["replicas"] = (token, operation) => {
     const set = ring.replicas(token, operation);
-    return bug === "one replica is enough" ? loose(set) : set;
+    return bug === "one replica is enough" ? acceptSingleResponse(set) : set;
   };
   const allReplicas: Ring["allReplicas"] = (operation) => {
     const set = ring.allReplicas(operation);
-    if (bug === "one query response is enough") return loose(set);
+    if (bug === "one query response is enough") return acceptSingleResponse(set);
     if (bug !== "one member is never queried") return set;
     return { instances: set.instances.slice(1), errorsMax: set.errorsMax };
   };
@@ -56,8 +59,11 @@ export function withPusherBug(pusher: Pusher, bug: InjectedBug | undefined, inde
         void pusher.push(tenant, streams).catch(() => {});
         return;
       }
-      const isOwn = bug === "each replica gets different timestamps";
-      await pusher.push(tenant, isOwn ? shiftTimestamps(streams, BigInt(index)) : streams);
+      const shiftsTimestamps = bug === "each replica gets different timestamps";
+      await pusher.push(
+        tenant,
+        shiftsTimestamps ? shiftTimestamps(streams, BigInt(index)) : streams,
+      );
     },
   };
 }
@@ -77,8 +83,8 @@ export function withCodecBug(
   return {
     ...codec,
     merge: (current, incoming) => {
-      const fresh = new Map([...incoming].filter(([id]) => !current?.has(id)));
-      return codec.merge(current, fresh);
+      const newMembers = new Map([...incoming].filter(([id]) => !current?.has(id)));
+      return codec.merge(current, newMembers);
     },
   };
 }

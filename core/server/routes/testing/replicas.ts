@@ -1,4 +1,7 @@
-/** Three ingesters that have stored some of their lines in one bucket, and a querier over all that. */
+/**
+ * Builds a test cluster for replication tests: several ingesters that have each flushed some of
+ * their lines to a shared bucket, and a querier that reads both the ingesters and the bucket.
+ */
 
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
@@ -41,8 +44,8 @@ export function replicaEntries(random: Random, count: number): TestEntry[] {
   const gapsNs = [0, 1, 700_000, 1_000_000, (random.int(1, 200) * 1e9) / count];
   let time = EPOCH + 1n;
   return Array.from({ length: count }, (_, index) => {
-    const toEdge = 1e6 - Number(time % 1_000_000n) + (index % 2);
-    time += BigInt(Math.floor(random.pick([...gapsNs, toEdge])));
+    const nsToNextMs = 1e6 - Number(time % 1_000_000n) + (index % 2);
+    time += BigInt(Math.floor(random.pick([...gapsNs, nsToNextMs])));
     return {
       labels: createLabels({ app: "x", pod: index % 50 === 0 ? "slow" : `p${random.int(0, 3)}` }),
       time,

@@ -36,20 +36,29 @@ const LIMITS = {
 };
 
 export interface StorageLayout {
-  /** Bytes of a block, and of a chunk. */
+  /** The ingester's block size in bytes. */
   readonly blockSize: number;
+  /** The ingester's target chunk size in bytes. */
   readonly targetSize: number;
-  /** The tenths of the lines that are flushed before the rest is pushed. */
+  /**
+   * The share of the lines that is flushed, in tenths: 0 keeps all lines in memory, and 10 flushes
+   * them all.
+   */
   readonly flushed: number;
-  /** Lines in each flush, which writes a segment of its own. */
+  /**
+   * The number of lines per flush. Each flush writes its own index segment. By default there is a
+   * single flush.
+   */
   readonly flushLines?: number;
-  /** Whether what is flushed stays in memory, too, so that both places have it. */
+  /**
+   * Whether the flushed lines are pushed again, so that they are both in the bucket and in memory.
+   */
   readonly twice: boolean;
   /** Whether chunks have index segments. */
   readonly skips: boolean;
   /** Pushes lines unsorted, so that blocks and chunks may overlap. */
   readonly asGiven?: boolean;
-  /** Stored chunks stay in memory as they are. */
+  /** Whether the ingester keeps its chunks in memory after flushing them. */
   readonly retained?: boolean;
 }
 
@@ -101,16 +110,17 @@ export async function createLayoutQuerier(
   const settings = { ...DEFAULT_INGESTER, chunkBlockSize, chunkTargetSize, chunkRetainPeriodMs };
   const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
   const count = Math.floor((entries.length * layout.flushed) / 10);
-  const first = entries.slice(0, count);
+  const flushedEntries = entries.slice(0, count);
   const step = layout.flushLines ?? count;
   for (let at = 0; at < count; at += step) {
-    await push(ingester, first.slice(at, at + step), layout);
+    await push(ingester, flushedEntries.slice(at, at + step), layout);
     await ingester.createFlusher(bucket).sweep({ force: true });
   }
-  if (layout.twice) await push(ingester, first, layout);
+  if (layout.twice) await push(ingester, flushedEntries, layout);
   const memory = new IngesterSource(ingester);
   await push(ingester, entries.slice(count), layout);
-  // What is flushed stays in memory for a while. Without it all lines come from the bucket.
+  // If all lines are flushed, omit the ingester as a source so that every line comes from the
+  // bucket.
   const isStoreOnly = layout.flushed === 10 && !layout.twice && !layout.retained;
   const sources = [...(isStoreOnly ? [] : [memory]), bucket.source];
   const taskOptions = taskBytes === undefined ? {} : { taskBytes, workers: workers(clock) };
@@ -167,7 +177,10 @@ export async function runRangeQuery(
   return result;
 }
 
-/** Whether two metric queries have the same series, up to the last bits of sums that were added in another order. */
+/**
+ * Whether two metric results have the same series, allowing for floating-point rounding
+ * differences.
+ */
 export function isSameMatrix(a: QueryResult, b: QueryResult): boolean {
   if (a.kind !== "matrix" || b.kind !== "matrix" || a.series.length !== b.series.length)
     return false;
