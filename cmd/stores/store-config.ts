@@ -14,7 +14,7 @@ import {
   splitTablePrefix,
 } from "../../core/server/settings/schema-config.ts";
 import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
-import type { StoreCalls } from "../../core/storage/store/objects/shutdown-timeout.ts";
+import type { StoreCallTracker } from "../../core/storage/store/objects/shutdown-timeout.ts";
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { checkStoreName, openNamed } from "./named-store.ts";
@@ -45,13 +45,13 @@ export interface ConfiguredStore {
 /** Wraps every object store with `calls.through`, for example to cancel its calls at shutdown. */
 export function wrapStores(
   storage: ConfiguredStore,
-  calls: Pick<StoreCalls, "through">,
+  calls: Pick<StoreCallTracker, "wrap">,
 ): ConfiguredStore {
   // Wrap each store only once, because the compactor compares stores by identity to find periods
   // that share one.
   const wrapped = new Map<ObjectStore, ObjectStore>();
   const wrap = (store: ObjectStore) => {
-    if (!wrapped.has(store)) wrapped.set(store, calls.through(store));
+    if (!wrapped.has(store)) wrapped.set(store, calls.wrap(store));
     return wrapped.get(store)!;
   };
   const stores = storage.stores.map(({ objects, indexObjects, ...rest }) => ({

@@ -13,7 +13,7 @@ import {
 import { reloadLimits } from "../../../core/server/settings/reload-limits.ts";
 import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
-import { StoreCalls } from "../../../core/storage/store/objects/shutdown-timeout.ts";
+import { StoreCallTracker } from "../../../core/storage/store/objects/shutdown-timeout.ts";
 import { meteredBucket } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { wrapStores } from "../../stores/store-config.ts";
@@ -37,7 +37,7 @@ export interface ModuleContext {
   /** `settings.storage` with request metrics and the shutdown timeout. */
   readonly storage: AppSettings["storage"];
   /** Tracks object store requests, so that shutdown can abort them. */
-  readonly storeCalls: StoreCalls;
+  readonly storeCalls: StoreCallTracker;
   readonly store: ServedStore;
   readonly roles: readonly Role[];
   readonly hasRole: (role: Role) => boolean;
@@ -64,9 +64,9 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
   const telemetry = { logger, meter: metrics };
-  const calls = new StoreCalls({ clock, logger });
+  const calls = new StoreCallTracker({ clock, logger });
   const storage = wrapStores(settings.storage, {
-    through: (objects) => calls.through(meteredBucket(objects, metrics)),
+    wrap: (objects) => calls.wrap(meteredBucket(objects, metrics)),
   });
   const uploader = `${instanceName(settings)}-${clock.now()}`;
   const store = new ServedStore({ config, storage, limits, uploader, roles, ...telemetry });

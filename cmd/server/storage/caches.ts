@@ -93,7 +93,7 @@ export function withMemcached(
     : openIfMemcached("storage_config.index_queries_cache_config");
   if (!chunks && !written && !index) return storage;
   const caches = { chunks, written, index, meter: deps.meter };
-  return wrapStores(storage, { through: (objects) => cachedObjects(objects, caches) });
+  return wrapStores(storage, { wrap: (objects) => cachedObjects(objects, caches) });
 }
 
 /**

@@ -16,7 +16,7 @@ import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/engine/scan/
 import type { TenantLimits } from "../../../core/server/settings/tenant-limits.ts";
 import { IndexCache } from "../../../core/storage/store/index/index-cache.ts";
 import type { IndexCacheSettings } from "../../../core/storage/store/index/index-files.ts";
-import { IndexSync, type ReadyDays } from "../../../core/storage/store/index/index-sync.ts";
+import { IndexSync, type PrefetchDays } from "../../../core/storage/store/index/index-sync.ts";
 import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
@@ -54,7 +54,7 @@ export class ServedStore {
   readonly #syncs: readonly IndexSync[];
   readonly #deps: ServedStoreDeps;
   readonly #activeIndex: ActiveIndex;
-  readonly #queryReadyDays: ReadyDays;
+  readonly #queryReadyDays: PrefetchDays;
   readonly #shutdown = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
 
@@ -73,7 +73,7 @@ export class ServedStore {
     const days = config.number(`${newestShipperBlock}.query_ready_num_days`);
     this.#queryReadyDays = {
       of: (tenant) => Math.max(days, limits.of(tenant as Tenant).queryReadyIndexDays),
-      most: () => Math.max(days, limits.queryReadyIndexDaysMax),
+      max: () => Math.max(days, limits.queryReadyIndexDaysMax),
     };
     const indexCacheSettings = storage.stores.map((store): IndexCacheSettings => {
       const location = config.text(`${shipperBlock(store)}.cache_location`);
@@ -119,7 +119,7 @@ export class ServedStore {
   /** Waits for the query-ready index tables, then keeps syncing in the background. */
   async start(): Promise<void> {
     await this.#activeIndex.uploadLeftovers(this.buckets);
-    if (this.#queryReadyDays.most() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
+    if (this.#queryReadyDays.max() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
     const { signal } = this.#shutdown;
     const loops = this.#syncs.map((sync) => sync.run(signal));
     if (this.#deps.roles.includes("ingester")) loops.push(this.#activeIndex.runExpiryLoop(signal));

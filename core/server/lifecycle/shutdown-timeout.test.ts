@@ -4,17 +4,17 @@ import { test } from "node:test";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { StoreCalls } from "../../storage/store/objects/shutdown-timeout.ts";
+import { StoreCallTracker } from "../../storage/store/objects/shutdown-timeout.ts";
 import { withShutdownTimeout } from "./shutdown-timeout.ts";
 
 function setUp(canRelyOnWal: boolean) {
   const clock = new SimClock();
-  const calls = new StoreCalls({ clock, logger: NOOP_LOGGER });
+  const calls = new StoreCallTracker({ clock, logger: NOOP_LOGGER });
   const hangs = (_: string, { signal }: { signal?: AbortSignal } = {}) =>
     new Promise<never>((_, reject) =>
       signal?.addEventListener("abort", () => reject(signal.reason as Error)),
     );
-  const store = calls.through({ get: hangs } as unknown as ObjectStore);
+  const store = calls.wrap({ get: hangs } as unknown as ObjectStore);
   const options = { totalMs: 10_000, canRelyOnWal, calls, clock };
   /** Returns the time and outcome of the shutdown. */
   const stop = async (work: (waitMs: number) => Promise<unknown>) => {

@@ -5,7 +5,7 @@
 
 import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { StoreCalls } from "../../storage/store/objects/shutdown-timeout.ts";
+import type { StoreCallTracker } from "../../storage/store/objects/shutdown-timeout.ts";
 
 /**
  * How long an unresponsive store may delay a shutdown that does not need it. Docker kills after ten
@@ -22,7 +22,7 @@ export interface ShutdownOptions {
    * responds.
    */
   readonly canRelyOnWal: boolean;
-  readonly calls: StoreCalls;
+  readonly calls: StoreCallTracker;
   readonly clock: Clock;
 }
 
@@ -33,7 +33,7 @@ export async function withShutdownTimeout(
 ): Promise<void> {
   const waitMs = totalMs - Math.min(CLEANUP_MS, totalMs / 5);
   const done = new AbortController();
-  void calls.bound(
+  void calls.enforceTimeouts(
     canRelyOnWal
       ? { stallTimeoutMs: Math.min(STORE_STALL_MS, waitMs), totalMs: waitMs }
       : { stallTimeoutMs: waitMs, totalMs: Number.POSITIVE_INFINITY },

@@ -86,12 +86,12 @@ export class IndexMerge {
     bytes: Uint8Array,
     resolveTenant: (pairs: Uint32Array, count: number) => { tenant: MergedTenant; count: number },
   ): AddedFile {
-    const { version, symbols, each } = walkFile(bytes);
+    const { version, symbols, forEachSeries } = walkFile(bytes);
     const toSymbolId = this.#symbols.read(symbols, version);
     let pairs = new Uint32Array(64);
     let series = 0;
     let chunks = 0;
-    each((raw) => {
+    forEachSeries((raw) => {
       if (pairs.length < raw.refs.length) pairs = new Uint32Array(raw.refs.length);
       for (let index = 0; index < 2 * raw.pairs; index++)
         pairs[index] = toSymbolId(raw.refs[index]!);

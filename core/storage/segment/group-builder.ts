@@ -1,4 +1,8 @@
-/** Turns the chunks of one row group into its sections. */
+/**
+ * Builds one row group of an index segment. A row group covers the rows of consecutive chunks, and
+ * stores their timestamps, line lengths, parsed fields, metadata and search terms as separate
+ * sections. See FORMAT.md.
+ */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
@@ -73,7 +77,8 @@ export class GroupBuilder {
 
   hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: DecodedChunk): boolean {
     const spanMs = Math.max(this.#maxMs, baseMs + offsets.at(-1)!) - Math.min(this.#minMs, baseMs);
-    // A stream with unbounded keys should not leave all streams after it without shapes.
+    // End the group early if a parser has reached its key limit, so that one stream with unbounded
+    // keys does not keep later streams' fields from being indexed.
     const isSaturated = (this.#json.isFull || this.#logfmt.isFull) && this.rows >= TARGET_ROWS / 4;
     return (
       this.rows + offsets.length <= TARGET_ROWS &&
@@ -143,7 +148,7 @@ export class GroupBuilder {
     };
   }
 
-  /** Differences between consecutive rows, modulo 2^32. */
+  /** Returns the millisecond differences between consecutive rows, modulo 2^32. */
   #timeDeltas(): Int32Array {
     const deltas = new Int32Array(this.rows);
     let row = 0;

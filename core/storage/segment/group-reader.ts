@@ -1,4 +1,7 @@
-/** A row group of a stored segment. */
+/**
+ * Reads one row group of a stored index segment: its columns, and searches of its lines and
+ * metadata. Sections are fetched on demand and cached. See FORMAT.md.
+ */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { mayBeRewritten, metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Digests } from "../../model/digests.ts";
@@ -26,6 +29,7 @@ import { decodeShapes } from "./shapes.ts";
 import { TermIndex } from "./term-index.ts";
 import { MARKERS } from "./terms.ts";
 
+/** "k" and "s" also match non-ASCII characters (U+212A and U+017F) when case is ignored. */
 const LOWER_K = 0x6b;
 const LOWER_S = 0x73;
 const NO_MATCH: RowMatch = { possible: "none", certain: "none" };
@@ -83,13 +87,19 @@ export class GroupReader implements RowGroup {
     return await this.#column(isOneColumn ? entries[0]!.column : null, access);
   }
 
-  /** A segment has the names that its chunks store. Queries use the normalized ones. */
+  /**
+   * The metadata entries by normalized name. A segment stores names as chunks spell them
+   * (`http.method`), while queries use the normalized form (`http_method`).
+   */
   get #metadata(): ReadonlyMap<string, readonly MetadataEntry[]> {
     this.#metadataByName ??= groupBy(this.#entry.metadata, ({ name }) => metadataName(name));
     return this.#metadataByName;
   }
 
-  /** A name without a column is only known by the hash of its stored spelling. */
+  /**
+   * Whether the group may have this name under another spelling that has no column. Such a name is
+   * stored only as a hash, so it cannot be looked up by its normalized form.
+   */
   #mayHaveUnlistedSpelling(name: string): boolean {
     const { hasAllMetadata, hasNormalizedOverflow } = this.#entry;
     return !hasAllMetadata && !hasNormalizedOverflow && mayBeRewritten(name);
@@ -129,7 +139,8 @@ export class GroupReader implements RowGroup {
   ): Promise<RowMatch> {
     const lookup = this.#ids.searchLines(this.#entry, literal, access);
     if (lookup === undefined) return await this.#terms.search(literal, ignoreCase, false, access);
-    // An id rules out nearly every group, and their dictionaries are then never read.
+    // Check the ID index first. It rules out nearly every group, whose term dictionary then need
+    // not be read.
     const blocks = await lookup;
     if (blocks === "none") return NO_MATCH;
     const { possible } = await this.#terms.search(literal, ignoreCase, true, access);

@@ -1,4 +1,7 @@
-/** The hash functions of the segment format. Stored segments depend on them. */
+/**
+ * The hash functions of the index segment format. Their results are stored, so changing one
+ * requires a new format version.
+ */
 import { TextBuffer } from "./text-buffer.ts";
 
 export function mix(hash: number, word: number): number {
@@ -6,7 +9,10 @@ export function mix(hash: number, word: number): number {
   return product ^ (product >>> 15);
 }
 
-/** The two lowest bits are zero, for `Interner` to keep a tag in. */
+/**
+ * Hashes a byte range. The two lowest bits of the result are zero, so that `Interner` can store a
+ * tag in them.
+ */
 export function hashBytes(text: DataView, start: number, end: number): number {
   let hash = Math.imul(end - start, 0x85ebca77);
   if (end - start < 4) {

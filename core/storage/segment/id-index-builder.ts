@@ -1,4 +1,11 @@
-/** Builds a segment's id index: a sorted set of (key slot, block) entries, split into pages by slot. */
+/**
+ * Builds a segment's ID index, which finds the blocks that may contain an identifier such as a
+ * UUID.
+ *
+ * Substrings of each identifier are hashed to keys (see id-keys.ts), and each key is scaled to a
+ * slot number. The index is the sorted set of (slot, block) pairs, delta-encoded and split into
+ * pages by slot.
+ */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { chooseOrder, GolombWriter } from "./golomb.ts";
@@ -6,17 +13,24 @@ import { hashGram } from "./hash.ts";
 import { findTokens, keySlot, SCHEMES, type Scheme } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
 
-/** Looking up an absent key yields one false block in this many rows. */
+/**
+ * The false positive target: a lookup of an absent key returns about one block per this many rows.
+ */
 const ROWS_PER_FALSE_BLOCK = 20_000_000;
 const PAGE_ENTRIES = 512;
 const PAGES_PER_STEP = 64;
 const MAX_ENTRY = 2 ** 29;
+/** The number of keys that a block may have on top of its size-based budget. */
 const KEY_ALLOWANCE = 8;
-const HEAD_START = 0.2;
+/**
+ * How far, as a fraction of the budget, a block's key count may run ahead of its progress through
+ * the rows.
+ */
+const BUDGET_SLACK = 0.2;
 const RECENT_BITS = 13;
 
 export class IdIndexBuilder {
-  /** By block: its rows, and the flags of the schemes that cover it. */
+  /** For each block: its row count, and the flags of the schemes whose keys are all indexed. */
   readonly blockRows = new IntList();
   readonly coverage = new IntList();
   readonly #keys = new IntList();
@@ -65,7 +79,7 @@ export class IdIndexBuilder {
   ): boolean {
     const { gram, stride } = scheme;
     const tokens = this.#tokens;
-    const free = this.entries + KEY_ALLOWANCE;
+    const baseline = this.entries + KEY_ALLOWANCE;
     for (let row = 0; row < rows; row++) {
       tokens.length = 0;
       findTokens(scheme, text, starts[row]!, ends[row]!, tokens);
@@ -75,8 +89,9 @@ export class IdIndexBuilder {
           this.add(hashGram(view, at, gram), this.blockRows.length);
         }
       }
-      // A block that is far ahead of its budget is given up early.
-      if (this.entries - free > budget * Math.min(1, HEAD_START + (row + 1) / rows)) return false;
+      // Give up early on a block that is on course to exceed its budget.
+      if (this.entries - baseline > budget * Math.min(1, BUDGET_SLACK + (row + 1) / rows))
+        return false;
     }
     return true;
   }
@@ -112,7 +127,7 @@ export class IdIndexBuilder {
   }
 }
 
-/** Overwrites the sorted entries with their gaps. */
+/** Encodes a page as Golomb-coded gaps between the sorted entries. The input is overwritten. */
 function encodePage(entries: Int32Array): Uint8Array {
   let count = 0;
   for (let at = 0, previous = -1; at < entries.length; at++) {

@@ -1,4 +1,7 @@
-/** Finds the blocks that may have an id. One lookup serves all row groups of a segment. */
+/**
+ * Reads a segment's ID index to find the blocks that may contain an identifier, such as a UUID, or
+ * a metadata pair. The index covers the whole segment, so one cached lookup serves all row groups.
+ */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { IndexAccess, RowSet } from "../../ports/chunk-index.ts";
 import type { Footer, GroupEntry } from "./footer.ts";
@@ -9,6 +12,7 @@ import { IntList } from "./int-list.ts";
 import { addRange, intersect, newBitmap } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
 
+/** Only this many identifiers of a search string are looked up. */
 const MAX_TOKENS = 3;
 
 export class IdIndex {
@@ -20,7 +24,10 @@ export class IdIndex {
     this.#sections = sections;
   }
 
-  /** A superset of the rows that contain the literal in any ASCII case; undefined if it has no id. */
+  /**
+   * Returns a superset of the rows that contain the literal, ignoring ASCII case. Returns undefined
+   * if the literal contains nothing that looks like an identifier.
+   */
   searchLines(
     group: GroupEntry,
     literal: Uint8Array,
@@ -40,12 +47,18 @@ export class IdIndex {
     return undefined;
   }
 
-  /** A superset of the rows that have the pair and are UNKNOWN in its column. */
+  /**
+   * Returns a superset of the rows that have this metadata pair but whose value is not stored in a
+   * column.
+   */
   searchPair(group: GroupEntry, name: string, value: string, access: IndexAccess): Promise<RowSet> {
     return this.#search(group, [[pairKey(hashString(name), hashString(value))]], 0, access);
   }
 
-  /** The rows of blocks that have all keys of one alternative, or whose coverage lacks `flag`. */
+  /**
+   * Returns the rows of every block that has all the keys of at least one alternative. Blocks that
+   * are not indexed for the scheme `flag` are always included.
+   */
   async #search(
     group: GroupEntry,
     alternatives: number[][],

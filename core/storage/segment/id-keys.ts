@@ -1,15 +1,23 @@
-/** Which keys the id index holds for a line or a metadata pair, and which a search looks up. */
+/**
+ * Derives the keys of a segment's ID index from log lines, metadata pairs and search strings. A key
+ * is the hash of a metadata pair, or of a fixed-length substring (a "gram") of an identifier.
+ */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ALPHANUMERIC, CLASSES, CONNECTOR, DIGIT } from "./byte-classes.ts";
 import { hashGram, mix } from "./hash.ts";
 import type { IntList } from "./int-list.ts";
 
 /**
- * A token is a maximal run of `alphabet` that has a digit. Its keys are the grams at offsets
- * `stride - 1`, `2 * stride - 1`, …, so any `gram + stride - 1` bytes of it contain one.
+ * A rule for recognizing and sampling identifiers. A token is a maximal run of bytes in the
+ * `alphabet` class that contains a digit. A substring of `gram` bytes is hashed every `stride`
+ * bytes, starting at offset `stride - 1`, so any `gram + stride - 1` consecutive bytes of a token
+ * contain a key.
  */
 export interface Scheme {
-  /** Set in a block's coverage if the index has all its keys of this scheme. */
+  /**
+   * The bit that is set in a block's coverage flags if all of its keys under this scheme are
+   * indexed.
+   */
   readonly flag: number;
   readonly alphabet: number;
   readonly gram: number;
@@ -59,8 +67,9 @@ export function findTokens(
 const MAX_KEYS_PER_ALIGNMENT = 3;
 
 /**
- * The keys to look up for a token of a literal: a matching block has all keys of at least one list.
- * A token at the start of the literal may begin earlier in the line, so it has a list per alignment.
+ * Returns lists of keys for one token of a search string. A matching block has all keys of at least
+ * one list. A token at the start of the string may begin earlier in the line, so it gets one list
+ * for each possible alignment.
  */
 export function searchKeys(
   { gram, stride }: Scheme,
@@ -82,7 +91,7 @@ export function searchKeys(
   return alignments;
 }
 
-/** Keys are scaled down to `pages * slots` slots. */
+/** Scales a 32-bit key to a slot number in [0, slotCount). */
 export function keySlot(key: number, slotCount: number): number {
   return Math.floor(((key >>> 0) / 2 ** 32) * slotCount) | 0;
 }

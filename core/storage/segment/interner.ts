@@ -1,7 +1,14 @@
+/**
+ * A hash table that assigns integer IDs to byte strings, used to build the dictionaries of an index
+ * segment.
+ */
 import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { hashBytes } from "./hash.ts";
 
-/** Keeps time linear when hashes collide. Beyond it a string gets a new id on every call. */
+/**
+ * Limits probing so that hash collisions cannot cause quadratic time. Past the limit, a string may
+ * be assigned a second ID.
+ */
 const MAX_PROBES = 128;
 
 /** Numbers byte strings in order of first appearance, without creating an object for each. */
@@ -13,11 +20,14 @@ export class Interner {
   offsets = new Int32Array(9);
   /** `hashBytes` of each string, plus its tag. */
   hashes = new Int32Array(8);
-  /** Open addressing; an id plus one, or zero. */
+  /** An open-addressing table. A slot holds an ID plus one, or 0 if it is empty. */
   #slots = new Int32Array(16);
   #shift = 28;
 
-  /** Equal bytes with different tags (0 to 3) are different strings. */
+  /**
+   * Returns the string's ID, assigning the next one if it is new. Equal bytes with different tags
+   * (0 to 3) get different IDs.
+   */
   intern(text: DataView, start: number, end: number, tag: number): number {
     const hash = hashBytes(text, start, end) | tag;
     const slots = this.#slots;

@@ -1,4 +1,8 @@
-/** Walks lines as the `json` stage does, and records their shapes and values. */
+/**
+ * Parses lines exactly as the LogQL `json` stage does, and records each line's values and its
+ * "shape" (its paths, their types and any parse error) in an index segment. A line that cannot be
+ * described exactly gets no shape, and queries parse it themselves.
+ */
 import {
   blockEnd,
   CLOSE_OBJECT,
@@ -22,21 +26,26 @@ import type { JsonShape } from "../../ports/chunk-index.ts";
 import { JSON_ESCAPES, UNESCAPED } from "./column-builder.ts";
 import { type FieldColumns, MAX_KEY_BYTES, MAX_KEYS, ShapesBuilder } from "./shapes.ts";
 
+/**
+ * The possible outcomes of parsing a line. The scan methods return an index into this list, or
+ * NO_SHAPE.
+ */
 const VARIANTS: Omit<JsonShape, "fields">[] = [];
-const variant = (start: JsonShape["start"], error?: string) => VARIANTS.push({ start, error }) - 1;
+const defineVariant = (start: JsonShape["start"], error?: string) =>
+  VARIANTS.push({ start, error }) - 1;
 
 const NO_SHAPE = -1;
-const VALID = variant("object");
-const ARRAY_LINE = variant("array");
-const STRING_LINE = variant("string");
-const EMPTY_LINE = variant("empty");
-const OTHER_LINE = variant("other");
-const OBJECT_ERROR = variant("object", JSON_DETAILS.object);
-const ARRAY_ERROR = variant("object", JSON_DETAILS.array);
-const MALFORMED = variant("object", JSON_DETAILS.malformed);
-const STRING_ERROR = variant("object", JSON_DETAILS.string);
-const TOKEN_ERROR = variant("object", JSON_DETAILS.unknown);
-const ESCAPE_ERROR = variant("object", JSON_DETAILS.escape);
+const VALID = defineVariant("object");
+const ARRAY_LINE = defineVariant("array");
+const STRING_LINE = defineVariant("string");
+const EMPTY_LINE = defineVariant("empty");
+const OTHER_LINE = defineVariant("other");
+const OBJECT_ERROR = defineVariant("object", JSON_DETAILS.object);
+const ARRAY_ERROR = defineVariant("object", JSON_DETAILS.array);
+const MALFORMED = defineVariant("object", JSON_DETAILS.malformed);
+const STRING_ERROR = defineVariant("object", JSON_DETAILS.string);
+const TOKEN_ERROR = defineVariant("object", JSON_DETAILS.unknown);
+const ESCAPE_ERROR = defineVariant("object", JSON_DETAILS.escape);
 
 const TYPES = ["scalar", "null", "object", "array"] as const;
 const SCALAR = 0;
@@ -52,6 +61,7 @@ interface Path {
   /** The field number for each of TYPES, or -1. */
   readonly fields: number[];
   members: KeyTable | undefined;
+  /** The last row that contained this path, used to detect duplicate keys. */
   lastRow: number;
 }
 
@@ -59,12 +69,12 @@ export class JsonShapes {
   readonly shapes: ShapesBuilder<JsonShape>;
   readonly #columns: FieldColumns;
   readonly #paths: Path[] = [];
-  /** Different escapes can spell the same path. */
+  /** Path IDs by decoded path, since differently escaped keys can denote the same path. */
   readonly #pathIds = new Map<string, number>();
   readonly #budget = newKeyBudget();
   readonly #root = this.#newTable([]);
-  /** The offset past the value read last. */
-  #past = 0;
+  /** The offset just after the most recently scanned value. */
+  #valueEnd = 0;
 
   constructor(columns: FieldColumns) {
     this.#columns = columns;
@@ -96,14 +106,14 @@ export class JsonShapes {
     while (text[at] !== CLOSE_OBJECT) {
       const outcome = this.#scanMember(keys, text, at, end);
       if (outcome !== VALID) return outcome;
-      at = skipSpace(text, this.#past, end);
+      at = skipSpace(text, this.#valueEnd, end);
       if (at >= end) return ARRAY_ERROR;
       if (text[at] === CLOSE_OBJECT) break;
       if (text[at] !== COMMA) return OBJECT_ERROR;
       at = skipSpace(text, at + 1, end);
       if (at >= end) return ARRAY_ERROR;
     }
-    this.#past = at + 1;
+    this.#valueEnd = at + 1;
     return VALID;
   }
 
@@ -131,34 +141,35 @@ export class JsonShapes {
     if (first === QUOTE) {
       const closing = stringEnd(text, start + 1, end);
       if (closing === NO_END) return STRING_ERROR;
-      this.#past = (closing < 0 ? ~closing : closing) + 1;
+      this.#valueEnd = (closing < 0 ? ~closing : closing) + 1;
       return this.#addField(
         path,
         SCALAR,
         start + 1,
-        this.#past - 1,
+        this.#valueEnd - 1,
         closing < 0 ? JSON_ESCAPES : UNESCAPED,
       );
     }
     if (first === OPEN_ARRAY) {
-      this.#past = blockEnd(text, start, end);
-      return this.#past < 0 ? ARRAY_ERROR : this.#addField(path, ARRAY, 0, 0, 0);
+      this.#valueEnd = blockEnd(text, start, end);
+      return this.#valueEnd < 0 ? ARRAY_ERROR : this.#addField(path, ARRAY, 0, 0, 0);
     }
     if (first === OPEN_OBJECT) {
-      const past = blockEnd(text, start, end);
-      if (past < 0) return OBJECT_ERROR;
+      const valueEnd = blockEnd(text, start, end);
+      if (valueEnd < 0) return OBJECT_ERROR;
       if (this.#addField(path, OBJECT, 0, 0, 0) !== VALID) return NO_SHAPE;
       path.members ??= this.#newTable(path.keys);
-      const outcome = this.#scanObject(path.members, text, start + 1, past);
-      return outcome === VALID && this.#past === past ? VALID : NO_SHAPE;
+      const outcome = this.#scanObject(path.members, text, start + 1, valueEnd);
+      return outcome === VALID && this.#valueEnd === valueEnd ? VALID : NO_SHAPE;
     }
-    const past = (this.#past = tokenEnd(text, start, end));
-    const kind = tokenKind(text, start, past);
+    const valueEnd = (this.#valueEnd = tokenEnd(text, start, end));
+    const kind = tokenKind(text, start, valueEnd);
     if (kind === TOKEN_UNKNOWN) return TOKEN_ERROR;
     if (NUMBER_BYTES[first] === 1) {
-      for (let at = start + 1; at < past; at++) if (NUMBER_BYTES[text[at]!] === 0) return NO_SHAPE;
+      for (let at = start + 1; at < valueEnd; at++)
+        if (NUMBER_BYTES[text[at]!] === 0) return NO_SHAPE;
     }
-    return this.#addField(path, kind === TOKEN_NULL ? NULL : SCALAR, start, past, UNESCAPED);
+    return this.#addField(path, kind === TOKEN_NULL ? NULL : SCALAR, start, valueEnd, UNESCAPED);
   }
 
   #addField(

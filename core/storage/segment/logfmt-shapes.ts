@@ -1,4 +1,8 @@
-/** Scans lines as the `logfmt` stage does, and records their shapes and values. */
+/**
+ * Parses lines exactly as the LogQL `logfmt` stage does, and records each line's values and its
+ * "shape" (its list of keys) in an index segment. A line that cannot be described exactly gets no
+ * shape, and queries parse it themselves.
+ */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { type Key, KeyTable, newKeyBudget } from "../../logql/stages/key-cache.ts";
 import { logfmtKey } from "../../logql/stages/logfmt.ts";
@@ -9,6 +13,7 @@ import { mix } from "./hash.ts";
 import { IntList } from "./int-list.ts";
 import { type FieldColumns, MAX_KEY_BYTES, MAX_KEYS, ShapesBuilder } from "./shapes.ts";
 
+/** A line is "loose" unless it consists entirely of well-formed key=value pairs. */
 const VARIANTS = [{ isLoose: false }, { isLoose: true }];
 const NO_SHAPE = -1;
 const STRICT = 0;
@@ -25,10 +30,13 @@ export class LogfmtShapes {
   readonly #columns: FieldColumns;
   readonly #scanner = new LogfmtScanner();
   readonly #keys = new KeyTable((bytes) => this.#newKey(bytes), newKeyBudget());
-  /** By field: its name, and the last row that had it. */
+  /** For each field: its name, and the last row that contained it, which detects duplicate keys. */
   readonly #names: string[] = [];
   readonly #lastRows = new Int32Array(MAX_KEYS).fill(-1);
-  /** By hash, so that bare words are looked up without becoming strings. */
+  /**
+   * Field numbers by name hash, so that words without a value can be looked up without allocating a
+   * string.
+   */
   readonly #fields = new Map<number, number>();
   readonly #bareWords = new IntList();
 
@@ -80,7 +88,7 @@ export class LogfmtShapes {
     return this.shapes.addField(id, valueStart, valueEnd, escaped ? LOGFMT_ESCAPES : UNESCAPED);
   }
 
-  /** False if the word is an invalid key. */
+  /** Records a word that has no value. Returns false if it is an invalid key. */
   #addBareWord(text: Uint8Array, start: number, end: number): boolean {
     if (isAscii(text, start, end)) {
       this.#bareWords.push(hashName(text, start, end));

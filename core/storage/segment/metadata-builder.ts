@@ -1,4 +1,8 @@
-/** Collects the structured metadata of a row group. Every pair ends up in a column or the id index. */
+/**
+ * Collects the structured metadata of one row group of an index segment. Each pair is stored in its
+ * name's column if the size limits allow; otherwise its hash goes into the ID index, so that it can
+ * still be searched.
+ */
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block } from "../../model/block.ts";
 import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
@@ -11,25 +15,28 @@ import { TextBuffer } from "./text-buffer.ts";
 const MAX_NAMES = 512;
 const MAX_NAME_LENGTH = 256;
 
-interface Name {
+interface NameEntry {
   readonly column: ColumnBuilder | undefined;
   readonly hash: number;
 }
 
 export class MetadataBuilder {
   readonly columns = new Map<string, ColumnBuilder>();
-  /** False once a name got no column. */
+  /** Whether every metadata name has a column. */
   isComplete = true;
-  /** False once a name that queries spell differently got no column. */
+  /** Whether every name without a column is already in the normalized form that queries use. */
   isOverflowNormalized = true;
   readonly #ids: IdIndexBuilder;
   readonly #buffer = new TextBuffer();
-  /** By row, the number of its block in the segment. */
+  /** The segment-wide block number of each row. */
   readonly #blocks = new IntList();
   #symbols: readonly string[] | undefined;
-  /** By name symbol. */
-  #symbolNames: (Name | undefined)[] = [];
-  /** By value symbol: the name symbol it last came with, plus one, and its id in that column. */
+  /** Caches the column and hash of each name, indexed by symbol. */
+  #symbolNames: (NameEntry | undefined)[] = [];
+  /**
+   * Caches interned values, with two slots per value symbol: the last name symbol plus one, and the
+   * value's ID in that name's column.
+   */
   #symbolValues = new Int32Array(0);
 
   constructor(ids: IdIndexBuilder) {
@@ -67,7 +74,7 @@ export class MetadataBuilder {
   }
 
   #addPair(symbols: readonly string[], row: number, name: number, value: number): void {
-    const { column, hash } = (this.#symbolNames[name] ??= this.#name(symbols[name] ?? ""));
+    const { column, hash } = (this.#symbolNames[name] ??= this.#resolveName(symbols[name] ?? ""));
     const text = symbols[value] ?? "";
     if (column === undefined || this.#isRepeated(column, hash, row)) {
       this.#addKey(hash, hashString(text, this.#buffer), row);
@@ -102,7 +109,7 @@ export class MetadataBuilder {
     this.#ids.add(pairKey(nameHash, valueHash), this.#blocks.values[row]!);
   }
 
-  #name(name: string): Name {
+  #resolveName(name: string): NameEntry {
     const isAllowed =
       name !== "" && name.length <= MAX_NAME_LENGTH && this.columns.size < MAX_NAMES;
     if (isAllowed && !this.columns.has(name)) this.columns.set(name, new ColumnBuilder());

@@ -1,4 +1,8 @@
-/** A posting list: the rows that have a term, as gaps, runs or a bitmap, whichever is smallest. */
+/**
+ * Encodes and decodes posting lists: the sorted numbers of the rows that contain a term. A list is
+ * stored as gaps between rows, as runs of consecutive rows, or as a bitmap, whichever is smallest.
+ * See FORMAT.md.
+ */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -50,7 +54,9 @@ export class PostingsEncoder {
     codes.finish();
   }
 
-  /** Fills the three arrays and returns the number of runs. */
+  /**
+   * Computes the gaps and runs of a list into the scratch arrays, and returns the number of runs.
+   */
   #measure(rows: Int32Array, from: number, end: number): number {
     let run = 0;
     let length = 0;

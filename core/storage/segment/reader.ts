@@ -67,9 +67,12 @@ export class Segment {
   }
 }
 
-/** A query locates thousands of chunks, so whatever allocates is read on demand. */
+/**
+ * A view of one entry in the chunk table. A query locates thousands of chunks, so properties are
+ * read lazily to avoid allocation.
+ */
 class LocatedChunk implements IndexedChunk {
-  // Only declared, because field initializers are slow until they are compiled.
+  // `declare` avoids emitting field initializers, which are slow before the JIT compiles them.
   declare readonly group: GroupReader;
   declare private readonly footer: Footer;
   declare private readonly at: number;

@@ -1,4 +1,7 @@
-/** Set operations on rows. `union` and `intersect` never modify their arguments. */
+/**
+ * Operations on sets of row numbers. A RowSet is "all", "none" or a bitmap with one bit per row.
+ * `union` and `intersect` never modify their arguments.
+ */
 import type { RowSet } from "../../ports/chunk-index.ts";
 
 export function newBitmap(rows: number): Int32Array {

@@ -1,3 +1,7 @@
+/**
+ * Tests line search in index segments against a naive search. A search returns the rows that
+ * certainly match and those that possibly match; it is exact if the two sets are equal.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -73,7 +77,7 @@ for (const [name, makeLine] of Object.entries(CORPORA)) {
   });
 }
 
-test("words, parts of words and phrases are exact", async () => {
+test("searches for words, parts of words and phrases are exact", async () => {
   const random = new Random(1);
   const messages = [
     "Connection refused",
@@ -121,14 +125,14 @@ test("searching for an ID selects one block, or none if it is absent", async () 
   }
 });
 
-test("addresses are indexed where they are few", async () => {
+test("IP addresses are indexed in blocks that have few distinct ones", async () => {
   const random = new Random(3);
   const { search } = await indexLines(times(1000, (row) => CORPORA["addresses"]!(random, row)));
   assert.ok((await search("10.3.17.100")).possible <= 150);
   assert.equal((await search("192.168.0.1")).possible, 0);
 });
 
-test("random text stays within the budgets and leaves common words exact", async () => {
+test("random text keeps the index small, and searches for common words stay exact", async () => {
   const random = new Random(4);
   const lines = times(
     3000,
@@ -141,7 +145,7 @@ test("random text stays within the budgets and leaves common words exact", async
   assert.ok(built.bytes.length < lines.join("").length / 5);
 });
 
-test("escapedRows has the rows that escape a name character", async () => {
+test("escapedRows() returns the rows with a Unicode escape for a label name character", async () => {
   const { group } = await indexLines([
     "\\u0041",
     "x\\u003A",

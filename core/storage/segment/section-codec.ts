@@ -1,4 +1,7 @@
-/** The contents of a compressed section: byte arrays, each compressed with its own statistics. */
+/**
+ * Encodes a section of an index segment as a list of byte arrays ("parts"). Each part is compressed
+ * separately, after being bit-packed if it has at most 16 distinct byte values. See FORMAT.md.
+ */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
@@ -30,7 +33,7 @@ export async function encodeParts(
   return out.take();
 }
 
-/** The parts share no memory with the section. */
+/** Decodes the parts of a section into new buffers. Throws Corrupt. */
 export async function decodeParts(section: Uint8Array, codecs: Codecs): Promise<Uint8Array[]> {
   const cursor = new ByteCursor(section);
   const parts: Uint8Array[] = [];
@@ -60,7 +63,10 @@ export async function decodeParts(section: Uint8Array, codecs: Codecs): Promise<
   return parts;
 }
 
-/** With zstd where the runtime writes it, else deflate; not at all if that saves too little. */
+/**
+ * Compresses with zstd if the runtime supports it, and otherwise with deflate. Returns the input if
+ * that saves less than 3%.
+ */
 async function compress(
   plain: Uint8Array,
   codecs: Codecs,
@@ -80,8 +86,8 @@ async function compress(
 }
 
 /**
- * The distinct bytes, if they are few. On digits and small codes a compressor wastes bits on
- * chance matches; with several symbols in a byte it comes close to their entropy.
+ * Returns the distinct byte values of a part, or an empty array if there are too many to bit-pack.
+ * Digits and small codes compress better when several are packed into each byte.
  */
 function findAlphabet(part: Uint8Array): Uint8Array {
   const seen = new Uint8Array(256);
@@ -118,11 +124,11 @@ function unpack(packed: Uint8Array, alphabet: Uint8Array, size: number): Uint8Ar
   if (bits === 0) return new Uint8Array(size).fill(alphabet[0]!);
   const symbols = new Uint8Array(MAX_ALPHABET);
   symbols.set(alphabet);
-  const words = bits === 2 ? unpackQuarters(packed, symbols) : unpackHalves(packed, symbols);
+  const words = bits === 2 ? unpack2Bit(packed, symbols) : unpack4Bit(packed, symbols);
   return new Uint8Array(words.buffer, 0, size);
 }
 
-function unpackQuarters(packed: Uint8Array, symbols: Uint8Array): Int32Array {
+function unpack2Bit(packed: Uint8Array, symbols: Uint8Array): Int32Array {
   const table = new Int32Array(256);
   for (let byte = 0; byte < 256; byte++) {
     table[byte] =
@@ -136,7 +142,7 @@ function unpackQuarters(packed: Uint8Array, symbols: Uint8Array): Int32Array {
   return words;
 }
 
-function unpackHalves(packed: Uint8Array, symbols: Uint8Array): Uint16Array {
+function unpack4Bit(packed: Uint8Array, symbols: Uint8Array): Uint16Array {
   const table = new Uint16Array(256);
   for (let byte = 0; byte < 256; byte++)
     table[byte] = symbols[byte & 15]! | (symbols[byte >> 4]! << 8);

@@ -1,4 +1,7 @@
-/** Reads the sections of a segment: coalesced into few requests, verified, decoded and cached. */
+/**
+ * Reads the sections (checksummed byte ranges) of an index segment. Concurrent reads of nearby
+ * sections are combined into one request, and the results are verified, decoded and cached.
+ */
 
 import type { CacheRegion, Sized } from "../../lib/cache/cache.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -9,7 +12,10 @@ import { decodeParts } from "./section-codec.ts";
 
 const DEFAULT_MAX_GAP = 32 << 10;
 const MAX_READ_BYTES = 8 << 20;
-/** Callers reach a read through different numbers of awaits, so a batch stays open for so many microtasks. */
+/**
+ * A batch collects reads for this many microtasks, because concurrent callers arrive after
+ * different numbers of awaits.
+ */
 const BATCH_MICROTASKS = 8;
 const CACHE_ENTRY_BYTES = 256;
 
@@ -17,14 +23,14 @@ export interface SegmentSource {
   /** Prefix of the segment's cache keys. */
   readonly id: string;
   readonly size: number;
-  /** `BuiltSegment.footerSize`. With it, opening takes exactly one read. */
+  /** The size of the footer, if known. It lets the segment be opened with exactly one read. */
   readonly footerSize?: number | undefined;
   /** Several queries may wait for one read, so it must not stop on `access.signal`. */
   read(offset: number, length: number, access: IndexAccess): Promise<Uint8Array>;
   readonly codecs: Codecs;
-  /** For decoded sections. */
+  /** The cache for decoded sections. */
   readonly cache?: CacheRegion<unknown>;
-  /** The most unneeded bytes to read between two ranges in order to save a request. */
+  /** Two ranges are fetched in one request if at most this many bytes lie between them. */
   readonly maxGap?: number | undefined;
   /** Called when a section of an open segment turns out to be damaged or gone. */
   onDamage?(error: Corrupt): void;
@@ -63,7 +69,7 @@ export class SectionReader {
     return cache ? (cache.load(key, entry) as Promise<T>) : load().then(({ value }) => value);
   }
 
-  /** A section that is stored uncompressed. */
+  /** Reads a section that is stored uncompressed. */
   raw(section: number, access: IndexAccess): Promise<Uint8Array> {
     return this.cached(section, access, async () => {
       // A view would keep the whole coalesced range in memory.
@@ -72,7 +78,7 @@ export class SectionReader {
     });
   }
 
-  /** A section made of parts. */
+  /** Reads a compressed section, and caches the result of calling `decode` on its parts. */
   decoded<T>(
     section: number,
     access: IndexAccess,
@@ -83,7 +89,7 @@ export class SectionReader {
       try {
         return decode(await decodeParts(stored, this.#source.codecs));
       } catch (error) {
-        throw this.#damaged(this.#offsets[section]!, error);
+        throw this.#reportDamage(this.#offsets[section]!, error);
       }
     });
   }
@@ -105,7 +111,8 @@ export class SectionReader {
     return new Promise((resolve, reject) => {
       const start = this.#offsets[section]!;
       const end = this.#offsets[section + 1]!;
-      if (!(start < end && end <= this.#source.size)) throw this.#damaged(start, "no such section");
+      if (!(start < end && end <= this.#source.size))
+        throw this.#reportDamage(start, "no such section");
       if (this.#batch.push({ start, end, access, resolve, reject }) === 1) void this.#sendBatch();
     });
   }
@@ -117,11 +124,11 @@ export class SectionReader {
     const maxGap = this.#source.maxGap ?? DEFAULT_MAX_GAP;
     for (let first = 0, at = 1; at <= batch.length; at++) {
       const next = batch[at];
-      const joins =
+      const canCoalesce =
         next !== undefined &&
         next.start - batch[at - 1]!.end <= maxGap &&
         next.end - batch[first]!.start <= MAX_READ_BYTES;
-      if (joins) continue;
+      if (canCoalesce) continue;
       void this.#fetch(batch.slice(first, at));
       first = at;
     }
@@ -141,12 +148,12 @@ export class SectionReader {
       try {
         request.resolve(checkSection(bytes.subarray(request.start - start, request.end - start)));
       } catch (error) {
-        request.reject(this.#damaged(request.start, error));
+        request.reject(this.#reportDamage(request.start, error));
       }
     }
   }
 
-  #damaged(offset: number, cause: unknown): Corrupt {
+  #reportDamage(offset: number, cause: unknown): Corrupt {
     const error = damageError(this.#source, `section at ${offset}`, cause);
     this.#source.onDamage?.(error);
     return error;

@@ -1,3 +1,7 @@
+/**
+ * Tests building and reading index segments: round trips, request coalescing, caching and
+ * corruption.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -37,7 +41,7 @@ function sample(rows: number, day = 0): TestEntry[] {
   }));
 }
 
-/** Between them, these read every section of a segment of `sample` rows. */
+/** Starts reads that together cover every section of a segment built from `sample` rows. */
 function readAll(chunk: IndexedChunk): Promise<unknown>[] {
   const { group } = chunk;
   return [
@@ -85,7 +89,7 @@ test("chunks keep their rows, times, lengths and digests across groups", async (
   }
 });
 
-test("digests keep the encoding that other processes compare", () => {
+test("the digest encoding, which other processes rely on, does not change", () => {
   assert.equal(
     toHex(encodeDigests(computeDigests([blockOf(sample(130))])!)),
     "06c0d6fcf3c501a81c98dd07ca16e13a3c38ec7e42181e",
@@ -123,7 +127,7 @@ test("chunks that cannot be indexed are listed, damaged ones are not", async () 
   );
 });
 
-test("streams are clustered by their coarsest labels", () => {
+test("clusterChunks() sorts first by the label with the fewest distinct values", () => {
   const chunks = ["a y 2", "b x 1", "c y 1", "a y 1", "d x 1"].map((name) => {
     const labels: Labels = [
       ["pod", name[0]!],
@@ -191,7 +195,7 @@ test("a flipped bit or a truncation gives Corrupt and never another result", asy
   }
 });
 
-test("garbage under a valid checksum fails with nothing but Corrupt", async () => {
+test("invalid data with a valid checksum throws only Corrupt errors", async () => {
   const { built, inputs } = await indexChunks([sample(120)]);
   const { footer } = await decodeFooter(
     built.bytes.subarray(-built.footerSize),

@@ -22,18 +22,26 @@ export class FieldColumns {
   readonly names: string[] = [];
   readonly builders: ColumnBuilder[] = [];
 
-  /** The name only decides where the section lies in the segment. */
+  /**
+   * Creates a column and returns its number. The name is used only to order the segment's sections.
+   */
   create(name: string): number {
     this.names.push(name);
     return this.builders.push(new ColumnBuilder()) - 1;
   }
 }
 
-/** A shape is a variant, which holds its properties other than `fields`, and a list of fields. */
+/**
+ * The JSON form of the shapes. Each shape combines a variant (its properties other than `fields`,
+ * such as a parse error) with a list of fields.
+ */
 interface StoredShapes {
   readonly variants: readonly object[];
   readonly fields: readonly object[];
-  /** From code 1 on: an index into `variants`, then indexes into `fields`. */
+  /**
+   * Entry i describes shape code i + 1: an index into `variants`, followed by indexes into
+   * `fields`.
+   */
   readonly shapes: readonly (readonly number[])[];
 }
 
@@ -84,7 +92,10 @@ export class ShapesBuilder<
     return true;
   }
 
-  /** Ends the current line. With a negative variant it has no shape. */
+  /**
+   * Finishes the current line and stores its values. A negative variant means that the line has no
+   * shape.
+   */
   endRow(variant: number, text: DataView): void {
     const { row } = this;
     const code = variant < 0 ? NO_SHAPE : this.#shapeCode(variant);

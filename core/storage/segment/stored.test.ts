@@ -8,7 +8,8 @@ import { openSegment } from "./reader.ts";
 import { binaryText, compareFields, hasRow, searchChecker } from "./testing/compare.ts";
 import { access, indexChunks, memorySource } from "./testing/segments.ts";
 
-// A changed hash or tokenizer passes every checksum and round trip, but loses matches in stored data.
+// Tests compatibility with index segments that are already stored. A change to a hash function or
+// the tokenizer would pass round-trip tests, but lose matches in existing segments.
 test("a stored segment of version 1 gives correct results", async () => {
   const bytes = readFileSync(
     new URL("../../../fixtures/segment/version-1.segment", import.meta.url),
@@ -39,7 +40,7 @@ for (const storedName of ["http_method", "http.method"]) {
     assert.equal(footer.directory.groups[0]!.hasNormalizedOverflow, isNormalized || undefined);
     const rows = await group.searchMetadata("http_method", "GET", access);
     assert.ok(hasRow(rows, 512));
-    // Without the key, as in segments of earlier releases, no row can be ruled out.
+    // Without `hasNormalizedOverflow`, as in segments of earlier releases, no row can be ruled out.
     assert.equal(hasRow(rows, 0), !isNormalized);
   });
 }

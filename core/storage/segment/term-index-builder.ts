@@ -1,4 +1,11 @@
-/** Builds a row group's term index: a dictionary of terms, and the rows that have each. */
+/**
+ * Builds a row group's term index: a dictionary of terms (see terms.ts) and the list of rows that
+ * contain each.
+ *
+ * If the index would exceed its size budget, rare terms are split into words. If it is still too
+ * large, rare words are moved to a Bloom filter. Special marker terms record the affected rows, so
+ * that searches treat them as possible matches.
+ */
 import { hexValue } from "../../lib/bytes/ascii.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -44,7 +51,9 @@ export interface EncodedTerms {
 
 export class TermIndexBuilder implements TermSink {
   readonly #terms = new Interner();
-  /** The distinct terms of each row, row after row, and where each row ends. */
+  /**
+   * The distinct term IDs of all rows, concatenated, and the offset at which each row's IDs end.
+   */
   #occurrences = new IntList();
   #rowEnds = new IntList();
   /** By term: the last row that had it, plus one, and the number of rows that have it. */
@@ -75,7 +84,10 @@ export class TermIndexBuilder implements TermSink {
     return seen;
   }
 
-  /** Leaves out the letters of hex ids, which would fill the dictionary. */
+  /**
+   * Adds a term of the current line. Letters that look like part of a hex ID are omitted, because
+   * they would flood the dictionary.
+   */
   addTerm(start: number, end: number, classes: number): void {
     if ((classes & NON_HEX) === 0) {
       this.#add(MARKERS.hex);
@@ -122,37 +134,43 @@ export class TermIndexBuilder implements TermSink {
     const dictionaryBudget = ALLOWANCE_BYTES + DICTIONARY_SHARE * lineBytes;
     const postingsBudget = ALLOWANCE_BYTES + POSTINGS_SHARE * lineBytes;
     let filter: Uint8Array = new Uint8Array(0);
-    if (this.#rareCount(dictionaryBudget, postingsBudget) > 0) {
+    if (this.#findRareThreshold(dictionaryBudget, postingsBudget) > 0) {
       // Half of the dictionary is left for the words that splitting adds.
-      this.#replaceRare(this.#rareCount(dictionaryBudget / 2, postingsBudget), (term) =>
+      this.#replaceRare(this.#findRareThreshold(dictionaryBudget / 2, postingsBudget), (term) =>
         this.#split(term),
       );
-      const rare = this.#rareCount(dictionaryBudget, postingsBudget);
-      if (rare > 0) {
-        filter = this.#buildFilter(rare, FILTER_SHARE * lineBytes);
-        this.#replaceRare(rare, () => this.#add(MARKERS.dropped));
+      const rareRowsMax = this.#findRareThreshold(dictionaryBudget, postingsBudget);
+      if (rareRowsMax > 0) {
+        filter = this.#buildFilter(rareRowsMax, FILTER_SHARE * lineBytes);
+        this.#replaceRare(rareRowsMax, () => this.#add(MARKERS.dropped));
       }
     }
     return { ...this.#encode(), filter };
   }
 
-  /** The least of 0, 1, 3, 7, … such that the terms in more rows than that fit the budgets. */
-  #rareCount(dictionaryBudget: number, postingsBudget: number): number {
-    for (let rare = 0; ; rare = 2 * rare + 1) {
+  /**
+   * Returns the smallest threshold in 0, 1, 3, 7, … such that the index fits the budgets without
+   * the terms that occur in at most that many rows.
+   */
+  #findRareThreshold(dictionaryBudget: number, postingsBudget: number): number {
+    for (let rareRowsMax = 0; ; rareRowsMax = 2 * rareRowsMax + 1) {
       let textBytes = 0;
       let postingBits = 0;
       for (let term = MARKER_COUNT; term < this.#terms.count; term++) {
         const count = this.#counts[term]!;
-        if (count <= rare) continue;
+        if (count <= rareRowsMax) continue;
         textBytes += this.#terms.size(term) + TERM_OVERHEAD;
         postingBits += count * (1 + Math.clz32(count) - Math.clz32(this.#rowEnds.length));
       }
-      if (textBytes <= dictionaryBudget && postingBits <= 8 * postingsBudget) return rare;
+      if (textBytes <= dictionaryBudget && postingBits <= 8 * postingsBudget) return rareRowsMax;
     }
   }
 
-  /** Adds all rows again, calling `replace` for each term that is in `rare` rows or fewer. */
-  #replaceRare(rare: number, replace: (term: number) => void): void {
+  /**
+   * Rebuilds the occurrence lists, calling `replace` instead of adding each term whose row count is
+   * at or below the threshold.
+   */
+  #replaceRare(rareRowsMax: number, replace: (term: number) => void): void {
     const occurrences = this.#occurrences.values;
     const rowEnds = this.#rowEnds.view();
     const counts = this.#counts;
@@ -163,7 +181,7 @@ export class TermIndexBuilder implements TermSink {
     for (let row = 0, at = 0; row < rowEnds.length; row++) {
       for (; at < rowEnds[row]!; at++) {
         const term = occurrences[at]!;
-        if (term < MARKER_COUNT || counts[term]! > rare) this.#add(term);
+        if (term < MARKER_COUNT || counts[term]! > rareRowsMax) this.#add(term);
         else replace(term);
       }
       this.#rowEnds.push(this.#occurrences.length);
@@ -179,13 +197,16 @@ export class TermIndexBuilder implements TermSink {
     });
   }
 
-  /** Empty if the budget allows less than two bits per gram, which would rule out nothing. */
-  #buildFilter(rare: number, budget: number): Uint8Array {
+  /**
+   * Builds the Bloom filter of rare words. Returns an empty one if the budget allows under two bits
+   * per gram, which would be useless.
+   */
+  #buildFilter(rareRowsMax: number, budget: number): Uint8Array {
     const { view, offsets, count } = this.#terms;
     const dropped = new IntList();
     let grams = 0;
     for (let term = MARKER_COUNT; term < count; term++) {
-      if (this.#counts[term] === 0 || this.#counts[term]! > rare) continue;
+      if (this.#counts[term] === 0 || this.#counts[term]! > rareRowsMax) continue;
       dropped.push(term);
       grams += Math.max(0, this.#terms.size(term) - FILTER_GRAM + 1);
     }
@@ -202,7 +223,7 @@ export class TermIndexBuilder implements TermSink {
     const postings = new PostingPages(rows, this.#rowEnds.length);
     const text = new ByteWriter();
     const sizes = new IntList();
-    const steps = new IntList();
+    const addressDeltas = new IntList();
     let markers = 0;
     for (let term = 0, previous = 0; term < count; term++) {
       const rowCount = this.#counts[term]!;
@@ -212,15 +233,22 @@ export class TermIndexBuilder implements TermSink {
       text.u8(0x0a);
       sizes.push(this.#terms.size(term) + 1);
       const address = rowCount === 0 ? previous : postings.add(ends[term]! - rowCount, ends[term]!);
-      steps.push(address - previous);
+      addressDeltas.push(address - previous);
       previous = address;
     }
-    const dictionary = [text.view(), ...splitPlanes(sizes.view()), ...splitPlanes(steps.view())];
+    const dictionary = [
+      text.view(),
+      ...splitPlanes(sizes.view()),
+      ...splitPlanes(addressDeltas.view()),
+    ];
     return { dictionary, pages: postings.pages.map((page) => page.take()), markers };
   }
 }
 
-/** Steps inwards over the word at a term's edge if it looks like part of an id. The term has a NON_HEX letter. */
+/**
+ * Returns the position after skipping the word at a term's edge, if that word looks like part of a
+ * hex ID. The term must contain a NON_HEX letter, which stops the scan.
+ */
 function skipHexWord(text: Uint8Array, edge: number, step: number): number {
   if ((CLASSES[text[edge - step]!]! & HEX_NEIGHBOR) === 0) return edge;
   let at = edge;
@@ -243,7 +271,10 @@ function startOffsets(counts: Int32Array, terms: number): Int32Array {
   return starts;
 }
 
-/** The rows of each term, term after term. Moves each of `offsets` from a term's start to its end. */
+/**
+ * Converts terms by row into rows by term, concatenated. On return, `offsets` holds the end of each
+ * term's rows instead of the start.
+ */
 function invert(occurrences: Int32Array, rowEnds: Int32Array, offsets: Int32Array): Int32Array {
   const rows = new Int32Array(occurrences.length);
   for (let row = 0, at = 0; row < rowEnds.length; row++) {

@@ -1,4 +1,8 @@
-/** Substring search over a row group's terms. */
+/**
+ * Searches a row group's term index for a substring. The search string is split into terms by the
+ * same rule as the lines (see terms.ts), and each is looked up as a substring of the dictionary.
+ * The result is the rows that certainly match and those that possibly match.
+ */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -31,7 +35,10 @@ export class TermIndex {
     this.#sections = sections;
   }
 
-  /** Folds ASCII only. `skipHex` ignores phrases of hex letters, when the id index has done better. */
+  /**
+   * Searches for a literal; `ignoreCase` applies to ASCII only. Set `skipHex` to ignore phrases
+   * made of hex letters, when the ID index has already narrowed the search.
+   */
   async search(
     literal: Uint8Array,
     ignoreCase: boolean,
@@ -56,6 +63,7 @@ export class TermIndex {
     };
   }
 
+  /** Returns the rows that have one of the MARKERS. */
   async marked(marker: number, access: IndexAccess): Promise<RowSet> {
     if (!this.#hasMarker(marker)) return "none";
     const { addresses } = await this.#dictionary(access);
@@ -75,17 +83,22 @@ export class TermIndex {
     findWords(phrase, 0, phrase.length, (start, end) => words.push(phrase.subarray(start, end)));
     if (words[0]!.length === phrase.length)
       return await this.#searchWord(phrase, ignoreCase, access);
-    // Only marked rows can have the phrase outside a term. Hex words are left out at its edges only.
-    const causes: number[] = [MARKERS.split, MARKERS.dropped];
-    if (isHex(words[0]!) || isHex(words.at(-1)!)) causes.push(MARKERS.hex);
-    const needed = causes.some((marker) => this.#hasMarker(marker)) ? longest(words) : [];
+    // A row can contain the phrase without a matching term only if it has one of these markers. The
+    // hex marker matters only if the phrase starts or ends with a hex word.
+    const relevantMarkers: number[] = [MARKERS.split, MARKERS.dropped];
+    if (isHex(words[0]!) || isHex(words.at(-1)!)) relevantMarkers.push(MARKERS.hex);
+    const wordsToCheck = relevantMarkers.some((marker) => this.#hasMarker(marker))
+      ? longest(words)
+      : [];
     const [certain, marked, matches] = await Promise.all([
       this.#rowsContaining(phrase, ignoreCase, access),
-      Promise.all(causes.map((marker) => this.marked(marker, access))),
-      Promise.all(needed.map((word) => this.#searchWord(word, ignoreCase, access))),
+      Promise.all(relevantMarkers.map((marker) => this.marked(marker, access))),
+      Promise.all(wordsToCheck.map((word) => this.#searchWord(word, ignoreCase, access))),
     ]);
-    const others = matches.map(({ possible }) => possible).reduce(intersect, marked.reduce(union));
-    return { certain, possible: union(certain, others) };
+    const candidates = matches
+      .map(({ possible }) => possible)
+      .reduce(intersect, marked.reduce(union));
+    return { certain, possible: union(certain, candidates) };
   }
 
   async #searchWord(word: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
@@ -147,7 +160,8 @@ export class TermIndex {
 /** The posting list addresses of the terms that contain the needle. */
 function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boolean): number[] {
   const { ends, addresses } = dictionary;
-  // Below U+0100, lowering keeps every offset and turns nothing else into an ASCII letter.
+  // All characters are below U+0100, so toLowerCase() preserves offsets and maps no other character
+  // to an ASCII letter.
   const text = ignoreCase
     ? (dictionary.lowerText ??= dictionary.text.toLowerCase())
     : dictionary.text;

@@ -1,4 +1,8 @@
-/** The tokenizer, markers and gram filter shared by the term index's builder and reader. */
+/**
+ * Definitions shared by the builder and the reader of a segment's term index: the tokenizer, the
+ * marker terms, and the Bloom filter for rare words. A term is a run of letters, spaces and common
+ * punctuation in a log line.
+ */
 
 import { CLASSES, EQUALS, LETTER, SPACE, TERM } from "./byte-classes.ts";
 import { hashGram, mix } from "./hash.ts";
@@ -9,9 +13,12 @@ export interface TermSink {
 }
 
 /**
- * Finds the runs of TERM bytes and `=` that have a letter. So that the values of different keys do
- * not multiply, a run is cut at each ` key=`, and both sides keep the key. Every term of a substring
- * of a line therefore lies within a term of that line. Returns the union of the classes of all bytes.
+ * Reports each run of TERM bytes and `=` that contains a letter. A run is cut at each ` key=`, with
+ * the key on both sides, so that combinations of values do not each become a term. For example,
+ * `level=warn msg=full` yields `level=warn msg` and `msg=full`.
+ *
+ * Every term of a substring of a line lies within a term of that line. Returns the union of the
+ * classes of all bytes.
  */
 export function findTerms(text: Uint8Array, start: number, end: number, sink: TermSink): number {
   const table = CLASSES;
@@ -68,10 +75,13 @@ export const MARKERS = {
 } as const;
 export const MARKER_COUNT = 5;
 
-/** A list's address is its page times this, plus its offset. A page's last list may run past it. */
+/**
+ * The size of a page of posting lists. A list's address is `page * PAGE_BYTES + offset`; the last
+ * list of a page may exceed the size.
+ */
 export const PAGE_BYTES = 1 << 15;
 
-/** The gram filter is a Bloom filter of all grams of this size in dropped words. */
+/** The length of the substrings ("grams") of dropped words that are added to the Bloom filter. */
 export const FILTER_GRAM = 5;
 const FILTER_HASHES = 3;
 

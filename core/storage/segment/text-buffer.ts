@@ -1,12 +1,15 @@
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { encodeInto } from "../../logql/stages/decode-text.ts";
 
-/** Holds one string at a time as UTF-8, in reused memory. */
+/** A reusable buffer for encoding one string at a time as UTF-8 without allocating. */
 export class TextBuffer {
   #bytes = new Uint8Array(256);
   view = toDataView(this.#bytes);
 
-  /** Returns the size in bytes. May replace `view`. */
+  /**
+   * Encodes the text into `view` and returns its size in bytes. Read `view` after the call, because
+   * growing replaces it.
+   */
   encode(text: string): number {
     if (3 * text.length > this.#bytes.length) {
       this.#bytes = new Uint8Array(6 * text.length);

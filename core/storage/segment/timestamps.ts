@@ -1,9 +1,15 @@
-/** Row timestamps as milliseconds, rounded up, relative to a base. */
+/**
+ * Converts the nanosecond timestamps of rows to the form that index segments store: a base time and
+ * 32-bit offsets, in milliseconds, rounded up.
+ */
 import type { Block } from "../../model/block.ts";
 import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
 
-/** About 49 days. In nanoseconds this is below 2^53, so differences are exact as doubles. */
+/**
+ * The largest offset, about 49 days. In nanoseconds this is below 2^53, so differences are exact as
+ * doubles.
+ */
 export const MAX_SPAN_MS = 0xffffffff;
 
 /** Undefined if the blocks have no rows, overlap, or span more than `MAX_SPAN_MS`. */

@@ -21,18 +21,18 @@ import { Bucket } from "./bucket.ts";
 const SEED = 20261123;
 const FLIPS = rounds(1000);
 
-/** Three streams with an index file each. */
+/** Stores three streams, each with its own index file. */
 async function setUp(): Promise<MemoryObjectStore> {
-  const served = await new InMemoryServer().start();
+  const server = await new InMemoryServer().start();
   for (let app = 0; app < 3; app++) {
     const lines = Array.from({ length: 20 }, (_, row) => {
       const line = `${app} status=${200 + row} path=/some/where/${row % 5}`;
       return [app * 100 + row, line, row % 3 === 0 ? { trace: `t${row}` } : {}] as const;
     });
-    await served.push({ app: `app${app}`, env: "prod" }, lines);
-    await served.flush();
+    await server.push({ app: `app${app}`, env: "prod" }, lines);
+    await server.flush();
   }
-  return served.objects;
+  return server.objects;
 }
 
 /** Queries every line with empty caches. */
@@ -84,7 +84,7 @@ test(`a bit flip is detected, affects only its object and invents no line (seed 
   const original = await read(objects);
   assert.equal(original.lines.length, 60);
   assert.deepEqual(original.warnings, []);
-  const known = new Set(original.lines);
+  const originalLines = new Set(original.lines);
   const keys = (await Array.fromAsync(objects.list(""))).map(({ key }) => key);
   const random = new Random(SEED);
   for (let flip = 0; flip < FLIPS; flip++) {
@@ -98,7 +98,7 @@ test(`a bit flip is detected, affects only its object and invents no line (seed 
     await objects.put(key, bytes);
     const context = `bit ${bit} of ${key}`;
     assert.ok(
-      lines.every((line) => known.has(line)),
+      lines.every((line) => originalLines.has(line)),
       `${context}: lines that were not there`,
     );
     assert.equal(new Set(lines).size, lines.length, `${context}: a line twice`);

@@ -34,7 +34,7 @@ import { buildHeadFile, IndexHead } from "./index/index-head.ts";
 import { Indexes } from "./index/index-lookup.ts";
 import { ReplacementTracker } from "./index/replacement-tracker.ts";
 import { encodeStoredIndex } from "./index/stored-index.ts";
-import { counted, meteredSource, meteredStore } from "./metered.ts";
+import { countOutcome, meteredSource, meteredStore } from "./metered.ts";
 import { failFastStore } from "./objects/fail-fast.ts";
 import type { StartBuild } from "./segments/build.ts";
 import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
@@ -43,7 +43,7 @@ import type { ChunkSink, IndexEntry, StoredChunk } from "./sink.ts";
 import { StoreSource } from "./store-source.ts";
 
 export interface SegmentSettings extends CatalogSettings {
-  /** Without it segments are read and none are written. */
+  /** Starts building an index segment. If omitted, segments are read but never written. */
   readonly startBuild?: StartBuild;
   /** Puts and index uploads do not wait for segments. */
   readonly inBackground?: boolean;
@@ -68,7 +68,7 @@ export interface BucketOptions {
   readonly keeping?: IndexCacheSettings;
   readonly segments?: SegmentSettings;
   readonly meter?: Meter;
-  /** The cache of the process. Without it the bucket has its own. */
+  /** The process-wide memory cache. If omitted, the bucket creates its own. */
   readonly memory?: MemoryCache;
   /** Makes query reads fail fast while the store is unavailable. */
   readonly impatient?: boolean;
@@ -91,7 +91,7 @@ export class Bucket implements ChunkSink {
   readonly segmentWriter: SegmentWriter | undefined;
   readonly #options: BucketOptions;
   readonly #head = new IndexHead();
-  readonly #owns = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
+  readonly #ownsPeriod = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
   #lastUpload = 0;
 
   constructor(options: BucketOptions) {
@@ -104,23 +104,23 @@ export class Bucket implements ChunkSink {
     this.indexPrefix = options.indexPrefix;
 
     const forQueries = (store: ObjectStore) => (options.impatient ? failFastStore(store) : store);
-    const common = { objects: forQueries(objects), codecs, clock, logger, meter, memory };
+    const sharedDeps = { objects: forQueries(objects), codecs, clock, logger, meter, memory };
     const name = "loki_boltdb_shipper_request_duration_seconds";
     this.files = new IndexFiles({
-      ...common,
+      ...sharedDeps,
       ...options.keeping,
       objects: meteredStore(forQueries(this.indexObjects), { meter, clock, name }),
       prefix: this.indexPrefix,
     });
-    this.chunks = new ChunkStore({ ...common, form, schema, cacheBytes });
+    this.chunks = new ChunkStore({ ...sharedDeps, form, schema, cacheBytes });
     const isLocal = form === "filesystem";
-    this.segments = new SegmentCatalog({ ...common, ...options.segments, isLocal });
+    this.segments = new SegmentCatalog({ ...sharedDeps, ...options.segments, isLocal });
 
     const { files, chunks, segments } = this;
     const { enabled = true, startBuild, inBackground = false } = options.segments ?? {};
     if (enabled && startBuild !== undefined) {
       this.segmentWriter = new SegmentWriter({
-        ...common,
+        ...sharedDeps,
         objects,
         chunks,
         startBuild,
@@ -130,16 +130,16 @@ export class Bucket implements ChunkSink {
     }
 
     const isWanted = this.ownsTable.bind(this);
-    const replacements = new ReplacementTracker(common.objects, clock);
+    const replacements = new ReplacementTracker(sharedDeps.objects, clock);
     const indexes = new Indexes({ files, replacements, head: this.#head, isWanted, meter });
     const source = new StoreSource({ chunks, indexes, segments, codecs, clock, limits, meter });
-    this.source = meteredSource(source, common);
+    this.source = meteredSource(source, sharedDeps);
     this.span = source.span.bind(source);
   }
 
   /** Whether a chunk with this time range belongs in this bucket. */
   ownsChunk(time: Pick<ChunkRef, "fromMs" | "throughMs">): boolean {
-    return this.schema === undefined || periodsWithin(this.schema, time).some(this.#owns);
+    return this.schema === undefined || periodsWithin(this.schema, time).some(this.#ownsPeriod);
   }
 
   /**
@@ -149,17 +149,17 @@ export class Bucket implements ChunkSink {
   ownsTable(name: string, window = UNBOUNDED_WINDOW): boolean {
     if (this.schema !== undefined) {
       const table = tableNamed(this.schema, name);
-      return table !== undefined && this.#owns(table.period) && overlaps(table, window);
+      return table !== undefined && this.#ownsPeriod(table.period) && overlaps(table, window);
     }
     const number = tableNumber(name);
     if (number === undefined) return false;
-    // Older indexes also had tables of a week.
+    // Older indexes may use weekly tables.
     return [DAY_MS, 7 * DAY_MS].some((tableMs) =>
       overlaps({ fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 }, window),
     );
   }
 
-  /** The same bucket, to be written with this schema. */
+  /** Returns a writable copy of this bucket that uses the given schema. */
   withSchema(schema: Schema): Bucket {
     return new Bucket({ ...this.#options, schema });
   }
@@ -177,7 +177,7 @@ export class Bucket implements ChunkSink {
   remember(chunk: IndexEntry): void {
     if (this.schema === undefined) return;
     const tables = tablesFor(this.schema, chunk.ref.fromMs, chunk.ref.throughMs);
-    const ownedTables = tables.filter(({ period }) => this.#owns(period));
+    const ownedTables = tables.filter(({ period }) => this.#ownsPeriod(period));
     for (const table of ownedTables) this.#head.add(table, chunk);
     this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", ownedTables.length);
   }
@@ -188,7 +188,7 @@ export class Bucket implements ChunkSink {
     const keys: string[] = [];
     await this.#head.flush(async (tables) => {
       const build = () => tables.map((head) => ({ table: head.table, bytes: buildHeadFile(head) }));
-      const files = await counted(meter, "loki_tsdb_build_index_attempts_total", build);
+      const files = await countOutcome(meter, "loki_tsdb_build_index_attempts_total", build);
       logger.log("info", "uploading tables", { count: files.length });
       for (const { table, bytes } of files) {
         const fileName = isBolt(table.period) ? boltIngesterName : ingesterFileName;
@@ -197,7 +197,8 @@ export class Bucket implements ChunkSink {
         keys.push(await this.files.upload(table.name, name, bytes, compressed));
       }
     });
-    // The caller now drops its copy of the lines, or tells the compactor that it can find them.
+    // Wait until other processes can find the files, because the caller will then drop its lines
+    // from memory or report them as flushed.
     if (this.#options.form !== "filesystem") await this.files.waitUntilListed(keys);
     await this.segmentWriter?.flush();
   }

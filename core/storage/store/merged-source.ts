@@ -4,7 +4,10 @@ import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-number
 import type { LogSource, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import { mergeSortedStrings } from "../tsdb/strings.ts";
 
-/** The sources are queried in turn, in the order in which data moves between them. */
+/**
+ * Returns a source that queries the given ones sequentially. Pass them in the order in which data
+ * moves between them, so that data in transit is not missed.
+ */
 export function joinSources(sources: readonly LogSource[]): LogSource {
   if (sources.length === 1) return sources[0]!;
   async function queryAll<T>(
@@ -39,13 +42,13 @@ function add(a: StreamVolume, b: StreamVolume): StreamVolume {
   };
 }
 
-/** Adds up by stream. Each list has a stream at most once. */
+/** Sums volumes by stream. Each input list must contain a stream at most once. */
 export function sumVolumes(results: readonly (readonly StreamVolume[])[]): StreamVolume[] {
-  const numbers = numbersByLabels(results.map((found) => found.map(({ stream }) => stream)));
+  const streamNumbers = numbersByLabels(results.map((found) => found.map(({ stream }) => stream)));
   const sums: StreamVolume[] = [];
   results.forEach((found, list) => {
     found.forEach((volume, at) => {
-      const number = numbers[list]![at]!;
+      const number = streamNumbers[list]![at]!;
       sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
     });
   });

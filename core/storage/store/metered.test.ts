@@ -1,3 +1,4 @@
+/** Tests the request metrics that `meteredStore` records for an object store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Meter } from "../../ports/meter.ts";

@@ -1,4 +1,4 @@
-/** Metrics of the requests to an object store and to an index. */
+/** Wrappers that record the duration and status of object store and index requests as metrics. */
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -13,7 +13,7 @@ export function meteredStore(
   store: ObjectStore,
   options: Instruments & { readonly name: string },
 ): ObjectStore {
-  const timed = timer(options, options.name);
+  const timed = createRequestTimer(options, options.name);
   return {
     get: (key, call) => timed("GetObject", () => store.get(key, call), "404"),
     put: (key, bytes, call) => timed("PutObject", () => store.put(key, bytes, call)),
@@ -23,9 +23,11 @@ export function meteredStore(
   };
 }
 
-/** Times the index alone: chunks are fetched when their spans are opened. */
+/** Times index lookups. Chunk downloads happen later and are not included. */
 export function meteredSource(source: LogSource, options: Instruments): LogSource {
-  const timed = timer(options, "loki_index_request_duration_seconds", { component: "index-store" });
+  const timed = createRequestTimer(options, "loki_index_request_duration_seconds", {
+    component: "index-store",
+  });
   return {
     streams: (select) => timed("chunk_refs", () => source.streams(select)),
     labelNames: (select) => timed("label_names", () => source.labelNames(select)),
@@ -36,7 +38,7 @@ export function meteredSource(source: LogSource, options: Instruments): LogSourc
 }
 
 /** Counts an operation with the status `success` or `failure`. */
-export async function counted<T>(meter: Meter, name: string, run: () => T | Promise<T>) {
+export async function countOutcome<T>(meter: Meter, name: string, run: () => T | Promise<T>) {
   let status = "failure";
   try {
     const result = await run();
@@ -47,7 +49,11 @@ export async function counted<T>(meter: Meter, name: string, run: () => T | Prom
   }
 }
 
-function timer({ meter, clock }: Instruments, name: string, labels?: Record<string, string>) {
+function createRequestTimer(
+  { meter, clock }: Instruments,
+  name: string,
+  labels?: Record<string, string>,
+) {
   return async <T>(operation: string, request: () => Promise<T>, emptyStatus = "200") => {
     const startMs = clock.ticksMs();
     let status = "500";

@@ -1,4 +1,7 @@
-/** Opens the data of a stored or in-memory span as block handles that decode on demand. */
+/**
+ * Opens a span (a stored chunk, or in-memory blocks of one stream) as block handles that decode on
+ * demand and update the query's statistics.
+ */
 
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
@@ -82,7 +85,10 @@ function chunkHandles(
   });
 }
 
-/** Up to this share of a block's rows, their symbols are decoded one by one. */
+/**
+ * If at most this fraction of a block's rows is selected, symbols are decoded individually instead
+ * of as a whole table.
+ */
 const SPARSE_SHARE = 1 / 8;
 
 /** Codecs that keep only these rows of a block, and free the rest at once. */

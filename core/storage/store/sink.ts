@@ -30,6 +30,9 @@ export interface ChunkSink {
    * immediately. The caller may reuse the bytes once this resolves.
    */
   put(chunk: StoredChunk): Promise<void>;
-  /** Writes the index of everything put so far. When it resolves, other processes find it too. */
+  /**
+   * Uploads the index of all chunks put so far. Once it resolves, other processes can find them
+   * too.
+   */
   uploadIndex(): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** A LogSource over a bucket. It looks up chunks in the index and returns each as a span. */
+/**
+ * A LogSource that reads from a bucket. It looks up chunks in the index and returns each as a span:
+ * a handle that downloads the chunk when it is opened.
+ */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
@@ -29,11 +32,14 @@ import { openSpan } from "./open-span.ts";
 import type { ChunkLocation } from "./sink.ts";
 import { warnUnreadable } from "./unreadable.ts";
 
-/** Bytes that a chunk object takes for each KiB of lines, for bounding what is fetched ahead. */
+/** The estimated compressed size of one KiB of lines, used to limit prefetching. */
 const COMPRESSED_BYTES_PER_KB = 300;
 /** The initial size estimate for chunks whose index records no size. */
 const TYPICAL_KB = 1024;
-/** Up to this many chunks, volumes use the exact sizes of small ones. With more, rounding evens out. */
+/**
+ * For results with at most this many chunks, volumes use the exact sizes of small chunks. With
+ * more, the index's rounding errors average out.
+ */
 const EXACT_CHUNKS_MAX = 64;
 
 interface StoreOptions {
@@ -48,7 +54,7 @@ interface StoreOptions {
 
 export class StoreSource implements LogSource {
   readonly #options: StoreOptions;
-  readonly #typical = { kb: TYPICAL_KB };
+  readonly #averageSize = { kb: TYPICAL_KB };
 
   constructor(options: StoreOptions) {
     this.#options = options;
@@ -102,18 +108,21 @@ export class StoreSource implements LogSource {
     });
   }
 
-  /** A chunk of a stream, whether the index names it or not. */
+  /** Creates a span for a chunk, which need not be indexed yet. */
   span(select: Select, stream: StreamId, ref: ChunkRef): Span {
     if (select.stats !== undefined) select.stats.chunksRef++;
     return new ChunkSpan(this.#reader(select), stream, ref);
   }
 
   #reader(select: Select): ChunkReader {
-    const typical = this.#typical;
-    return { ...this.#options, select, typical, defaultKb: Math.ceil(typical.kb) };
+    const averageSize = this.#averageSize;
+    return { ...this.#options, select, averageSize, defaultKb: Math.ceil(averageSize.kb) };
   }
 
-  /** The index rounds to whole KiB, which can zero or double the size of a small stream. */
+  /**
+   * Replaces the indexed sizes of small chunks with exact ones. The index rounds to whole KiB,
+   * which can zero or double a small stream's size.
+   */
   async #withExactSizes({ stream, chunks }: IndexedSeries, { tenant, signal, wholeKb }: Select) {
     const sized = chunks.map(async (ref) => {
       if (ref.kb * 1024 >= SMALL_BYTES || (wholeKb && ref.kb > 0)) return ref;
@@ -130,15 +139,16 @@ function countChunks(found: readonly IndexedSeries[]): number {
 
 interface ChunkReader extends StoreOptions {
   readonly select: Select;
-  /** A running estimate, for chunks whose index has no size. */
-  readonly typical: { kb: number };
-  /** Its value when the query began: the size of a span must not change. */
+  /** A moving average of chunk size, used for chunks whose index records no size. */
+  readonly averageSize: { kb: number };
+  /** The moving average when the query began. It is fixed because a span's size must not change. */
   readonly defaultKb: number;
 }
 
 /**
- * A query creates one for each of thousands of chunks and prunes most, so nothing is computed ahead.
- * The fields are only declared, because field initializers are slow until they are compiled.
+ * The span of one stored chunk. A query creates thousands and prunes most, so properties are
+ * computed lazily. `declare` avoids emitting field initializers, which are slow before the JIT
+ * compiles them.
  */
 class ChunkSpan implements StoredSpan, ChunkLocation {
   declare readonly tenant: string;
@@ -198,7 +208,7 @@ class ChunkSpan implements StoredSpan, ChunkLocation {
 
   /** Fetches the chunk. An unreadable one yields a warning instead of failing the query. */
   async data(selection?: RowSelection): Promise<SpanData | undefined> {
-    const { chunks, clock, typical, select } = this.reader;
+    const { chunks, clock, averageSize, select } = this.reader;
     const { stats, signal } = select;
     const started = clock.ticksMs();
     try {
@@ -206,8 +216,8 @@ class ChunkSpan implements StoredSpan, ChunkLocation {
       if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - started;
       if (object === undefined) throw new Corrupt("no such object");
       this.fetchedBytes = object.chunk.length;
-      typical.kb +=
-        (Math.max(TYPICAL_KB, this.fetchedBytes / COMPRESSED_BYTES_PER_KB) - typical.kb) / 8;
+      averageSize.kb +=
+        (Math.max(TYPICAL_KB, this.fetchedBytes / COMPRESSED_BYTES_PER_KB) - averageSize.kb) / 8;
       return { kind: "chunk", name: chunks.keyOf(this), chunk: object.chunk, selection };
     } catch (error) {
       warnUnreadable(stats, `chunk ${chunks.keyOf(this)}`, error);

@@ -2,14 +2,20 @@
 import { Corrupt, StoreUnreachable } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
 
-/** Rethrows any other error. */
-export function unreadable(error: unknown): Corrupt | StoreUnreachable {
+/**
+ * Returns the error if it means that an object is corrupt or the store is unreachable. Rethrows any
+ * other error.
+ */
+export function asUnreadableError(error: unknown): Corrupt | StoreUnreachable {
   if (error instanceof Corrupt || error instanceof StoreUnreachable) return error;
   throw error;
 }
 
-/** An outage is reported once, not for each object. */
+/**
+ * Adds a query warning for an unreadable object. An outage warning omits the object's name, so that
+ * it appears only once.
+ */
 export function warnUnreadable(stats: ScanStats | undefined, object: string, error: unknown): void {
-  const { message } = unreadable(error);
+  const { message } = asUnreadableError(error);
   addWarning(stats, error instanceof StoreUnreachable ? message : `${object}: ${message}`);
 }

@@ -1,4 +1,7 @@
-/** Index uploads to a store whose listings lag. */
+/**
+ * Tests that on an eventually consistent store, an index upload waits, for a limited time, until
+ * its file appears in listings.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -12,6 +15,7 @@ class LaggingStore extends MemoryObjectStore {
   }
 }
 
+/** Starts an upload and checks that it is still waiting after ten seconds. */
 async function pendingUpload() {
   const objects = new LaggingStore();
   const env = new CompactorTestEnv({ nowMs: DAY_0, objects });

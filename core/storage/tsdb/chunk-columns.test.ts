@@ -1,4 +1,6 @@
-/** Compares sorting chunk columns with sorting chunk objects. */
+/**
+ * Tests the sorting and deduplication of ChunkColumns against a simple implementation on objects.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -26,7 +28,7 @@ test("sortUnique() sorts by start, end and checksum and keeps the first duplicat
   fc.assert(property, { seed: 20231207, numRuns: 1000 });
 });
 
-/** Each number has one digit. */
+/** All generated key fields have one digit, so string order equals numeric order. */
 function sortKey({ fromMs, throughMs, checksum }: ChunkRef): string {
   return `${fromMs} ${throughMs} ${checksum}`;
 }

@@ -19,7 +19,7 @@ export class ChunkColumns {
     this.count = 0;
   }
 
-  /** Takes values one by one: an object for each chunk is what columns are there to avoid. */
+  /** Appends a chunk. The fields are separate arguments to avoid allocating an object per chunk. */
   add(fromMs: number, throughMs: number, checksum: number, kb: number, entries: number): void {
     const index = this.count++;
     if (index === this.fromMs.length) this.#grow();
@@ -46,7 +46,7 @@ export class ChunkColumns {
     }));
   }
 
-  /** Sorts by start, end and checksum, each once: of equal ones the first stays. */
+  /** Sorts by start, end and checksum, and removes duplicates, keeping the first of each. */
   sortUnique(): void {
     // Fast path: most series come from one file, in order already.
     if (this.#isOrdered()) return;

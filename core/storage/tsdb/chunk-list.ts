@@ -7,9 +7,9 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { assert, Corrupt } from "../../model/errors.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
-import { CHUNK_BYTES_MIN, type IndexVersion, MARKERS_FROM, PAGE_CHUNKS } from "./layout.ts";
+import { CHUNK_BYTES_MIN, type IndexVersion, MARKERS_MIN_CHUNKS, PAGE_CHUNKS } from "./layout.ts";
 
-/** A chunk is inside when `fromMs <= chunk.throughMs && throughMs > chunk.fromMs`: the end is not part of it. */
+/** A half-open time range in Unix milliseconds: `fromMs` is included and `throughMs` is not. */
 export interface Window {
   readonly fromMs: number;
   readonly throughMs: number;
@@ -25,13 +25,13 @@ interface PageMarker {
   readonly throughMs: number;
 }
 
-/** The chunks inside the window, in the order of the file, which is that of their start. */
+/** Decodes the chunks of a series that overlap the window, in order of start time. */
 export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Window): ChunkRef[] {
   const list: ChunkRef[] = [];
   let remaining = readCount(cursor);
   let page: PageMarker | undefined;
   if (version === 3) {
-    if (remaining >= MARKERS_FROM && window !== UNBOUNDED_WINDOW) {
+    if (remaining >= MARKERS_MIN_CHUNKS && window !== UNBOUNDED_WINDOW) {
       const markers = readMarkers(cursor, remaining);
       page = markers.find((marker) => overlaps(marker, window));
       if (page === undefined) return list;
@@ -72,7 +72,7 @@ export class ChunkListWriter {
     this.#version = version;
   }
 
-  /** Takes the chunks in the order of their start. */
+  /** Writes the chunk count and the chunks, which must be sorted by start time. */
   write(out: ByteWriter, chunks: ChunkColumns): void {
     const { count } = chunks;
     out.uvarint(count);
@@ -89,14 +89,15 @@ export class ChunkListWriter {
       writeMarker(this.#markers, chunks, { first, end, offset: this.#list.size });
       writeList(this.#list, chunks, first, end);
     }
-    // Without chunks the count of markers is there but is not part of their length.
+    // A quirk of the format: with no chunks, the markers' length is 0 although their one-byte count
+    // follows.
     out.u32(pages === 0 ? 0 : this.#markers.size);
     out.raw(this.#markers.view());
     out.raw(this.#list.view());
   }
 }
 
-/** Adds chunks as version 2 has them, after their count. */
+/** Decodes `count` chunks in the version 2 encoding and appends them to `chunks`. */
 export function readList(cursor: ByteCursor, count: number, chunks: ChunkColumns): void {
   let lastMs = 0;
   for (let remaining = checkedCount(cursor, count); remaining > 0; remaining--) {
@@ -109,7 +110,10 @@ export function readList(cursor: ByteCursor, count: number, chunks: ChunkColumns
   }
 }
 
-/** Writes chunks as version 2 has them, after their count: all, or a part of them after those before it. */
+/**
+ * Encodes the chunks [first, end) in the version 2 encoding, without a count. Deltas continue from
+ * the chunk before `first`.
+ */
 export function writeList(
   out: ByteWriter,
   chunks: ChunkColumns,
@@ -155,7 +159,7 @@ function readMarkers(cursor: ByteCursor, chunks: number): PageMarker[] {
   let remaining = chunks;
   for (let pages = cursor.uvarint(); pages > 0; pages--) {
     const inPage = cursor.uvarint();
-    // KiB and entries of the page.
+    // Skip the page's size and entry count.
     cursor.skip(8);
     const offset = cursor.uvarint();
     const fromMs = readVarint(cursor);
@@ -192,7 +196,7 @@ function writeMarker(
   writeVarint(out, throughMs - fromMs);
 }
 
-/** Zigzag LEB128 of a whole number below 2^52: milliseconds and their differences, without a BigInt. */
+/** Reads a zigzag varint below 2^52. That is enough for milliseconds and avoids a BigInt. */
 function readVarint(cursor: ByteCursor): number {
   const raw = cursor.uvarint();
   return raw % 2 === 0 ? raw / 2 : -(raw + 1) / 2;

@@ -1,4 +1,7 @@
-/** Compares ChunkLog with a map of lists, compacting at arbitrary points. */
+/**
+ * Tests ChunkLog, which buffers the chunk references of each series during an index merge, against
+ * a simple map of lists.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -9,7 +12,7 @@ import { writeList } from "./chunk-list.ts";
 import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
 import type { RawSeries } from "./series-walk.ts";
 
-/** Series as a file has them. */
+/** Encodes chunks as a raw series, surrounded by unrelated bytes as in a real index file. */
 function encodeSeries(chunks: readonly ChunkRef[]): RawSeries {
   const columns = new ChunkColumns();
   columns.addAll(chunks);
@@ -31,7 +34,14 @@ function encodeSeries(chunks: readonly ChunkRef[]): RawSeries {
   };
 }
 
-function rows({ count, fromMs, throughMs, checksum, kb, entries }: ChunkColumns): ChunkRef[] {
+function toChunkRefs({
+  count,
+  fromMs,
+  throughMs,
+  checksum,
+  kb,
+  entries,
+}: ChunkColumns): ChunkRef[] {
   return Array.from({ length: count }, (_, index) => ({
     fromMs: fromMs[index]!,
     throughMs: throughMs[index]!,
@@ -57,7 +67,7 @@ const STEPS = fc.array(
   { maxLength: 60 },
 );
 
-test("a series returns its chunks sorted and deduplicated, whenever the log is compacted", () => {
+test("take() returns a series' chunks sorted and deduplicated, regardless of when the log was compacted", () => {
   fc.assert(
     fc.property(STEPS, fc.integer({ min: 1, max: 400 }), (steps, openBytes) => {
       const log = new ChunkLog(openBytes);
@@ -67,10 +77,10 @@ test("a series returns its chunks sorted and deduplicated, whenever the log is c
         const open = [...records.keys()].filter((series) => log.isOpen(records[series]!));
         log.compact(Uint32Array.from(open), records);
       };
-      for (const [series, chunks, compacts] of steps) {
+      for (const [series, chunks, shouldCompact] of steps) {
         records[series] = log.append(records[series]!, encodeSeries(chunks));
         for (const chunk of chunks) expected[series]!.set(JSON.stringify(chunk), chunk);
-        if (compacts || log.isFull) compact();
+        if (shouldCompact || log.isFull) compact();
       }
       if (!log.isCompacted) compact();
       const columns = new ChunkColumns();
@@ -79,7 +89,7 @@ test("a series returns its chunks sorted and deduplicated, whenever the log is c
         const inOrder = [...chunks.values()].toSorted(
           (a, b) => a.fromMs - b.fromMs || a.throughMs - b.throughMs || a.checksum - b.checksum,
         );
-        assert.deepEqual(rows(columns), inOrder);
+        assert.deepEqual(toChunkRefs(columns), inOrder);
       }
     }),
     { seed: 20231102, numRuns: 300 },
@@ -105,13 +115,13 @@ test("releasing consumed pages leaves other pages intact", () => {
     log.compact(all, records);
   }
   const columns = new ChunkColumns();
-  // From both ends, so that the pages in the middle go last.
+  // Take series alternately from both ends, so that the middle pages are released last.
   for (let taken = 0; taken < count; taken++) {
     const series = taken % 2 === 0 ? taken / 2 : count - (taken + 1) / 2;
     log.take(records[series]!, columns);
     if (taken % 97 > 0) continue;
     assert.deepEqual(
-      rows(columns),
+      toChunkRefs(columns),
       [0, 1, 2].map((part) => createChunk(series, part)),
     );
   }

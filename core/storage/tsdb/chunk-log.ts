@@ -15,16 +15,16 @@ import { readList, writeList } from "./chunk-list.ts";
 import type { RawSeries } from "./series-walk.ts";
 
 const PAGE_BYTES = 256 * 1024;
-/** Below 8 MiB, for the memory of the open part doubles when it grows. */
+/** 7.5 MiB. The open buffer doubles when it grows, so this limit keeps it within 8 MiB. */
 const OPEN_BYTES = 15 << 19;
 
-/** No record. */
+/** The offset that stands for "no record". */
 export const NO_RECORD = 0;
 
 interface Page {
   readonly start: number;
   bytes: Uint8Array;
-  /** Records that were not taken. */
+  /** The number of records not yet consumed by `take`. The page is released at zero. */
   records: number;
 }
 
@@ -34,7 +34,7 @@ export class ChunkLog {
   readonly #openBytes: number;
   readonly #pages: Page[] = [];
   readonly #open = new ByteWriter();
-  /** Where the open part starts. From 1 on, so that 0 is no record. */
+  /** The log offset of the open buffer. Offsets start at 1, because 0 is NO_RECORD. */
   #start = 1;
   readonly #columns = new ChunkColumns();
   /** Scratch space for the record offsets of the series being read. */
@@ -45,11 +45,14 @@ export class ChunkLog {
     this.#openBytes = openBytes;
   }
 
-  /** Adds the chunks of a series to those of the record `before`; gives the new record. */
-  append(before: number, { bytes, chunksAt, end, count }: RawSeries): number {
-    if (count === 0) return before;
+  /**
+   * Appends a series' chunks as a record linked to its previous one, and returns the new record's
+   * offset.
+   */
+  append(previousRecord: number, { bytes, chunksAt, end, count }: RawSeries): number {
+    if (count === 0) return previousRecord;
     const at = this.#start + this.#open.size;
-    this.#open.uvarint(before === NO_RECORD ? 0 : at - before);
+    this.#open.uvarint(previousRecord === NO_RECORD ? 0 : at - previousRecord);
     this.#open.uvarint(count);
     this.#open.slice(bytes, chunksAt, end);
     return at;
@@ -67,7 +70,10 @@ export class ChunkLog {
     return record >= this.#start;
   }
 
-  /** Makes one record of the open ones of each series, in this order, and puts it into `records`. */
+  /**
+   * Moves the open buffer into pages, combining each series' open records into one. Series are
+   * written in the given order, and `records` is updated with their new offsets.
+   */
   compact(series: Uint32Array, records: Float64Array): void {
     // New pages start after the open buffer, whose offsets the chains still use.
     let start = this.#start + this.#open.size;
@@ -83,8 +89,8 @@ export class ChunkLog {
     const cursor = new ByteCursor(this.#open.view());
     for (const number of series) {
       const at = start + page.size;
-      const before = this.#readOpen(records[number]!, cursor);
-      page.uvarint(before === NO_RECORD ? 0 : at - before);
+      const previousRecord = this.#readOpen(records[number]!, cursor);
+      page.uvarint(previousRecord === NO_RECORD ? 0 : at - previousRecord);
       page.uvarint(this.#columns.count);
       writeList(page, this.#columns);
       records[number] = at;
@@ -132,7 +138,8 @@ export class ChunkLog {
       offsets.push(cursor.at);
     }
     this.#columns.clear();
-    // From the first record to the last: files come in the order of time, which is little work to sort.
+    // Read the oldest record first. Files are added in time order, so the result is then nearly
+    // sorted.
     while (offsets.length > 0) {
       cursor.at = offsets.pop()!;
       readList(cursor, cursor.uvarint(), this.#columns);
@@ -153,8 +160,8 @@ export class ChunkLog {
   }
 }
 
-/** Reads the head of the record at `at`. */
+/** Reads the link of the record at `at`, and returns the previous record's offset. */
 function readPreviousOffset(cursor: ByteCursor, at: number): number {
-  const back = cursor.uvarint();
-  return back === 0 ? NO_RECORD : at - back;
+  const distance = cursor.uvarint();
+  return distance === 0 ? NO_RECORD : at - distance;
 }

@@ -33,7 +33,7 @@ test("a file cut short is Corrupt at every length", () => {
   }
 });
 
-test("a flipped bit gives Corrupt or the same answers", () => {
+test("a flipped bit either throws Corrupt or leaves all results unchanged", () => {
   for (const [name, bytes] of Object.entries(FILES)) {
     const expected = queryFile(bytes);
     for (let bit = 0; bit < 8 * bytes.length; bit++) {
@@ -52,7 +52,7 @@ test("a flipped bit gives Corrupt or the same answers", () => {
 });
 
 test("IndexReader reads version 1, whose references are offsets", () => {
-  const reader = IndexReader.open(version1());
+  const reader = IndexReader.open(buildVersion1File());
   assert.equal(reader.version, 1);
   assert.deepEqual(queryReader(reader).whole, [
     {
@@ -83,7 +83,7 @@ function queryReader(reader: IndexReader) {
   };
 }
 
-/** Enough chunks that a reader goes by the markers. */
+/** Builds a file with enough chunks that the reader uses page markers. */
 function manyChunks(): Uint8Array {
   const writer = new IndexWriter({ version: 3 });
   const chunks = Array.from({ length: 70 }, (_, index) => ({
@@ -97,7 +97,7 @@ function manyChunks(): Uint8Array {
   return writer.finish();
 }
 
-function version1(): Uint8Array {
+function buildVersion1File(): Uint8Array {
   const out = new ByteWriter();
   out.u32(MAGIC);
   out.u8(1);

@@ -1,4 +1,4 @@
-/** Constants of the index file format. See FORMAT.md. */
+/** Constants of the TSDB index file format. See FORMAT.md. */
 
 export const MAGIC = 0xbaaad700;
 /** Magic and version. The version byte is the only one that no checksum covers. */
@@ -6,7 +6,10 @@ export const HEADER_BYTES = 5;
 export const TOC_BYTES = 76;
 export const CHECKSUM_BYTES = 4;
 
-/** 1 is read only: its references are byte offsets. 2 keeps chunks in a flat list, 3 in pages. */
+/**
+ * Version 1 uses byte offsets as references and is never written. Version 2 stores a series' chunks
+ * as a flat list, and version 3 groups them into pages.
+ */
 export type IndexVersion = 1 | 2 | 3;
 
 /** Series start at multiples of this, so that a reference of 32 bits reaches 64 GiB. */
@@ -14,10 +17,13 @@ export const SERIES_ALIGN = 16;
 /** Label indices and postings lists start at multiples of this. */
 export const LIST_ALIGN = 4;
 
-/** Chunks of a page in version 3, as written. Readers believe the marker. */
+/**
+ * The number of chunks per page that the version 3 writer uses. Readers take the count from each
+ * page's marker.
+ */
 export const PAGE_CHUNKS = 16;
-/** From so many chunks on, a reader looks at the markers to skip pages. */
-export const MARKERS_FROM = 64;
+/** A reader uses page markers to skip pages only if a series has at least this many chunks. */
+export const MARKERS_MIN_CHUNKS = 64;
 /** A chunk takes at least four varints and a checksum. */
 export const CHUNK_BYTES_MIN = 8;
 

@@ -1,6 +1,6 @@
 /**
- * One tenant's deduplicated series from many index files, with labels as string IDs and chunks in a
- * ChunkLog.
+ * Accumulates one tenant's series while index files are merged, combining duplicates. To save
+ * memory, labels are stored as string IDs in typed arrays, and chunks in a ChunkLog.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
@@ -12,8 +12,8 @@ export class MergedTenant {
   readonly texts: readonly string[];
   readonly #log = new ChunkLog();
   #count = 0;
-  #high = new Uint32Array(256);
-  #low = new Uint32Array(256);
+  #fingerprintHigh = new Uint32Array(256);
+  #fingerprintLow = new Uint32Array(256);
   /** Series s has the labels `#pairs[2 * #firsts[s]]` up to `#pairs[2 * #firsts[s + 1]]`. */
   #firsts = new Uint32Array(257);
   #pairs = new Uint32Array(2048);
@@ -29,7 +29,9 @@ export class MergedTenant {
     return this.#count;
   }
 
-  /** Adds the chunks of a series. Its identity are the fingerprint and the labels. */
+  /**
+   * Adds a series' chunks. A series is identified by its fingerprint and its `count` label pairs.
+   */
   add(raw: RawSeries, pairs: Uint32Array, count: number): void {
     const series = this.#findOrAdd(raw, pairs, count);
     this.#records[series] = this.#log.append(this.#records[series]!, raw);
@@ -37,10 +39,10 @@ export class MergedTenant {
   }
 
   getFingerprint(series: number): bigint {
-    return (BigInt(this.#high[series]!) << 32n) | BigInt(this.#low[series]!);
+    return (BigInt(this.#fingerprintHigh[series]!) << 32n) | BigInt(this.#fingerprintLow[series]!);
   }
 
-  /** Numbers of texts: name, value, name, value. */
+  /** Returns a series' labels as alternating name and value IDs. */
   getPairs(series: number): Uint32Array {
     return this.#pairs.subarray(2 * this.#firsts[series]!, 2 * this.#firsts[series + 1]!);
   }
@@ -56,8 +58,8 @@ export class MergedTenant {
   }
 
   #compactLog(): void {
-    const high = this.#high;
-    const low = this.#low;
+    const high = this.#fingerprintHigh;
+    const low = this.#fingerprintLow;
     const series = new Uint32Array(this.#count);
     let count = 0;
     for (let number = 0; number < this.#count; number++) {
@@ -76,8 +78,8 @@ export class MergedTenant {
       const series = this.#slots[slot]! - 1;
       if (series < 0) break;
       if (
-        this.#low[series] === low &&
-        this.#high[series] === high &&
+        this.#fingerprintLow[series] === low &&
+        this.#fingerprintHigh[series] === high &&
         this.#hasLabels(series, pairs, count)
       )
         return series;
@@ -101,8 +103,8 @@ export class MergedTenant {
     const series = this.#count++;
     this.#reserve(count);
     const first = this.#firsts[series]!;
-    this.#high[series] = high;
-    this.#low[series] = low;
+    this.#fingerprintHigh[series] = high;
+    this.#fingerprintLow[series] = low;
     this.#pairs.set(pairs.subarray(0, 2 * count), 2 * first);
     this.#firsts[series + 1] = first + count;
     this.#records[series] = NO_RECORD;
@@ -110,9 +112,9 @@ export class MergedTenant {
   }
 
   #reserve(count: number): void {
-    if (this.#count >= this.#high.length) {
-      this.#high = growArray(this.#high);
-      this.#low = growArray(this.#low);
+    if (this.#count >= this.#fingerprintHigh.length) {
+      this.#fingerprintHigh = growArray(this.#fingerprintHigh);
+      this.#fingerprintLow = growArray(this.#fingerprintLow);
       this.#records = growArray(this.#records);
       this.#firsts = growArray(this.#firsts);
     }
@@ -124,7 +126,8 @@ export class MergedTenant {
     const slots = new Uint32Array(2 * this.#slots.length);
     const mask = slots.length - 1;
     for (let series = 0; series < this.#count; series++) {
-      let slot = mixFingerprint(this.#high[series]!, this.#low[series]!) & mask;
+      let slot =
+        mixFingerprint(this.#fingerprintHigh[series]!, this.#fingerprintLow[series]!) & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
       slots[slot] = series + 1;
     }
@@ -132,7 +135,7 @@ export class MergedTenant {
   }
 }
 
-/** A fingerprint is a hash already; a file may still bring ones that were made to collide. */
+/** Rehashes a fingerprint, because a file may contain fingerprints whose low bits collide. */
 function mixFingerprint(high: number, low: number): number {
   return Math.imul(high ^ Math.imul(low, 0x9e3779b1), 0x85ebca6b) >>> 0;
 }

@@ -10,10 +10,10 @@ import { NO_REFS, type Refs } from "./refs.ts";
 import { readSection } from "./section.ts";
 import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
-/** An entry takes a count of keys, two lengths and an offset. */
+/** The smallest table entry: one byte each for the key count, two string lengths and an offset. */
 const ENTRY_BYTES_MIN = 4;
 
-/** Two columns of 32 bits and one of 64. */
+/** The memory per entry: two 32-bit value offsets and a 64-bit list offset. */
 const ENTRY_HELD_BYTES = 16;
 
 /** The entries of one label name: `first` up to, not including, `end`. */
@@ -30,7 +30,10 @@ export class Postings {
   readonly #texts: TextRegion;
   readonly #base: number;
   readonly #names = new Map<string, NameEntries>();
-  /** Where the value of each entry lies, relative to `#base`, and where in the file its list does. */
+  /**
+   * For each entry: the byte range of its value, relative to `#base`, and the file offset of its
+   * postings list.
+   */
   readonly #valueStarts: Uint32Array;
   readonly #valueEnds: Uint32Array;
   readonly #listsAt: Float64Array;
@@ -50,7 +53,7 @@ export class Postings {
     this.#readTable(table, count);
   }
 
-  /** Held in memory besides the file, roughly. */
+  /** The approximate memory used in addition to the file's bytes. */
   get heldBytes(): number {
     let texts = 0;
     for (const { values } of this.#names.values()) texts += values?.length ?? 0;
@@ -63,7 +66,7 @@ export class Postings {
     return [...this.#names.keys()].filter((name) => name !== "");
   }
 
-  /** Values of a name in byte order; none when no series has it. */
+  /** Returns the values of a label in byte order, or an empty list for an unknown label. */
   values(name: string): readonly string[] {
     const entries = this.#names.get(name);
     if (entries === undefined) return [];
@@ -78,7 +81,7 @@ export class Postings {
     return entries === undefined ? 0 : entries.end - entries.first;
   }
 
-  /** The series with this value of this name. */
+  /** Returns the series that have this label value. */
   list(name: string, value: string): Refs {
     const entries = this.#names.get(name);
     if (entries === undefined) return NO_REFS;

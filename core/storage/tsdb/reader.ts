@@ -66,7 +66,7 @@ export class IndexReader {
     this.#verifyVersion();
   }
 
-  /** Held in memory, roughly: the file, its tables, and the texts that were asked for so far. */
+  /** The approximate memory used by the file, its lookup tables and the strings decoded so far. */
   get heldBytes(): number {
     return this.bytes.length + this.#symbols.heldBytes + this.#postings.heldBytes;
   }
@@ -94,7 +94,7 @@ export class IndexReader {
     }
   }
 
-  /** In byte order. With matchers, the names that matching series have, at whatever time. */
+  /** Returns the label names of the matching series in byte order, regardless of time. */
   labelNames(matchers: readonly CompiledMatcher[] = []): string[] {
     const names = this.#postings.names();
     if (matchers.length === 0) return names;
@@ -105,7 +105,7 @@ export class IndexReader {
     return names.filter((name) => seen.has(name));
   }
 
-  /** In byte order. With matchers, the values that matching series have, at whatever time. */
+  /** Returns the values of a label among the matching series in byte order, regardless of time. */
   labelValues(name: string, matchers: readonly CompiledMatcher[] = []): string[] {
     const values = this.#postings.values(name);
     if (matchers.length === 0) return [...values];
@@ -116,12 +116,12 @@ export class IndexReader {
     return values.filter((_, index) => wanted.intersects(this.#postings.listAt(name, index)));
   }
 
-  /** Number of series that match, at whatever time. */
+  /** Counts the matching series, regardless of time. */
   seriesCount(matchers: readonly CompiledMatcher[] = []): number {
     return this.select(matchers).length;
   }
 
-  /** References of the series that match, at whatever time, ascending. */
+  /** Returns the references of the matching series in ascending order, regardless of time. */
   select(matchers: readonly CompiledMatcher[]): Refs {
     const { refs, untested } = select(this.#postings, matchers);
     if (untested.length === 0) return refs;
@@ -132,13 +132,16 @@ export class IndexReader {
     });
   }
 
-  /** A cache that grows until it takes `bytesMax` with this file. Labels called `hidden` are left out. */
-  seriesCache(bytesMax: number, hidden?: string): SeriesCache {
+  /**
+   * Creates a cache of decoded series, optionally omitting one label. The cache stops growing when
+   * it and this reader together use `bytesMax`.
+   */
+  seriesCache(bytesMax: number, omittedLabel?: string): SeriesCache {
     const isFull = (bytes: number) => this.heldBytes + bytes >= bytesMax;
-    return new SeriesCache(this.#cursor(), this.#symbols, { isFull, hidden });
+    return new SeriesCache(this.#cursor(), this.#symbols, { isFull, omittedLabel });
   }
 
-  /** Reads every series and every postings list, so that damage anywhere is Corrupt now and not later. */
+  /** Reads every series and postings list, and throws Corrupt if any is damaged. */
   verify(): void {
     for (const cursor of this.#walk([], {})) {
       cursor.labels();
@@ -166,7 +169,7 @@ export class IndexReader {
       return;
     }
     const range = "of" in shard ? getShardRange(shard) : shard;
-    // Version 1 has references of another kind, so there the table is no help.
+    // Version 1 uses byte offsets as references, so the fingerprint table cannot narrow the search.
     const bounds =
       this.version === 1 ? { from: 0, end: Infinity } : this.#fingerprints.bounds(range);
     for (let at = lowerBound(refs, bounds.from); at < refs.length; at++) {
@@ -205,7 +208,7 @@ function readHeader(bytes: Uint8Array): IndexVersion {
   return version;
 }
 
-// The table of fingerprints: where in a file the series of a range of fingerprints lie.
+// The fingerprint table locates the series of a fingerprint range within the file.
 
 /** The references of every 1024th series and their fingerprints, ascending. */
 interface FingerprintTable {

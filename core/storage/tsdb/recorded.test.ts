@@ -31,7 +31,7 @@ const A_CHUNKS = [
 const B_CHUNKS = [ref(1700000002000, 1700000003000, 5, 0, 1)];
 const PAGES = Array.from({ length: 18 }, (_, i) => ref(1000 + 10 * i, 1015 + 10 * i, i, i, 2));
 
-test("IndexReader reads the vectors of Loki", () => {
+test("IndexReader reads the test vectors recorded from Loki", () => {
   for (const version of [2, 3] as const) {
     const reader = IndexReader.open(fromHex(VECTORS[`v${version}`]));
     assert.equal(reader.version, version);
@@ -49,7 +49,7 @@ test("IndexReader reads the vectors of Loki", () => {
   assert.deepEqual([...pages.wholeSeries()][0]?.chunks, PAGES);
 });
 
-test("IndexWriter writes the vectors of Loki", () => {
+test("IndexWriter reproduces the test vectors recorded from Loki", () => {
   const check = (name: keyof typeof VECTORS, write: (writer: IndexWriter) => void) => {
     const writer = new IndexWriter({ version: name === "v2" ? 2 : 3 });
     write(writer);
@@ -70,13 +70,13 @@ test("IndexWriter writes the vectors of Loki", () => {
   });
 });
 
-test("IndexWriter writes recorded files again to the byte", () => {
+test("IndexWriter reproduces the recorded index files byte for byte", () => {
   const files = indexFiles(join(FIXTURES, "recorded"));
   assert.equal(files.length, 6);
   for (const file of files) checkRecorded(file);
 });
 
-test("IndexWriter writes every golden index again to the byte", () => {
+test("IndexWriter reproduces the index of every recorded bucket byte for byte", () => {
   const files = indexFiles(BUCKETS);
   assert.ok(files.length > 0);
   for (const file of files) checkRecorded(file);

@@ -5,7 +5,10 @@ export type Refs = Uint32Array;
 
 export const NO_REFS: Refs = new Uint32Array(0);
 
-/** When one list is so many times longer than the other, it is searched instead of walked. */
+/**
+ * Binary search replaces a linear scan when one list is more than this many times as long as the
+ * other.
+ */
 const BINARY_SEARCH_RATIO = 16;
 
 export function intersect(a: Refs, b: Refs): Refs {
@@ -45,7 +48,7 @@ export function union(lists: readonly Refs[]): Refs {
   return truncateArray(all, count);
 }
 
-/** Index of the first reference that is at least `wanted`, looking from `low` on. */
+/** Returns the index of the first reference that is at least `target`, searching from `low`. */
 export function lowerBound(refs: Refs, target: number, low = 0): number {
   let high = refs.length;
   while (low < high) {

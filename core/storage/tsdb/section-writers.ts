@@ -35,7 +35,7 @@ function writeSymbol(out: ByteWriter, { bytes, starts }: EncodedSymbols, symbol:
   out.slice(bytes, starts[symbol]!, starts[symbol + 1]!);
 }
 
-/** The pairs of a name: `first` up to, not including, `end`. */
+/** The range [first, end) of the sorted label pairs that share one name. */
 export interface NamePairs {
   readonly nameSymbol: number;
   readonly first: number;
@@ -52,7 +52,7 @@ function groupPairsByName(pairs: readonly RankedPair[]): NamePairs[] {
   return names;
 }
 
-/** Gives back where each list starts. */
+/** Writes the list of values of each label name, and returns the lists' offsets. */
 function writeLabelIndices(
   out: ByteWriter,
   names: readonly NamePairs[],
@@ -70,7 +70,10 @@ function writeLabelIndices(
   });
 }
 
-/** Gives back where each list starts: first that of all series, then those of the pairs. */
+/**
+ * Writes the postings lists and returns their offsets: first the list of all series, then one per
+ * label pair.
+ */
 function writePostings(
   out: ByteWriter,
   series: readonly PendingSeries[],
@@ -95,7 +98,10 @@ function writePostings(
   return lists;
 }
 
-/** Series sorted into pairs by counting: pair p has `members[firsts[p]]` up to `firsts[p + 1]`, ascending. */
+/**
+ * Groups series by label pair with a counting sort. The series of pair p are `members[firsts[p],
+ * firsts[p + 1])`, ascending.
+ */
 function seriesByPair(
   series: readonly PendingSeries[],
   refs: Uint32Array,
@@ -170,9 +176,9 @@ export interface TrailerContent {
   readonly encoded: EncodedSymbols;
   readonly pairs: readonly RankedPair[];
   readonly series: readonly PendingSeries[];
-  /** Where each series lies, in units of 16 bytes. */
+  /** The file offset of each series, divided by 16. */
   readonly refs: Uint32Array;
-  /** Where the sections before lie in the file. */
+  /** The file offsets of the symbol and series sections. */
   readonly symbolsAt: number;
   readonly seriesAt: number;
   readonly fromMs: number;

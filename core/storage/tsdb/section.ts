@@ -47,7 +47,7 @@ export function writeSection(out: ByteWriter, body: () => void): void {
   out.u32(crc32c(out.view(start + LENGTH_BYTES)));
 }
 
-/** Zeros up to the next multiple of `align`. */
+/** Writes zeros up to the next multiple of `align`. */
 export function pad(out: ByteWriter, align: number): void {
   out.zeros((align - (out.size % align)) % align);
 }

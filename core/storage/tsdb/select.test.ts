@@ -23,7 +23,8 @@ interface Series {
   readonly chunks: readonly ChunkRef[];
 }
 
-// Few names and values, so that matchers meet; among them what sorts oddly in UTF-16 and what a decoder may drop.
+// Few names and values are used, so that matchers often match. Some sort differently in UTF-16 and
+// UTF-8, and one starts with a byte order mark.
 const name = fc.constantFrom("a", "b", "c", "app", "z\u{10000}", "z\uffee");
 const value = fc.constantFrom(
   "x",
@@ -84,7 +85,7 @@ const shard = fc
   .tuple(fc.constantFrom(1, 2, 4, 8), fc.nat(7))
   .map(([of, index]) => ({ of, index: index % of }));
 
-test("series() gives what a filter over all series gives", () => {
+test("series() agrees with filtering every series", () => {
   fc.assert(
     fc.property(
       series,
@@ -118,7 +119,7 @@ test("series() gives what a filter over all series gives", () => {
   );
 });
 
-test("labelNames() and labelValues() give what matching series have", () => {
+test("labelNames() and labelValues() return the labels of the matching series", () => {
   fc.assert(
     fc.property(series, fc.array(matcher, { maxLength: 3 }), name, (all, matchers, wantedName) => {
       const compiled = matchers.map(compileMatcher);
@@ -139,7 +140,7 @@ test("labelNames() and labelValues() give what matching series have", () => {
 });
 
 test("a matcher deferred to the candidates selects the same series as a scan", () => {
-  // One app has few of many pods: only those few are tried.
+  // Each app has only five of the 500 pods, so the pod matcher is tested on those series directly.
   const all = Array.from({ length: 500 }, (_, index) => ({
     labels: createLabels({ app: `app-${index % 100}`, pod: `pod-${index}` }),
     chunks: [{ fromMs: 1, throughMs: 2, checksum: index, kb: 1, entries: 1 }],
@@ -205,7 +206,7 @@ function inShard(labels: Labels, shard: Shard): boolean {
   return hash >= low && hash <= high;
 }
 
-/** Series by labels, their chunks by checksum, repeats (which an index drops) left out. */
+/** Normalizes results for comparison: sorts series and chunks, and removes duplicate chunks. */
 function sorted(list: { text: string; chunks: number[] }[]) {
   return list
     .map(({ text, chunks }) => ({ text, chunks: [...new Set(chunks)].sort((a, b) => a - b) }))

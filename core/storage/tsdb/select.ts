@@ -50,7 +50,7 @@ export function select(postings: Postings, matchers: readonly CompiledMatcher[])
   return { refs, untested };
 }
 
-/** The lists of the values that a matcher names: `=` and `!=` of one, `=~` and `!~` of literals. */
+/** Returns the series that have any of the literal values in a matcher. */
 function lookUpPostings(postings: Postings, matcher: CompiledMatcher): Refs {
   const values = new Set(getLookupValues(matcher));
   return union([...values].map((value) => postings.list(matcher.name, value)));
@@ -70,8 +70,9 @@ function scan(postings: Postings, matcher: CompiledMatcher): Refs {
 }
 
 /**
- * The values whose lists decide a matcher, undefined when all values must be tried: those that pass
- * when a missing label does not, those that fail when it does.
+ * Returns the literal values that can be looked up directly, or undefined if all of the label's
+ * values must be tested. They are the values to include for `=` and `=~`, and to exclude for `!=`
+ * and `!~`.
  */
 function getLookupValues({ op, value, matchesEmpty }: CompiledMatcher): string[] | undefined {
   switch (op) {
@@ -86,10 +87,11 @@ function getLookupValues({ op, value, matchesEmpty }: CompiledMatcher): string[]
   }
 }
 
+/** Matches patterns that consist only of literal text, escaped metacharacters and `|`. */
 const LITERALS =
   /^(?:[^\\.+*?()|[\]{}^$]|\\[\\.+*?()|[\]{}^$-])+(?:\|(?:[^\\.+*?()|[\]{}^$]|\\[\\.+*?()|[\]{}^$-])+)*$/su;
 
-/** The texts that a pattern such as `a|b\.c` stands for, undefined when it is more than literals. */
+/** Parses an alternation of literals such as `a|b\.c`. Returns undefined for any other pattern. */
 function parseLiterals(pattern: string): string[] | undefined {
   if (!LITERALS.test(pattern)) return undefined;
   const parts = pattern.match(/(?:[^\\|]|\\.)+/gsu) ?? [];

@@ -22,14 +22,17 @@ export interface IndexedSeries {
   readonly chunks: readonly ChunkRef[];
 }
 
-/** A window that overlaps these bounds, the latest start and the earliest end, overlaps every chunk. */
+/**
+ * A decoded series. `fromMs` is the latest start and `throughMs` the earliest end of its chunks, so
+ * one `overlaps` call shows whether a window overlaps all of them.
+ */
 interface CachedSeries extends IndexedSeries, Window {}
 
 interface SeriesCacheOptions {
-  /** Once it is full, further series are decoded by each query. */
+  /** Whether the cache has reached its limit. Further series are then decoded for every query. */
   readonly isFull: (bytes: number) => boolean;
   /** A label name to leave out. */
-  readonly hidden: string | undefined;
+  readonly omittedLabel: string | undefined;
 }
 
 export class SeriesCache {
@@ -62,12 +65,13 @@ export class SeriesCache {
   }
 
   #decode(reference: number, window: Window): CachedSeries {
-    const { isFull, hidden } = this.#options;
+    const { isFull, omittedLabel } = this.#options;
     const isCached = !isFull(this.bytes);
     const cursor = this.#cursor;
     cursor.seek(reference);
     const all = isCached ? this.#labels.labels(cursor.pairs) : cursor.labels();
-    const labels = hidden === undefined ? all : all.filter((label) => label[0] !== hidden);
+    const labels =
+      omittedLabel === undefined ? all : all.filter((label) => label[0] !== omittedLabel);
     const chunks = orderChunks(cursor.chunks(isCached ? UNBOUNDED_WINDOW : window));
     const series = {
       // `known` is set later, and adding a property to so many objects is slow.
@@ -100,7 +104,7 @@ function compareChunks(a: ChunkRef, b: ChunkRef): number {
   return a.fromMs - b.fromMs || a.throughMs - b.throughMs || a.checksum - b.checksum;
 }
 
-/** One object for each pair of symbols, however many series have it. */
+/** Interns labels, so that all series share one object per name and value. */
 class LabelPool {
   count = 0;
   readonly #symbols: SymbolTable;
@@ -113,11 +117,11 @@ class LabelPool {
   labels(pairs: Uint32Array): Labels {
     const labels = new Array<Label>(pairs.length / 2);
     for (let at = 0; at < pairs.length; at += 2)
-      labels[at / 2] = this.#of(pairs[at]!, pairs[at + 1]!);
+      labels[at / 2] = this.#intern(pairs[at]!, pairs[at + 1]!);
     return labels;
   }
 
-  #of(name: number, value: number): Label {
+  #intern(name: number, value: number): Label {
     let byValue = this.#byName.get(name);
     if (byValue === undefined) this.#byName.set(name, (byValue = new Map()));
     let label = byValue.get(value);

@@ -19,7 +19,7 @@ export class SeriesCursor {
   /** Limited to the current series' body. */
   #body: ByteCursor;
   #fingerprint = 0n;
-  /** Symbols of the pairs of the series we are at: name, value, name, value. */
+  /** The current series' labels, as alternating name and value symbols. */
   #pairs = new Uint32Array(64);
   #pairCount = 0;
   #chunksAt = 0;
@@ -56,7 +56,7 @@ export class SeriesCursor {
     this.#readHead(this.#body);
   }
 
-  /** Symbols of the labels: name, value, name, value. Good until the next `seek`. */
+  /** The labels as alternating name and value symbols. The view is valid until the next `seek`. */
   get pairs(): Uint32Array {
     return this.#pairs.subarray(0, 2 * this.#pairCount);
   }

@@ -19,10 +19,12 @@ import { readToc, type Toc } from "./toc.ts";
 export interface RawSeries {
   fingerprintHigh: number;
   fingerprintLow: number;
-  /** References of symbols: name, value, name, value. */
+  /**
+   * The labels as alternating name and value symbol references. `pairs` is the number of labels.
+   */
   refs: Uint32Array;
   pairs: number;
-  /** The chunks as index version 2 has them, after their count: `bytes[chunksAt, end)`. */
+  /** The number of chunks. They are encoded, as in index version 2, in `bytes[chunksAt, end)`. */
   count: number;
   chunksAt: number;
   end: number;
@@ -33,15 +35,15 @@ export interface WalkedFile {
   readonly version: IndexVersion;
   /** The payload of the symbol table. */
   readonly symbols: ByteCursor;
-  each(visit: (series: RawSeries) => void): void;
+  forEachSeries(visit: (series: RawSeries) => void): void;
 }
 
-/** Takes a whole, decompressed file. Throws Corrupt, also out of `each`. */
+/** Opens a decompressed index file for iteration. Both opening and iterating may throw Corrupt. */
 export function walkFile(bytes: Uint8Array): WalkedFile {
   const version = readVersion(bytes);
   const { toc } = readToc(bytes);
   const symbols = readSection(bytes, toc.symbols, "symbol table");
-  // The first list is that of all series.
+  // The first postings list contains every series.
   const expectedCount = readSection(
     bytes,
     alignUp(toc.postings, LIST_ALIGN),
@@ -50,7 +52,7 @@ export function walkFile(bytes: Uint8Array): WalkedFile {
   return {
     version,
     symbols,
-    each(visit) {
+    forEachSeries(visit) {
       const count = forEachSeries(bytes, toc, version, visit);
       if (count !== expectedCount)
         throw new Corrupt(`${count} series, ${expectedCount} in the postings`);
@@ -112,7 +114,10 @@ function readHead(cursor: ByteCursor, raw: RawSeries): void {
   raw.count = cursor.uvarint();
 }
 
-/** Without chunks the count of markers is there but is not part of their length. */
+/**
+ * Skips the page markers of version 3. With no chunks, their length is 0 although their one-byte
+ * count follows.
+ */
 function skipMarkers(cursor: ByteCursor, chunks: number): void {
   cursor.skip(cursor.u32());
   if (chunks === 0) cursor.skip(1);

@@ -8,8 +8,8 @@ import { SERIES_ALIGN } from "./layout.ts";
 import { pad } from "./section.ts";
 
 /**
- * A series to be written. Its label pairs are numbered by arrival, then renumbered by rank for
- * writing.
+ * A series to be written. `pairs` holds label pair IDs, which are replaced by the pairs' sorted
+ * positions (ranks) before writing.
  */
 export interface PendingSeries {
   readonly pairs: Uint32Array;
@@ -24,13 +24,13 @@ export interface RankedPair {
   readonly valueSymbol: number;
 }
 
-/** Bounds of chunks as Loki keeps them: 0 stands for none yet. */
+/** The time range of all chunks written so far. As in Loki, 0 means unset. */
 export interface ChunkBounds {
   fromMs: number;
   throughMs: number;
 }
 
-/** Writes series one after the other, each where the one before it ends. */
+/** Encodes series one at a time and tracks the time range of their chunks. */
 export class SeriesWriter {
   readonly bounds: ChunkBounds = { fromMs: 0, throughMs: 0 };
   readonly #pairs: readonly RankedPair[];

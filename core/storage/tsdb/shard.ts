@@ -1,9 +1,10 @@
 /** Maps query shards to fingerprint ranges. */
 import { assert } from "../../model/errors.ts";
 
-/** Shard `index` of `of` equal ones, `of` a power of two. */
+/** One of several equal parts of the fingerprint space. */
 export interface Shard {
   readonly index: number;
+  /** The total number of shards, which must be a power of two. */
   readonly of: number;
 }
 
@@ -15,9 +16,12 @@ export interface FingerprintRange {
 
 export const FINGERPRINT_MAX = 2n ** 64n - 1n;
 
-export function getShardRange({ index, of }: Shard): FingerprintRange {
-  assert(isPowerOfTwo(of) && index >= 0 && index < of, `shard ${index} of ${of}`);
-  const step = (FINGERPRINT_MAX + 1n) / BigInt(of);
+export function getShardRange({ index, of: shardCount }: Shard): FingerprintRange {
+  assert(
+    isPowerOfTwo(shardCount) && index >= 0 && index < shardCount,
+    `shard ${index} of ${shardCount}`,
+  );
+  const step = (FINGERPRINT_MAX + 1n) / BigInt(shardCount);
   return { low: BigInt(index) * step, high: BigInt(index + 1) * step - 1n };
 }
 

@@ -1,3 +1,7 @@
+/**
+ * Tests merging lists of label strings in UTF-8 byte order, which differs from JavaScript's default
+ * order.
+ */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { test } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * Decodes, sorts and merges index strings. A single-byte region, as label text usually is, is
- * decoded once and sliced, which is ten times faster than a TextDecoder call per string.
+ * Decodes, sorts and merges the strings of an index file. If a region of the file has one byte per
+ * character, as is usual for labels, it is decoded once and then sliced. That is ten times faster
+ * than a TextDecoder call per string.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 
@@ -27,7 +28,7 @@ export class TextRegion {
     this.#end = end;
   }
 
-  /** Held in memory besides the bytes. */
+  /** The memory used by the decoded text. */
   get heldBytes(): number {
     return this.#whole?.length ?? 0;
   }
@@ -36,7 +37,8 @@ export class TextRegion {
   text(from: number, to: number): string {
     this.#whole ??= this.#decode();
     if (this.#whole === "") return DECODER.decode(this.#bytes.subarray(from, to));
-    // Offsets that the JIT has seen as doubles would keep it from optimizing the call.
+    // `| 0` keeps the offsets integers. The JIT does not optimize the call once it has seen
+    // doubles.
     return this.#whole.slice((from - this.#start) | 0, (to - this.#start) | 0);
   }
 

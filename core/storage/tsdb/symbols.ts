@@ -1,16 +1,19 @@
-/** The symbol table: every label name and value once, in byte order. A series names them by number. */
+/**
+ * Reads the symbol table of an index file, which lists each distinct label name and value in byte
+ * order. Series refer to symbols by number. Strings are decoded on first use.
+ */
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexVersion } from "./layout.ts";
 import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
-/** Three columns of offsets, and a place in the cache. */
+/** The memory per symbol: three offsets and a cache slot. */
 const SYMBOL_BYTES = 3 * Uint32Array.BYTES_PER_ELEMENT + 8;
 
 export class SymbolTable {
   readonly count: number;
   readonly #byOffset: boolean;
-  /** Where each symbol's length stands in the file, relative to `#base`. */
+  /** The offset of each symbol's length prefix, relative to `#base`. */
   readonly #lengthsAt: Uint32Array;
   readonly #starts: Uint32Array;
   readonly #ends: Uint32Array;
@@ -42,12 +45,15 @@ export class SymbolTable {
     if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after ${this.count} symbols`);
   }
 
-  /** Held in memory besides the file, roughly. */
+  /** The approximate memory used in addition to the file's bytes. */
   get heldBytes(): number {
     return SYMBOL_BYTES * this.count + SLICE_BYTES * this.#cachedCount + this.#texts.heldBytes;
   }
 
-  /** The text that a series refers to: by number, in version 1 by the offset of its length in the file. */
+  /**
+   * Resolves a symbol reference. It is the symbol's number, or in version 1 the file offset of its
+   * length prefix.
+   */
   text(reference: number): string {
     const index = this.#byOffset ? this.#indexAt(reference) : reference;
     const cached = this.#cache[index];

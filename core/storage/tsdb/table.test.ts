@@ -1,4 +1,4 @@
-/** Tables, names and keys. */
+/** Tests how times map to index tables, and the naming of tables, index files and object keys. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -22,7 +22,7 @@ const SCHEMA: Schema = [
   period(19660, { schema: "v13", indexPrefix: "new_" }),
 ];
 
-test("tablesFor() gives every table that a time touches", () => {
+test("tablesFor() returns every table that overlaps a time range", () => {
   const check = (fromMs: number, throughMs: number, expected: string[]) =>
     assert.deepEqual(
       tablesFor(SCHEMA, fromMs, throughMs).map(({ name }) => name),
@@ -34,12 +34,12 @@ test("tablesFor() gives every table that a time touches", () => {
   check(19658 * DAY_MS, 19659 * DAY_MS, ["index_19658", "index_19659"]);
   check(19659 * DAY_MS + 5, 19659 * DAY_MS, ["index_19659"]);
   check(19649 * DAY_MS, 19650 * DAY_MS, ["old_19649", "index_19650"]);
-  // The first period reaches back.
+  // The first period also covers times before its start.
   check(18998 * DAY_MS, 18999 * DAY_MS, ["old_18998", "old_18999"]);
   check(1698721092001, 1698462000000, []);
 });
 
-test("tableNamed() knows the tables of the schema's periods", () => {
+test("tableNamed() accepts only tables that belong to a schema period", () => {
   const table = tableNamed(SCHEMA, "index_19658");
   assert.deepEqual(table, tablesFor(SCHEMA, 19658 * DAY_MS, 19658 * DAY_MS)[0]);
   assert.deepEqual([table?.fromMs, table?.throughMs], [19658 * DAY_MS, 19659 * DAY_MS - 1]);
@@ -59,7 +59,7 @@ test("tableNamed() knows the tables of the schema's periods", () => {
   assert.equal(tableNumber("delete_requests"), undefined);
 });
 
-test("tableNamed() knows tables of a week, and those that earlier releases made beside an older index", () => {
+test("tableNamed() recognizes weekly tables and the late_ tables of earlier releases", () => {
   const home = SCHEMA[2]!;
   const late = { indexPrefix: "new_late_", home };
   const week = { ...SCHEMA[0]!, tableMs: 7 * DAY_MS, late };
@@ -137,14 +137,14 @@ test("parseIndexKey() inverts indexKey()", () => {
   assertRejected("chunks/a/b");
 });
 
-test("withTenant() puts the label in its place and withoutTenant() takes it away", () => {
+test("withTenant() inserts the tenant label in sorted order, and withoutTenant() removes it", () => {
   const check = (labels: Record<string, string>, expected: string[]) => {
-    const with_ = withTenant(createLabels(labels), "fake");
+    const labeled = withTenant(createLabels(labels), "fake");
     assert.deepEqual(
-      with_.map(([name]) => name),
+      labeled.map(([name]) => name),
       expected,
     );
-    assert.deepEqual(withoutTenant(with_), createLabels(labels));
+    assert.deepEqual(withoutTenant(labeled), createLabels(labels));
   };
   check({}, ["__loki_tenant__"]);
   check({ app: "x" }, ["__loki_tenant__", "app"]);

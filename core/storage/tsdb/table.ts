@@ -19,9 +19,9 @@ const SUFFIX = ".tsdb";
 export const GZIP_SUFFIX = ".gz";
 
 export interface Table {
-  /** `index_19658` */
+  /** The index prefix followed by the table number, such as `index_19658`. */
   readonly name: string;
-  /** Days since 1970 for tables of a day, weeks for those of a week. */
+  /** Days since 1970 for a daily table, or weeks for a weekly one. */
   readonly number: number;
   readonly period: SchemaPeriod;
   /** The time range in Unix milliseconds, inclusive. */
@@ -32,15 +32,15 @@ export interface Table {
 /** The tables of [fromMs, throughMs], both inclusive, oldest first. A chunk is indexed in every table that it touches. */
 export function tablesFor(schema: Schema, fromMs: number, throughMs: number): Table[] {
   return schema.flatMap((period, index) => {
-    const reach = periodRange(schema, index);
-    const first = Math.floor(Math.max(fromMs, reach.fromMs) / period.tableMs);
-    const final = Math.floor(Math.min(throughMs, reach.endMs - 1) / period.tableMs);
+    const periodBounds = periodRange(schema, index);
+    const first = Math.floor(Math.max(fromMs, periodBounds.fromMs) / period.tableMs);
+    const final = Math.floor(Math.min(throughMs, periodBounds.endMs - 1) / period.tableMs);
     const count = Math.max(0, final - first + 1);
     return Array.from({ length: count }, (_, at) => createTable(period, first + at));
   });
 }
 
-/** The table of this name, undefined when the schema has no period whose table it could be. */
+/** Looks up a table by name. Returns undefined if it belongs to no period of the schema. */
 export function tableNamed(schema: Schema, name: string): Table | undefined {
   const number = tableNumber(name);
   if (number === undefined) return undefined;
@@ -56,8 +56,9 @@ export function tableNamed(schema: Schema, name: string): Table | undefined {
 }
 
 /**
- * The number at the end of a table's name: its last five digits, since a prefix may end in digits too, or
- * fewer for days before 1997, where clocks that were never set put their lines. Before 1970 it has a sign.
+ * Parses the number at the end of a table name. At most five digits are taken, because the prefix
+ * may also end in digits. Shorter numbers (before 1997) and negative ones (before 1970) occur when
+ * a client's clock is wrong.
  */
 export function tableNumber(name: string): number | undefined {
   const digits = /(?:(?<=_)-\d{1,5}|\d{5}|(?<!\d)\d{1,4})$/.exec(name);
@@ -75,7 +76,7 @@ function createTable(period: SchemaPeriod, number: number): Table {
   };
 }
 
-/** What the name of an index file says. */
+/** The fields encoded in an index file's name. */
 export type IndexFileName =
   | { readonly kind: "bolt"; readonly timeMs: number; readonly node: string }
   | {
@@ -97,8 +98,8 @@ export type IndexFileName =
 const NODE_MAX = 128;
 
 /**
- * `1795417988-vm-1795417988073092358.tsdb`, of a file that an ingester began at that second. A node may be
- * called anything; here a slash would be a folder, in which no query looks.
+ * Formats the name of an ingester's TSDB file: `<seconds>-<node>.tsdb`. The node name is sanitized,
+ * because a slash would put the file in a folder that queries do not read.
  */
 export function ingesterFileName(unixSeconds: number, node: string): string {
   return `${unixSeconds}-${sanitizeNodeName(node)}${SUFFIX}`;
@@ -108,7 +109,7 @@ function sanitizeNodeName(node: string): string {
   return node.replace(/[^\w.-]/g, "_").slice(-NODE_MAX);
 }
 
-/** `1795418191-compactor-1698462000000-1698721092001-f3e81cc0.tsdb` */
+/** Formats the name of a compacted file: `<seconds>-compactor-<from>-<through>-<checksum>.tsdb`. */
 export function compactedFileName(
   unixSeconds: number,
   file: { readonly fromMs: number; readonly throughMs: number; readonly checksum: number },
@@ -118,12 +119,12 @@ export function compactedFileName(
 }
 
 /**
- * `vm-1797607627501175782-1797607638` of an ingester, `compactor-1797607660` and `compactor-1797607660.r` of a compactor:
- * names that a file of the older index has.
+ * Matches BoltDB index file names: `<node>-<time>` from an ingester, and `compactor-<time>` with an
+ * optional `.r` from a compactor.
  */
-const BOLT = /^(?:(compactor)-(\d{9,19})(?:\.r)?|(.+)-(\d{9,19}))$/s;
+const BOLT_NAME_PATTERN = /^(?:(compactor)-(\d{9,19})(?:\.r)?|(.+)-(\d{9,19}))$/s;
 
-/** `vm-1797607627501175782-1797607638`, of an ingester's file that began at that second. */
+/** Formats the name of an ingester's BoltDB file: `<node>-<seconds>`. */
 export function boltIngesterName(unixSeconds: number, node: string): string {
   return `${sanitizeNodeName(node)}-${unixSeconds}`;
 }
@@ -133,14 +134,14 @@ export function boltCompactedName(unixSeconds: number): string {
 }
 
 /** Table numbers from this value are days; as weeks they would be in the next century. */
-const FIRST_DAY = 7305;
+const DAILY_TABLE_NUMBER_MIN = 7305;
 
 /**
  * Infers a table's length without a schema. BoltDB indexes had weekly tables, whose numbers would
  * be days before 1990.
  */
 export function tableDays(key: string, number: number): 1 | 7 {
-  return number < FIRST_DAY && isBoltKey(key) ? 7 : 1;
+  return number < DAILY_TABLE_NUMBER_MIN && isBoltKey(key) ? 7 : 1;
 }
 
 /** Whether a key in a table's folder is that of an index file, of either kind. */
@@ -153,7 +154,7 @@ export function isBoltKey(key: string): boolean {
   return parseFileName(key.slice(key.lastIndexOf("/") + 1))?.kind === "bolt";
 }
 
-/** Reads a file name, with or without `.gz`; undefined when it is no index file's. */
+/** Parses an index file name, with or without `.gz`. Returns undefined for other names. */
 export function parseFileName(name: string): IndexFileName | undefined {
   const plain = name.endsWith(GZIP_SUFFIX) ? name.slice(0, -GZIP_SUFFIX.length) : name;
   if (!plain.endsWith(SUFFIX)) return parseBoltName(plain);
@@ -174,7 +175,7 @@ export function parseFileName(name: string): IndexFileName | undefined {
 }
 
 function parseBoltName(name: string): IndexFileName | undefined {
-  const found = BOLT.exec(name);
+  const found = BOLT_NAME_PATTERN.exec(name);
   if (found === null) return undefined;
   const [, compactor, compacted, node = compactor!, begun = compacted!] = found;
   return { kind: "bolt", timeMs: parseTimestampMs(begun), node };
@@ -185,12 +186,12 @@ function parseTimestampMs(digits: string): number {
   return digits.length <= 10 ? Number(digits) * 1000 : Math.floor(Number(digits) / 1e6);
 }
 
-/** `index/index_19658/` */
+/** Returns a table's folder, such as `index/index_19658/`. */
 export function tablePrefix(prefix: string, table: string): string {
   return `${prefix}${table}/`;
 }
 
-/** `index/index_19658/file.tsdb.gz`, or `index/index_19658/tenant/file.tsdb.gz` for a file of one tenant. */
+/** Returns an index file's key: `<prefix><table>/[<tenant>/]<file>.gz`. */
 export function indexKey(prefix: string, table: string, file: string, tenant?: string): string {
   const folder = tenant === undefined ? "" : `${tenant}/`;
   return `${tablePrefix(prefix, table)}${folder}${file}${GZIP_SUFFIX}`;

@@ -1,4 +1,7 @@
-/** The table of contents, the last 76 bytes of an index file. Its checksum is the identity of the file. */
+/**
+ * Reads and writes the table of contents: the last 76 bytes of an index file, which hold the offset
+ * of each section. Its checksum appears in the names of compacted files.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";

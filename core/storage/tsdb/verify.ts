@@ -8,9 +8,9 @@ import { CHECKSUM_BYTES, HEADER_BYTES, LIST_ALIGN, SERIES_ALIGN, TOC_BYTES } fro
 import { readSection, verifyChecksum } from "./section.ts";
 import { readToc } from "./toc.ts";
 
-/** Throws Corrupt. Takes a file that IndexReader opens. */
+/** Throws Corrupt if the layout is invalid. The file must be one that IndexReader can open. */
 export function verifyLayout(bytes: Uint8Array): void {
-  // Files of version 1 have no writer any more, and were not laid out by these rules.
+  // The obsolete version 1 has different layout rules, so it is not checked.
   if (bytes[HEADER_BYTES - 1] === 1) return;
   const { toc } = readToc(bytes);
   const section = (at: number, name: string) => readSection(bytes, at, name).end + CHECKSUM_BYTES;

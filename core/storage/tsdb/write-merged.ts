@@ -1,6 +1,6 @@
 /**
- * Writes the index file of a merged tenant piece by piece, so that a file of hundreds of megabytes is
- * never whole in memory. The bytes are those of core/storage/tsdb/writer.ts for the same content.
+ * Streams the index file of a merged tenant, so that a file of hundreds of megabytes is never fully
+ * in memory. The output is identical to that of IndexWriter for the same content.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { ChunkColumns } from "./chunk-columns.ts";
@@ -68,16 +68,19 @@ export async function writeIndex(
   return { ...writer.bounds, chunks, checksum, series: series.length };
 }
 
-/** A series in the order of the file: its labels by rank, and its number in the merge. */
+/** A series ready for writing, with its number in the MergedTenant. */
 type RankedSeries = PendingSeries & { readonly number: number };
 
-/** Symbols in byte order, label pairs in the order of their symbols, series by fingerprint and labels. */
+/**
+ * Sorts the contents into file order: symbols by bytes, label pairs by symbols, and series by
+ * fingerprint and labels.
+ */
 function sortContents(merged: MergedTenant): {
   symbols: string[];
   pairs: RankedPair[];
   series: RankedSeries[];
 } {
-  const numbers = new Set<number>();
+  const usedIds = new Set<number>();
   const pairsByKey = new Map<number, { name: number; value: number; rank: number }>();
   for (let number = 0; number < merged.seriesCount; number++) {
     const labelIds = merged.getPairs(number);
@@ -87,17 +90,17 @@ function sortContents(merged: MergedTenant): {
       const key = packPair(name, value);
       if (pairsByKey.has(key)) continue;
       pairsByKey.set(key, { name, value, rank: 0 });
-      numbers.add(name).add(value);
+      usedIds.add(name).add(value);
     }
   }
-  const symbols = sortByBytes([...numbers].map((number) => merged.texts[number]!));
-  const symbolOf = new Map(symbols.map((symbol, index) => [symbol, index]));
-  const symbolBy = (number: number) => symbolOf.get(merged.texts[number]!)!;
+  const symbols = sortByBytes([...usedIds].map((number) => merged.texts[number]!));
+  const symbolByText = new Map(symbols.map((symbol, index) => [symbol, index]));
+  const toSymbol = (number: number) => symbolByText.get(merged.texts[number]!)!;
   const ranked = [...pairsByKey.values()]
     .map((pair) => ({
       pair,
-      nameSymbol: symbolBy(pair.name),
-      valueSymbol: symbolBy(pair.value),
+      nameSymbol: toSymbol(pair.name),
+      valueSymbol: toSymbol(pair.value),
     }))
     .sort((a, b) => a.nameSymbol - b.nameSymbol || a.valueSymbol - b.valueSymbol);
   ranked.forEach(({ pair }, rank) => {
@@ -115,7 +118,7 @@ function sortContents(merged: MergedTenant): {
   return { symbols, pairs: ranked, series: series.sort(compareSeries) };
 }
 
-/** One number for two, each below 2^26. */
+/** Packs two IDs, each below 2^26, into one map key. */
 function packPair(name: number, value: number): number {
   return name * 2 ** 26 + value;
 }

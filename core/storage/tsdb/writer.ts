@@ -54,7 +54,7 @@ export class IndexWriter {
   /** Returns the file. No series can be added afterwards. */
   finish(): Uint8Array<ArrayBuffer> {
     this.#finished = true;
-    const { symbols, pairs, rankOf } = this.#order();
+    const { symbols, pairs, rankOf } = this.#sortSymbols();
     const encoded = encodeSymbols(symbols);
     const series = [...this.#series.values()];
     for (const entry of series) renumber(entry.pairs, rankOf);
@@ -75,14 +75,14 @@ export class IndexWriter {
 
   #internPairs(labels: Labels): Uint32Array {
     const numbers = new Uint32Array(labels.length);
-    let before = "";
+    let previousName = "";
     for (let index = 0; index < labels.length; index++) {
       const [name, value] = labels[index]!;
       assert(
-        index === 0 || compareText(before, name) < 0,
-        `label ${name} comes after ${before} in a series`,
+        index === 0 || compareText(previousName, name) < 0,
+        `label ${name} comes after ${previousName} in a series`,
       );
-      before = name;
+      previousName = name;
       let values = this.#names.get(name);
       if (values === undefined) this.#names.set(name, (values = new Map()));
       let number = values.get(value);
@@ -97,7 +97,7 @@ export class IndexWriter {
   }
 
   /** Sorts symbols by bytes and pairs by symbols, and returns each pair's rank. */
-  #order(): { symbols: string[]; pairs: RankedPair[]; rankOf: Uint32Array } {
+  #sortSymbols(): { symbols: string[]; pairs: RankedPair[]; rankOf: Uint32Array } {
     const texts = new Set<string>();
     for (const { name, value } of this.#pairs) texts.add(name).add(value);
     const symbols = sortByBytes([...texts]);
@@ -121,14 +121,14 @@ function renumber(pairs: Uint32Array, rankOf: Uint32Array): void {
   for (let index = 0; index < pairs.length; index++) pairs[index] = rankOf[pairs[index]!]!;
 }
 
-/** Distinct lists of numbers give distinct keys: two UTF-16 units a number. */
+/** Encodes label pair IDs as a unique map key, with two UTF-16 code units per ID. */
 function encodeSeriesKey(numbers: Uint32Array): string {
   let key = "";
   for (const number of numbers) key += String.fromCharCode(number & 0xffff, number >>> 16);
   return key;
 }
 
-/** By fingerprint, then pair by pair; a set of labels that starts another comes first. */
+/** Orders series by fingerprint, then lexicographically by labels. */
 export function compareSeries(a: PendingSeries, b: PendingSeries): number {
   if (a.rank !== b.rank) return a.rank - b.rank;
   if (a.fingerprint !== b.fingerprint) return a.fingerprint < b.fingerprint ? -1 : 1;

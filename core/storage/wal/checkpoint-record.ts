@@ -13,7 +13,10 @@ import { RECORD } from "./layout.ts";
 export interface CheckpointSeries {
   readonly kind: "checkpoint";
   readonly tenant: string;
-  /** The (mapped) fingerprint that entries records call their ref. */
+  /**
+   * The stream's fingerprint, after any remapping for collisions. Entries records refer to it as
+   * `ref`.
+   */
   readonly fingerprint: bigint;
   readonly labels: Labels;
   readonly chunks: readonly CheckpointChunk[];
@@ -21,8 +24,8 @@ export interface CheckpointSeries {
   readonly to: bigint;
   readonly lastLine: Uint8Array;
   /**
-   * Entries accepted since the stream was created. Groups whose counter is not larger are already
-   * in the chunks.
+   * The number of entries accepted since the stream was created. Replay skips logged entries whose
+   * counter is not larger, since the chunks already contain them.
    */
   readonly entryCt: bigint;
   /** Latest time of any line, Unix nanoseconds. */
@@ -38,7 +41,7 @@ export interface CheckpointChunk {
   readonly lastUpdated: bigint;
   readonly closed: boolean;
   readonly synced: boolean;
-  /** The chunk without its head, its table of symbols not compressed. */
+  /** The encoded chunk, without its head block and with an uncompressed symbol table. */
   readonly data: Uint8Array;
   /** The head block. */
   readonly head: Uint8Array;
@@ -77,20 +80,20 @@ export function encodeCheckpointSeries(
   series: Omit<CheckpointSeries, "kind">,
 ): void {
   out.u8(RECORD.checkpoint);
-  const before = new ProtoWriter();
-  if (series.tenant !== "") before.string(SERIES.tenant, series.tenant);
-  if (series.fingerprint !== 0n) before.int64(SERIES.fingerprint, series.fingerprint);
+  const leadingFields = new ProtoWriter();
+  if (series.tenant !== "") leadingFields.string(SERIES.tenant, series.tenant);
+  if (series.fingerprint !== 0n) leadingFields.int64(SERIES.fingerprint, series.fingerprint);
   for (const [name, value] of series.labels) {
-    before.message(SERIES.labels, new ProtoWriter().string(1, name).string(2, value));
+    leadingFields.message(SERIES.labels, new ProtoWriter().string(1, name).string(2, value));
   }
-  out.raw(before.take());
+  out.raw(leadingFields.take());
   for (const chunk of series.chunks) writeChunk(out, chunk);
 
-  const after = new ProtoWriter().message(SERIES.to, encodeTimestamp(series.to));
-  if (series.lastLine.length > 0) after.bytes(SERIES.lastLine, series.lastLine);
-  if (series.entryCt !== 0n) after.int64(SERIES.entryCt, series.entryCt);
-  after.message(SERIES.highestTs, encodeTimestamp(series.highestTs));
-  out.raw(after.take());
+  const trailingFields = new ProtoWriter().message(SERIES.to, encodeTimestamp(series.to));
+  if (series.lastLine.length > 0) trailingFields.bytes(SERIES.lastLine, series.lastLine);
+  if (series.entryCt !== 0n) trailingFields.int64(SERIES.entryCt, series.entryCt);
+  trailingFields.message(SERIES.highestTs, encodeTimestamp(series.highestTs));
+  out.raw(trailingFields.take());
 }
 
 function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
@@ -101,15 +104,15 @@ function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
     .message(CHUNK.lastUpdated, encodeTimestamp(chunk.lastUpdated));
   if (chunk.closed) fields.bool(CHUNK.closed, true);
   if (chunk.synced) fields.bool(CHUNK.synced, true);
-  const small = fields.take();
+  const scalarFields = fields.take();
   out.uvarint(SERIES.chunks * 8 + WIRE.bytes);
-  out.uvarint(small.length + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
-  out.raw(small);
+  out.uvarint(scalarFields.length + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
+  out.raw(scalarFields);
   writeBytes(out, CHUNK.data, chunk.data);
   writeBytes(out, CHUNK.head, chunk.head);
 }
 
-/** Size of a field of bytes whose tag takes one byte; proto3 leaves an empty one out. */
+/** Returns the encoded size of a bytes field with a one-byte tag. Proto3 omits an empty field. */
 function sizeOfBytes(value: Uint8Array): number {
   if (value.length === 0) return 0;
   let size = 2 + value.length;

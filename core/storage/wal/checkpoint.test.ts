@@ -1,3 +1,6 @@
+/**
+ * Tests writing WAL checkpoints: round trips, finding the latest one, and cleanup after a failure.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -66,7 +69,7 @@ test("a checkpoint without streams is valid and replays nothing", async () => {
   assert.deepEqual((await read(disk)).records, []);
 });
 
-test("the finished checkpoint of the highest index is the latest", async () => {
+test("latestCheckpoint() returns the complete checkpoint with the highest index", async () => {
   const disk = new SimDisk();
   assert.equal(await latestCheckpoint(disk), undefined);
   for (const name of ["checkpoint.000002", "checkpoint.000010", "checkpoint.000011.tmp", "other"]) {

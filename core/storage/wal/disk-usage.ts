@@ -1,7 +1,9 @@
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
 
-/** Returns the bytes on disk of all segments and checkpoints. */
+/**
+ * Returns the disk usage of the write-ahead log in bytes, including all segments and checkpoints.
+ */
 export async function measureWalSize(disk: WalDisk): Promise<number> {
   const names = await disk.list("");
   const files = parseSegmentNames(names).map(({ name }) => name);

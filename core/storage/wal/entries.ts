@@ -16,7 +16,7 @@ export class RowWriter {
   readonly #baseLow: number;
   readonly #baseHigh: number;
   readonly #delta = new Uint32Array(2);
-  /** The streams of a push share their text. */
+  /** Caches a view of the last text buffer, which the streams of one push usually share. */
   #text: Uint8Array | undefined;
   #view: DataView | undefined;
 
@@ -25,7 +25,10 @@ export class RowWriter {
     [this.#baseLow, this.#baseHigh] = splitLanes(base);
   }
 
-  /** Writes the count and the rows of one stream: all, or those of a selection in its order. */
+  /**
+   * Writes a stream's row count and rows. If `selection` is given, only those rows are written, in
+   * that order.
+   */
   write(rows: Block, selection: Uint32Array | undefined): void {
     const { text, starts, ends, metadata } = rows;
     if (text !== this.#text) this.#view = toDataView((this.#text = text));
@@ -49,10 +52,16 @@ export class RowWriter {
   }
 }
 
-/** Encodes each symbol once. Later uses copy it from the output, neighboring symbols in one go. */
+/**
+ * Writes structured metadata. Each string is UTF-8-encoded once; later uses copy its bytes from
+ * earlier in the output, combining adjacent strings into one copy.
+ */
 class PairWriter {
   readonly #column: MetadataColumn;
-  /** Start and end of each symbol in the output; an end of 0 before its first use. */
+  /**
+   * The start and end offset of each symbol in the output. The end is 0 until the symbol is first
+   * written.
+   */
   readonly #bounds: number[];
 
   constructor(column: MetadataColumn) {
@@ -108,7 +117,7 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
   return column === undefined ? block : { ...block, metadata: column };
 }
 
-/** Most names and values are those of the row before. */
+/** Avoids decoding metadata strings again, since most repeat those of the previous row. */
 const STRING_CACHE = new TextCache();
 
 /** Gathers the structured metadata of rows: names and values in one table of symbols. */
@@ -131,7 +140,7 @@ class PairReader {
     this.#firsts[row + 1] = pairs.length >> 1;
   }
 
-  /** The column, or undefined when no row has any. */
+  /** Returns the metadata column, or undefined if no row has metadata. */
   column(): MetadataColumn | undefined {
     if (this.#pairs.length === 0) return undefined;
     return {

@@ -1,4 +1,4 @@
-/** Splits records into fragments that never cross a page boundary. */
+/** Splits write-ahead log records into checksummed fragments that never cross a page boundary. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { FRAGMENT, FRAGMENT_DATA_MAX, FRAGMENT_HEADER_SIZE, PAGE_SIZE } from "./layout.ts";
@@ -10,18 +10,18 @@ import { FRAGMENT, FRAGMENT_DATA_MAX, FRAGMENT_HEADER_SIZE, PAGE_SIZE } from "./
 export function frameRecord(out: ByteWriter, offset: number, record: Uint8Array): number {
   const size = record.length;
   let start = 0;
-  let begun = false;
+  let isContinuation = false;
   do {
-    // A page with just a header left takes a fragment without data, as Prometheus writes it.
+    // If only a header fits in the page, write an empty fragment, as Prometheus does.
     const free = PAGE_SIZE - (offset % PAGE_SIZE) - FRAGMENT_HEADER_SIZE;
     const end = Math.min(start + free, size);
-    out.u8(fragmentType(begun, end === size));
+    out.u8(fragmentType(isContinuation, end === size));
     out.u16(end - start);
     out.u32(crc32c(record, start, end));
     out.slice(record, start, end);
     offset += FRAGMENT_HEADER_SIZE + end - start;
     start = end;
-    begun = true;
+    isContinuation = true;
     const rest = PAGE_SIZE - (offset % PAGE_SIZE);
     if (rest < FRAGMENT_HEADER_SIZE) offset = padPage(out, offset);
   } while (start < size);
@@ -41,7 +41,7 @@ export function framedSizeMax(size: number): number {
   return size + (fragments + 1) * FRAGMENT_HEADER_SIZE;
 }
 
-function fragmentType(begun: boolean, complete: boolean): number {
-  if (begun) return complete ? FRAGMENT.last : FRAGMENT.middle;
+function fragmentType(isContinuation: boolean, complete: boolean): number {
+  if (isContinuation) return complete ? FRAGMENT.last : FRAGMENT.middle;
   return complete ? FRAGMENT.full : FRAGMENT.first;
 }

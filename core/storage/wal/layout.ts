@@ -8,19 +8,19 @@ export const PAGE_SIZE = 32_768;
 /** Type, length and checksum before the data of each fragment. */
 export const FRAGMENT_HEADER_SIZE = 7;
 
-/** Most data that one fragment holds: a page without a header. */
+/** The maximum data size of a fragment. */
 export const FRAGMENT_DATA_MAX = PAGE_SIZE - FRAGMENT_HEADER_SIZE;
 
-/** Size at which a segment is finished: Loki's 128 MiB, four times. */
+/** The size at which a new segment is started: 512 MiB. */
 export const SEGMENT_SIZE = 4 * 128 * 1024 * 1024;
 
 /**
- * Largest record that is written or put together again from fragments. Loki has no such bound; its
- * largest push is 100 MB and its largest checkpoint record the chunks of one stream.
+ * The maximum size of a record that is written or reassembled. Loki has no limit, but its records
+ * hold at most one 100 MB push or the chunks of one stream.
  */
 export const RECORD_SIZE_MAX = 256 * 1024 * 1024;
 
-/** The low three bits of a fragment's first byte. */
+/** Fragment types, stored in the low three bits of a fragment's first byte. */
 export const FRAGMENT = { padding: 0, full: 1, first: 2, middle: 3, last: 4 } as const;
 
 export const FRAGMENT_TYPE_MASK = 0x07;
@@ -30,7 +30,10 @@ export const SNAPPY_FLAG = 0x08;
 export const ZSTD_FLAG = 0x10;
 export const FRAGMENT_FLAGS = SNAPPY_FLAG | ZSTD_FLAG;
 
-/** First byte of a record. */
+/**
+ * Record types, stored in the first byte of a record. The "counter" is the stream's total entry
+ * count.
+ */
 export const RECORD = {
   series: 1,
   /** Entries without a counter. */
@@ -42,12 +45,12 @@ export const RECORD = {
   entries3: 5,
 } as const;
 
-/** `segmentName(3)` -> "00000003" */
+/** Formats a segment's file name, such as "00000003". */
 export function segmentName(index: number): string {
   return String(index).padStart(8, "0");
 }
 
-/** The index of a segment's name; undefined for whatever else lies in the folder. */
+/** Parses a segment's file name. Returns undefined for other files. */
 function segmentIndex(name: string): number | undefined {
   return /^\d{1,15}$/.test(name) ? Number(name) : undefined;
 }

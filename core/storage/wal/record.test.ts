@@ -1,4 +1,6 @@
-/** Records must match Loki's bytes and round-trip exactly. */
+/**
+ * Tests that WAL records are encoded exactly as by Loki, round-trip, and fail safely when damaged.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, fromUtf8, toHex, utf8 } from "../../lib/bytes/text.ts";
@@ -12,7 +14,10 @@ import { decodeRecord, type EntriesToLog, encodeEntries, encodeSeries } from "./
 
 type Row = readonly [time: bigint, line: string, ...metadata: (readonly [string, string])[]];
 
-/** A block as decoders make it: lines between other bytes, metadata by a table of symbols. */
+/**
+ * Builds a block as push decoders do, with unrelated bytes between the lines and metadata in a
+ * symbol table.
+ */
 function buildBlock(rows: readonly Row[]): Block {
   const symbols: string[] = [];
   const intern = (symbol: string) => {

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes series and entries records. Entries are written as type 5, like Loki's, and
- * read in all three versions. Checkpoint records are in checkpoint-record.ts.
+ * Encodes and decodes the WAL records for new streams (series) and for pushed lines (entries).
+ * Entries are read in all three of Loki's versions and written in the newest, type 5. Checkpoint
+ * records are in checkpoint-record.ts.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -26,7 +27,7 @@ export interface EntriesRecord {
 }
 
 export interface EntriesGroup {
-  /** The (mapped) fingerprint from the stream's series record or checkpoint. */
+  /** The stream's fingerprint, as given in its series or checkpoint record. */
   readonly ref: bigint;
   /** The stream's total entry count after these were appended; 0 in records of type 2. */
   readonly counter: number;

@@ -14,8 +14,8 @@ import { encodeEntries, encodeSeries, type WalRecord } from "./record.ts";
 import { type RecordLocation, replay } from "./replay.ts";
 
 async function readRecords(disk: WalDisk) {
-  const records: { record: WalRecord; place: RecordLocation }[] = [];
-  const report = await replay(disk, (record, place) => void records.push({ record, place }));
+  const records: { record: WalRecord; location: RecordLocation }[] = [];
+  const report = await replay(disk, (record, location) => void records.push({ record, location }));
   return { records, report };
 }
 
@@ -60,24 +60,24 @@ test("replay() reads the four logs without damage", async () => {
     const { checkpoint, segments, damage } = report;
     return { checkpoint, segments, damage, kinds };
   };
-  const six = Array(6).fill("checkpoint").join(" ");
+  const sixCheckpoints = Array(6).fill("checkpoint").join(" ");
   assert.deepEqual(await summarize("291"), {
     checkpoint: "checkpoint.000002",
     segments: 3,
     damage: [],
-    kinds: six,
+    kinds: sixCheckpoints,
   });
   assert.deepEqual(await summarize("37"), {
     checkpoint: "checkpoint.000004",
     segments: 2,
     damage: [],
-    kinds: six,
+    kinds: sixCheckpoints,
   });
   assert.deepEqual(await summarize("mixed-291"), {
     checkpoint: "checkpoint.000002",
     segments: 3,
     damage: [],
-    kinds: `${six} series entries`,
+    kinds: `${sixCheckpoints} series entries`,
   });
   assert.deepEqual(await summarize("nocheckpoint-291"), {
     checkpoint: undefined,
@@ -96,7 +96,7 @@ test("the entries records hold the lines that were pushed", async () => {
   assert.deepEqual(await summarize("mixed-291"), await expected("second"));
 });
 
-test("the checkpoint records hold whole streams, whose entries add up", async () => {
+test("the checkpoint records hold valid streams with the expected total entry count", async () => {
   for (const name of ["291", "mixed-291", "37"] as const) {
     const { records } = await readRecords(await recordedWal(name));
     let entries = 0n;
@@ -115,15 +115,15 @@ test("the checkpoint records hold whole streams, whose entries add up", async ()
   }
 });
 
-test("every record is written again byte for byte, and so is every segment", async () => {
+test("re-encoding the records reproduces every segment byte for byte", async () => {
   for (const name of RECORDED) {
     const disk = await recordedWal(name);
     const { records } = await readRecords(disk);
     const segments = new Map<string, { out: ByteWriter; offset: number }>();
-    for (const { record, place } of records) {
-      const segment = segments.get(place.segment) ?? { out: new ByteWriter(), offset: 0 };
-      segments.set(place.segment, segment);
-      assert.equal(segment.offset, place.offset);
+    for (const { record, location } of records) {
+      const segment = segments.get(location.segment) ?? { out: new ByteWriter(), offset: 0 };
+      segments.set(location.segment, segment);
+      assert.equal(segment.offset, location.offset);
       segment.offset = frameRecord(segment.out, segment.offset, encode(record));
     }
     for (const [path, { out, offset }] of segments) {

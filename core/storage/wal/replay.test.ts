@@ -1,6 +1,6 @@
 /**
- * A replay returns every intact record in order and reports all damage with its location, including
- * damage after which Loki loses the remaining records.
+ * Tests that WAL replay returns every intact record in order and reports each damaged location.
+ * Unlike in Loki, the records after the damage must survive.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -53,7 +53,7 @@ async function createSegments(...indexes: number[]): Promise<SimDisk> {
 }
 
 /** Bytes that a framed record of these tests takes. */
-const FRAMED = 7 + record("s0r0").length;
+const FRAMED_RECORD_BYTES = 7 + record("s0r0").length;
 
 async function read(disk: SimDisk) {
   const tenants: string[] = [];
@@ -90,27 +90,30 @@ test("an empty WAL replays without error", async () => {
 test("a flipped byte loses only its record", async () => {
   const disk = await createSegments(0, 1, 2);
   disk.damage("00000001", (bytes) => {
-    bytes[2 * FRAMED + 12]! ^= 1;
+    bytes[2 * FRAMED_RECORD_BYTES + 12]! ^= 1;
     return bytes;
   });
   const { tenants, damage } = await read(disk);
   assert.equal(tenants, `${S0} s1r0 s1r1 s1r3 ${S2}`);
-  assert.deepEqual(damage, [`corrupt 00000001 ${2 * FRAMED}`]);
+  assert.deepEqual(damage, [`corrupt 00000001 ${2 * FRAMED_RECORD_BYTES}`]);
 });
 
 test("truncation inside a record loses only that record, in any segment", async () => {
   const disk = await createSegments(0, 1, 2);
   for (const name of ["00000001", "00000002"]) {
-    disk.damage(name, (bytes) => bytes.slice(0, 3 * FRAMED + 12));
+    disk.damage(name, (bytes) => bytes.slice(0, 3 * FRAMED_RECORD_BYTES + 12));
   }
   const { tenants, damage } = await read(disk);
   assert.equal(tenants, `${S0} s1r0 s1r1 s1r2 s2r0 s2r1 s2r2`);
-  assert.deepEqual(damage, [`torn 00000001 ${3 * FRAMED}`, `torn 00000002 ${3 * FRAMED}`]);
+  assert.deepEqual(damage, [
+    `torn 00000001 ${3 * FRAMED_RECORD_BYTES}`,
+    `torn 00000002 ${3 * FRAMED_RECORD_BYTES}`,
+  ]);
 });
 
 test("a segment cut between records is not damaged", async () => {
   const disk = await createSegments(0, 1, 2);
-  disk.damage("00000001", (bytes) => bytes.slice(0, 3 * FRAMED));
+  disk.damage("00000001", (bytes) => bytes.slice(0, 3 * FRAMED_RECORD_BYTES));
   const { tenants, damage } = await read(disk);
   assert.equal(tenants, `${S0} s1r0 s1r1 s1r2 ${S2}`);
   assert.deepEqual(damage, []);
@@ -124,7 +127,7 @@ test("a non-zero padding byte loses no records", async () => {
   });
   const { tenants, damage } = await read(disk);
   assert.equal(tenants, `${S0} ${S1} ${S2}`);
-  assert.deepEqual(damage, [`corrupt 00000001 ${4 * FRAMED}`]);
+  assert.deepEqual(damage, [`corrupt 00000001 ${4 * FRAMED_RECORD_BYTES}`]);
 });
 
 test("a well-framed but undecodable record is reported and skipped", async () => {
@@ -187,7 +190,7 @@ test("a damaged checkpoint makes replay read the segments that it covers", async
   assert.equal(report.bytes, 4 * PAGE_SIZE);
 });
 
-/** One record under a compression flag, as a writer with compression frames it. */
+/** Frames one record as a single fragment with a compression flag. */
 function compressed(flag: number, bytes: Uint8Array): Uint8Array {
   const out = new ByteWriter();
   out.u8(1 | flag);
@@ -208,7 +211,7 @@ test("Snappy records are read, and Zstandard records are reported as unsupported
 
 test("replay reports records, damage and progress in order, and can be aborted", async () => {
   const disk = await createSegments(0, 1);
-  disk.damage("00000001", (bytes) => bytes.slice(0, FRAMED + 1));
+  disk.damage("00000001", (bytes) => bytes.slice(0, FRAMED_RECORD_BYTES + 1));
   const events: string[] = [];
   await replay(
     disk,
@@ -221,12 +224,12 @@ test("replay reports records, damage and progress in order, and can be aborted",
       onProgress: (done, total) => events.push(`${done} of ${total}`),
     },
   );
-  const total = PAGE_SIZE + FRAMED + 1;
+  const total = PAGE_SIZE + FRAMED_RECORD_BYTES + 1;
   assert.deepEqual(events, [
-    ...[0, 1, 2, 3].map((at) => `s0r${at} 00000000 ${at * FRAMED}`),
+    ...[0, 1, 2, 3].map((at) => `s0r${at} 00000000 ${at * FRAMED_RECORD_BYTES}`),
     `${PAGE_SIZE} of ${total}`,
     "s1r0 00000001 0",
-    `torn 00000001 ${FRAMED}`,
+    `torn 00000001 ${FRAMED_RECORD_BYTES}`,
     `${total} of ${total}`,
   ]);
   const signal = AbortSignal.abort(new Error("enough"));

@@ -18,7 +18,9 @@ import { decodeRecord, type WalRecord } from "./record.ts";
 import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
-/** Where a record was read: "checkpoint.000002/00000000", 32768. */
+/**
+ * The path of a record's segment, such as "checkpoint.000002/00000000", and its byte offset there.
+ */
 export interface RecordLocation {
   readonly segment: string;
   readonly offset: number;
@@ -40,7 +42,7 @@ export interface ReplayOptions {
 export interface ReplayReport {
   /** Name of the checkpoint that was read. */
   readonly checkpoint: string | undefined;
-  /** Segments read, those of the checkpoint among them. */
+  /** The number of segments read, including those of the checkpoint. */
   readonly segments: number;
   readonly bytes: number;
   /** Records given to the visitor. */
@@ -70,8 +72,8 @@ export async function replay(
 
   run.reportHoles(inCheckpoint, 0, checkpoint === undefined ? "" : `${checkpoint.name}/`);
   for (const segment of inCheckpoint) await run.replaySegment(segment);
-  // Data lost from a damaged checkpoint may still be in the segments that it covers. Entries that
-  // were restored are recognized by their counters.
+  // Data lost from a damaged checkpoint may still be in the segments that it covers, so replay
+  // those too. The visitor uses the entry counters to skip what the checkpoint already restored.
   if (run.damaged) {
     const before = segments.filter(({ index }) => index <= covered);
     await run.addToTotal(before);

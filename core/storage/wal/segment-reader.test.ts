@@ -1,6 +1,6 @@
 /**
- * Tests the framing: exact bytes, round trips and the effect of damage. The expected bytes and the
- * damage cases are from Loki.
+ * Tests how WAL records are framed in a segment: exact bytes, round trips and recovery from damage.
+ * The expected bytes and the damage cases are from Loki.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ import { FRAGMENT_DATA_MAX, PAGE_SIZE } from "./layout.ts";
 import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
-/** A segment of these records; a closed one ends with its page. */
+/** Frames records as a segment. A closed segment is padded to a page boundary. */
 function buildSegment(records: readonly Uint8Array[], { closed }: { closed: boolean }): Uint8Array {
   const out = new ByteWriter();
   let offset = 0;
@@ -57,13 +57,13 @@ test("frameRecord() gives the bytes of the format", () => {
 test("readSegment() round-trips records near the page size at every offset", async () => {
   const sizes = [0, 1, FRAGMENT_DATA_MAX - 20, FRAGMENT_DATA_MAX, FRAGMENT_DATA_MAX + 1, 100_000];
   for (const first of sizes) {
-    for (let less = 0; less <= 16; less++) {
-      const filler = Math.max(0, PAGE_SIZE - (framedSizeMax(first) % PAGE_SIZE) - less);
+    for (let shortfall = 0; shortfall <= 16; shortfall++) {
+      const filler = Math.max(0, PAGE_SIZE - (framedSizeMax(first) % PAGE_SIZE) - shortfall);
       const records = [first, filler, 3, 0, 50_000, 1].map((size, index) =>
         new Uint8Array(size).fill(index + 1),
       );
       const { records: read, damage } = await readAll(
-        buildSegment(records, { closed: less % 2 > 0 }),
+        buildSegment(records, { closed: shortfall % 2 > 0 }),
       );
       assert.deepEqual(damage, []);
       assert.deepEqual(
@@ -115,12 +115,12 @@ test("a segment is read in windows, however large it is", async () => {
   assert.equal(progress.at(-1), segment.length);
 });
 
-/** Four records of 24 bytes framed, as in the table of damage: `a0……………` to `a3……………`. */
-const FOUR = [0, 1, 2, 3].map((index) => utf8(`a${index}`.padEnd(17, ".")));
-const NAMES = FOUR.map((record) => fromUtf8(record));
+/** Four records, named a0 to a3, each of which takes 24 bytes when framed. */
+const FOUR_RECORDS = [0, 1, 2, 3].map((index) => utf8(`a${index}`.padEnd(17, ".")));
+const NAMES = FOUR_RECORDS.map((record) => fromUtf8(record));
 
 test("a flipped byte loses only its record", async () => {
-  const segment = buildSegment(FOUR, { closed: true });
+  const segment = buildSegment(FOUR_RECORDS, { closed: true });
   segment[2 * 24 + 10]! ^= 0x20;
   const { texts, damage } = await readTexts(segment);
   assert.deepEqual(texts, [NAMES[0], NAMES[1], NAMES[3]]);
@@ -132,7 +132,7 @@ test("a flipped byte loses only its record", async () => {
 });
 
 test("truncation inside a record is reported as torn, and between records is clean", async () => {
-  const segment = buildSegment(FOUR, { closed: true });
+  const segment = buildSegment(FOUR_RECORDS, { closed: true });
   const cut = await readTexts(segment.subarray(0, 3 * 24 + 12));
   assert.deepEqual(cut.texts, NAMES.slice(0, 3));
   assert.deepEqual(
@@ -146,9 +146,9 @@ test("truncation inside a record is reported as torn, and between records is cle
 });
 
 test("a non-zero padding byte is reported, and the next page is read", async () => {
-  const segment = buildSegment(FOUR, { closed: true });
+  const segment = buildSegment(FOUR_RECORDS, { closed: true });
   segment[1000] = 1;
-  const intact = buildSegment(FOUR, { closed: true });
+  const intact = buildSegment(FOUR_RECORDS, { closed: true });
   const { texts, damage } = await readTexts(new Uint8Array([...segment, ...intact]));
   assert.deepEqual(texts, [...NAMES, ...NAMES]);
   assert.deepEqual(damage, [
@@ -157,7 +157,7 @@ test("a non-zero padding byte is reported, and the next page is read", async () 
 });
 
 test("a damaged length is recovered by checksum and loses only its record", async () => {
-  const segment = buildSegment(FOUR, { closed: true });
+  const segment = buildSegment(FOUR_RECORDS, { closed: true });
   for (const length of [0, 5, 16, 18, 41, 65, 30_000, 65_535]) {
     const damaged = segment.slice();
     damaged.set([length >> 8, length & 255], 24 + 1);
@@ -242,7 +242,7 @@ test("random damage yields only written records, in order", async () => {
     const { records: read } = await readAll(bytes);
     let last = -1;
     for (const { bytes: record, flags } of read) {
-      if (record.length === 0 || flags !== 0) continue; // A padding byte that became a header; see replay.
+      if (record.length === 0 || flags !== 0) continue; // Damaged padding can look like an empty record.
       const index = record[0]!;
       assert.ok(index > last, `seed ${seed}: record ${index} after ${last}`);
       assert.deepEqual(record, records[index], `seed ${seed}`);

@@ -72,9 +72,9 @@ function createMemorySource(bytes: Uint8Array): SegmentSource {
 
 /** Pads the last page with zeros, as Loki does. */
 function padToPages(bytes: Uint8Array): Uint8Array {
-  const over = bytes.length % PAGE_SIZE;
-  if (over === 0) return bytes;
-  const whole = new Uint8Array(bytes.length - over + PAGE_SIZE);
+  const partialPageBytes = bytes.length % PAGE_SIZE;
+  if (partialPageBytes === 0) return bytes;
+  const whole = new Uint8Array(bytes.length - partialPageBytes + PAGE_SIZE);
   whole.set(bytes);
   return whole;
 }
@@ -103,13 +103,13 @@ class PageReader {
     const end = start + PAGE_SIZE;
     let searches = 0;
     for (let at = start; at < end && !isPadding(window, at, end); ) {
-      const what = this.#validate(window, at, end, base);
-      if (what !== undefined) {
+      const problem = this.#validate(window, at, end, base);
+      if (problem !== undefined) {
         const next = resync(window, at, end, { search: searches++ < SEARCHES_MAX });
         this.#reportDamage(
           this.#isTruncated(window, at, next, base) ? "torn" : "corrupt",
           base + at,
-          what,
+          problem,
         );
         at = next;
         continue;
@@ -137,7 +137,7 @@ class PageReader {
     return header > this.#size || header + claimedSize(window, at) > this.#size;
   }
 
-  /** Looks for a record that the end of the segment cut off. */
+  /** Reports an unfinished record at the end of the segment as torn. */
   finish(): void {
     if (this.#parts.length === 0) return;
     this.#reportDamage(
@@ -199,11 +199,11 @@ class PageReader {
     return { bytes, offset: this.#offset, flags: this.#flags };
   }
 
-  #reportDamage(kind: Damage["kind"], offset: number, what: string): void {
+  #reportDamage(kind: Damage["kind"], offset: number, problem: string): void {
     this.#parts = [];
     this.#partsSize = 0;
     this.#skipping = true;
-    this.#visitor.damage({ kind, offset, what });
+    this.#visitor.damage({ kind, offset, what: problem });
   }
 }
 

@@ -1,4 +1,7 @@
-/** Tests group commit, failure handling and the resulting files, on a simulated disk and clock. */
+/**
+ * Tests the WAL writer's group commit, failure handling and resulting files, on a simulated disk
+ * and clock.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -76,7 +79,7 @@ async function readContents(disk: WalDisk): Promise<Record<string, string[]>> {
   return content;
 }
 
-test("log() makes a segment and leaves its last page open", async () => {
+test("log() creates a segment, whose last page is padded only on close", async () => {
   const { wal, disk } = await openWal();
   await wal.log(utf8("one"));
   await wal.log([utf8("two"), utf8("three")]);
@@ -166,7 +169,7 @@ test("a record never crosses a segment", async () => {
   );
 });
 
-test("roll() gives the index of a finished segment, a new one each time", async () => {
+test("roll() returns the index of the segment it finished, even if that is empty", async () => {
   const { wal, disk } = await openWal();
   await wal.log(utf8("one"));
   assert.equal(await wal.roll(), 0);
@@ -221,7 +224,7 @@ test("a failed sync rejects its batch, and the next write starts a new segment",
   assert.deepEqual(content["00000001"], ["three"]);
 });
 
-test("a full disk rejects every log() and leaves no trail of segments", async () => {
+test("a full disk rejects every log() without accumulating failed segments", async () => {
   const { wal, disk, logger } = await openWal();
   await wal.log(utf8("one"));
   disk.faults.add({ op: "write", error: "ENOSPC", part: 0.3 });

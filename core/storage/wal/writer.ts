@@ -1,7 +1,8 @@
 /**
- * Writes the WAL with group commit. Records that arrive during a write and sync form the next
- * batch, so under load many pushes share one sync. All calls in a batch resolve or reject together.
- * writer.ts describes what a failure leaves on disk.
+ * Writes the write-ahead log (WAL) with group commit. Records that arrive during a write and sync
+ * form the next batch, so under load many pushes share one sync. All calls in a batch resolve or
+ * reject together. `WalWriter` queues and batches the records, and `SegmentWriter` writes the
+ * files.
  */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -199,9 +200,9 @@ export class WalWriter {
     const sizeMax = this.#segments.batchSizeMax;
     let size = 0;
     let count = 0;
-    for (const { size: more } of this.#pending) {
-      if (count > 0 && size + more > sizeMax) break;
-      size += more;
+    for (const { size: writeSize } of this.#pending) {
+      if (count > 0 && size + writeSize > sizeMax) break;
+      size += writeSize;
       count++;
     }
     return this.#pending.splice(0, count);
@@ -229,7 +230,7 @@ function createSizeError(size: number): LimitExceeded {
   );
 }
 
-// Writes and syncs the active WAL segment. The caller (writer.ts) serializes all calls.
+// SegmentWriter writes and syncs the active segment. WalWriter serializes all calls to it.
 //
 // After a failed write or sync, the segment's contents are unknown. It is abandoned and the next
 // batch starts a new one, so a torn, unacknowledged batch never precedes acknowledged data in a
@@ -445,7 +446,8 @@ export class SegmentWriter {
       await this.#disk.remove(segmentName(index));
       this.#nextIndex = index;
     } catch {
-      // It stays and is read as torn; the next segment has the next index.
+      // The segment remains, and replay reports its partial record as torn. Its index is not
+      // reused.
     }
   }
 }

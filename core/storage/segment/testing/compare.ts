@@ -1,4 +1,7 @@
-/** Compares what a row group says with the query stages and a naive search over its entries. */
+/**
+ * Test helpers that check a segment's row group against the real LogQL parser stages and a naive
+ * text search.
+ */
 import assert from "node:assert/strict";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
@@ -25,7 +28,7 @@ export function listRows(set: RowSet, rows: number): number[] {
   return Array.from({ length: rows }, (_, row) => row).filter((row) => hasRow(set, row));
 }
 
-/** The value, or the code ABSENT or UNKNOWN. */
+/** Returns a row's value in a column, or the code ABSENT or UNKNOWN. */
 export function cell({ codes, text, offsets }: Column, row: number): string | number {
   const code = codes[row]!;
   if (code === ABSENT || code === UNKNOWN) return code;
@@ -92,14 +95,17 @@ export async function compareFields(group: RowGroup, entries: readonly TestEntry
   return counts;
 }
 
-/** One character per byte. */
+/** Converts a line to a string with one character per byte. */
 export function binaryText(line: string | Uint8Array): string {
   return String.fromCharCode(...toBytes(line));
 }
 
 const lowerAscii = (text: string) => text.replace(/[A-Z]+/g, (run) => run.toLowerCase());
 
-/** The returned function checks a literal, given as `binaryText`, and counts the rows of each kind. */
+/**
+ * Returns a function that searches for a literal (in `binaryText` form), verifies the result, and
+ * counts the certain, actual and possible matches.
+ */
 export function searchChecker(group: RowGroup, entries: readonly TestEntry[]) {
   const lines = entries.map(({ line }) => binaryText(line));
   const lower = lines.map(lowerAscii);

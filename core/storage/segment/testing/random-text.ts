@@ -1,3 +1,4 @@
+/** Generators of random strings and UUIDs for the index segment tests. */
 import type { Random } from "../../../sim/random.ts";
 
 export const HEX = "0123456789abcdef";

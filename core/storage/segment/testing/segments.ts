@@ -1,4 +1,4 @@
-/** Chunks and segments in memory, for tests. */
+/** Test helpers that build chunks and index segments in memory. */
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
@@ -87,6 +87,7 @@ export function memorySource(bytes: Uint8Array, codecs = portableCodecs) {
   };
 }
 
+/** Builds and opens a segment with one chunk for each list of entries. */
 export async function indexChunks(chunks: readonly (readonly TestEntry[])[]) {
   const inputs = chunks.map((entries) => makeChunk(entries));
   const builder = new SegmentBuilder(portableCodecs);

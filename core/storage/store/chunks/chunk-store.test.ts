@@ -1,3 +1,4 @@
+/** Tests the chunk store's in-memory cache, and what is cleaned up when a chunk is removed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { smallBucket } from "../../../../fixtures/repair/small-bucket.ts";
@@ -9,15 +10,15 @@ async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
   const key = chunks[0]!;
   const name = parseChunkKey(key)!;
-  const place = { ...name, ref: { ...name, kb: 1, entries: 1 } };
+  const location = { ...name, ref: { ...name, kb: 1, entries: 1 } };
   const store = new ChunkStore({ objects, form: "plain", cacheBytes: 1 << 20 });
-  return { objects, key, place, store };
+  return { objects, key, location, store };
 }
 
 test("concurrent reads share a request, and later ones hit the cache", async () => {
-  const { objects, key, place, store } = await setUp();
+  const { objects, key, location, store } = await setUp();
   const stats = newScanStats();
-  const read = () => store.get(place, undefined, stats);
+  const read = () => store.get(location, undefined, stats);
   await Promise.all([read(), read()]);
   await read();
   assert.deepEqual(
@@ -27,10 +28,10 @@ test("concurrent reads share a request, and later ones hit the cache", async () 
 });
 
 test("removing a chunk evicts it from the cache and deletes its legacy skip file", async () => {
-  const { objects, key, place, store } = await setUp();
+  const { objects, key, location, store } = await setUp();
   await objects.put(`lokits/skip/${key}`, new Uint8Array(1));
-  assert.ok(await store.get(place));
-  await store.remove(place);
-  assert.equal(await store.get(place), undefined);
+  assert.ok(await store.get(location));
+  await store.remove(location);
+  assert.equal(await store.get(location), undefined);
   assert.equal(await objects.get(`lokits/skip/${key}`), undefined);
 });

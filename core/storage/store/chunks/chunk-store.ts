@@ -16,9 +16,9 @@ import { chunkKey, filesystemKey, hasFolders } from "../../chunk/keys.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
 import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
 import type { ChunkLocation, StoredChunk } from "../sink.ts";
-import { unreadable } from "../unreadable.ts";
+import { asUnreadableError } from "../unreadable.ts";
 
-/** How keys become object names: as Loki's filesystem client does it, or as they are. */
+/** How keys map to object names: base64-encoded, as by Loki's filesystem client, or unchanged. */
 export type KeyForm = "filesystem" | "plain";
 
 interface Naming {
@@ -45,13 +45,16 @@ export interface ChunkStoreOptions {
 }
 
 /** After this many consecutive missing chunks, only one in this many is retried. */
-const MISSES = 16;
+const MISS_RETRY_INTERVAL = 16;
 /** The number of initial deletions that probe every naming scheme. */
-const PROBES = 16;
-const PROBE: GetOptions = { range: { offset: 0, size: 4 } };
-/** Smaller chunks are copied to a thread faster than shared memory is allocated. Uncompressed KiB. */
+const PROBED_DELETIONS = 16;
+const EXISTENCE_PROBE: GetOptions = { range: { offset: 0, size: 4 } };
+/**
+ * Chunks of at least this many uncompressed KiB are put in shared memory. For smaller ones, copying
+ * to a worker thread is faster.
+ */
 const SHARED_MIN_KB = 512;
-/** The key, labels and object headers of a cached chunk. */
+/** The estimated memory of a cached chunk's key, labels and object headers. */
 const ENTRY_OVERHEAD_BYTES = 1024;
 const SIZE_CACHE_BYTES = 1 << 20;
 const SIZE_ENTRY_BYTES = 128;
@@ -60,14 +63,19 @@ export class ChunkStore {
   readonly #options: ChunkStoreOptions;
   readonly #sizes: CacheRegion<number>;
   readonly #cache: CacheRegion<ChunkObject>;
-  /** By native schema: the namings to try, the last successful one first. */
-  readonly #orders = new Map<SchemaVersion, readonly Naming[]>();
+  /**
+   * For each schema version, the naming schemes to try, starting with the last one that succeeded.
+   */
+  readonly #namingOrders = new Map<SchemaVersion, readonly Naming[]>();
   /** The number of deletions, and whether any chunk had a non-native name. */
-  #probes = 0;
+  #deletions = 0;
   #hasNonNativeNames = false;
   /** The number of misses since a retry last found a chunk. */
   #misses = 0;
-  /** Looked up once, so that a bucket without them costs no request per deleted chunk. */
+  /**
+   * Checked once, so that a bucket without legacy skip files needs no extra request per deleted
+   * chunk.
+   */
   #hasLegacySkipFiles: Promise<boolean> | undefined;
 
   constructor(options: ChunkStoreOptions) {
@@ -90,7 +98,10 @@ export class ChunkStore {
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
   }
 
-  /** For messages. Without a schema it has the form under which other chunks were found. */
+  /**
+   * Returns the chunk's key for use in messages. Without a schema, it uses the format under which
+   * other chunks were found.
+   */
   keyOf(location: ChunkLocation): string {
     const { schema } = this.#options.schema
       ? this.#nativeNaming(location)
@@ -135,15 +146,18 @@ export class ChunkStore {
       const blocks = object && readTable(object.chunk).blocks;
       kb = blocks?.reduce((sum, block) => sum + block.uncompressedSize / 1024, 0);
     } catch (error) {
-      // Not cached, because an outage ends.
-      if (unreadable(error) instanceof StoreUnreachable) return location.ref.kb;
+      // Do not cache the fallback during an outage, which is temporary.
+      if (asUnreadableError(error) instanceof StoreUnreachable) return location.ref.kb;
     }
     kb ??= location.ref.kb;
     this.#sizes.set(key, kb, SIZE_ENTRY_BYTES);
     return kb;
   }
 
-  /** The object, or a part of it; undefined when there is no such object. */
+  /**
+   * Reads a chunk object or a range of it, bypassing the chunk cache. Returns undefined if it is
+   * missing.
+   */
   readRange(location: ChunkLocation, range: GetOptions["range"], signal?: AbortSignal) {
     return this.#read(location, { ...(range && { range }), ...(signal && { signal }) });
   }
@@ -184,10 +198,11 @@ export class ChunkStore {
     this.#hasLegacySkipFiles ??= hasLegacySkipFiles(objects).catch(() => true);
     if (await this.#hasLegacySkipFiles) await objects.delete(legacySkipKey(location));
     const native = objectName(location, this.#nativeNaming(location));
-    if (this.#probes++ >= PROBES && !this.#hasNonNativeNames) return await objects.delete(native);
+    if (this.#deletions++ >= PROBED_DELETIONS && !this.#hasNonNativeNames)
+      return await objects.delete(native);
     for (const naming of this.#namings(location)) {
       const name = objectName(location, naming);
-      if (!(await objects.get(name, PROBE))) continue;
+      if (!(await objects.get(name, EXISTENCE_PROBE))) continue;
       if (name !== native) this.#hasNonNativeNames = true;
       await objects.delete(name);
     }
@@ -196,13 +211,15 @@ export class ChunkStore {
   /** Returns the schema version under whose key the chunk exists, or undefined if it is missing. */
   async detectSchema(location: ChunkLocation): Promise<SchemaVersion | undefined> {
     for (const naming of this.#namings(location)) {
-      if (await this.#options.objects.get(objectName(location, naming), PROBE))
+      if (await this.#options.objects.get(objectName(location, naming), EXISTENCE_PROBE))
         return naming.schema;
     }
     return undefined;
   }
 
-  /** The naming that Loki would use here; without a schema, its newest. */
+  /**
+   * Returns the naming scheme that Loki would use for this chunk. Without a schema, v13 is assumed.
+   */
   #nativeNaming({ ref }: ChunkLocation): Naming {
     const { schema = [], form } = this.#options;
     return { schema: periodAt(schema, ref.fromMs)?.schema ?? "v13", form };
@@ -210,7 +227,7 @@ export class ChunkStore {
 
   #namings(location: ChunkLocation): readonly Naming[] {
     const native = this.#nativeNaming(location);
-    return getOrInsert(this.#orders, native.schema, () => moveToFront(native, NAMINGS));
+    return getOrInsert(this.#namingOrders, native.schema, () => moveToFront(native, NAMINGS));
   }
 
   async #read(location: ChunkLocation, options: GetOptions, stats?: ScanStats) {
@@ -220,11 +237,12 @@ export class ChunkStore {
       const bytes = await this.#options.objects.get(objectName(location, naming), options);
       if (bytes === undefined) continue;
       if (naming !== namings[0])
-        this.#orders.set(this.#nativeNaming(location).schema, moveToFront(naming, namings));
+        this.#namingOrders.set(this.#nativeNaming(location).schema, moveToFront(naming, namings));
       return bytes;
     }
     // The index references the chunk, so an eventually consistent store may return it on a retry.
-    if (this.#misses++ >= MISSES && this.#misses % MISSES !== 0) return undefined;
+    if (this.#misses++ >= MISS_RETRY_INTERVAL && this.#misses % MISS_RETRY_INTERVAL !== 0)
+      return undefined;
     const name = objectName(location, namings[0]!);
     if (stats !== undefined) stats.chunkRequests++;
     const bytes = await this.#options.objects.get(name, { ...options, named: true });

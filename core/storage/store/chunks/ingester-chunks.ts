@@ -12,7 +12,7 @@ import { storedChunks } from "../../../ports/log-source.ts";
 import { parseChunkKey } from "../../chunk/keys.ts";
 import type { Buckets } from "../objects/buckets.ts";
 import { type ChunkIdentity, chunkId } from "../segments/keys.ts";
-import { unreadable } from "../unreadable.ts";
+import { asUnreadableError } from "../unreadable.ts";
 
 interface IngesterChunksOptions {
   readonly buckets: Buckets;
@@ -22,9 +22,13 @@ interface IngesterChunksOptions {
   readonly names: (select: Select) => Promise<readonly string[]>;
 }
 
-export function withIngesterChunks({ buckets, index, names }: IngesterChunksOptions): LogSource {
+export function withIngesterChunks({
+  buckets,
+  index,
+  names: listChunkKeys,
+}: IngesterChunksOptions): LogSource {
   async function streams(select: Select): Promise<StreamSpans[]> {
-    const [found, keys] = await Promise.all([index.streams(select), names(select)]);
+    const [found, keys] = await Promise.all([index.streams(select), listChunkKeys(select)]);
     if (keys.length === 0) return found;
     const reported = [...new Set(keys)].flatMap((key) => parseChunkKey(key) ?? []);
     const tenantChunks = reported.filter(({ tenant }) => tenant === select.tenant);
@@ -51,7 +55,8 @@ export function withIngesterChunks({ buckets, index, names }: IngesterChunksOpti
     labelNames: (select) => index.labelNames(select),
     labelValues: (select, name) => index.labelValues(select, name),
     series: (select) => index.series(select),
-    // An ingester in this process is queried like the others, and counts what no index file names.
+    // Count only uploaded index files. The ingesters, including one in this process, count the
+    // remaining chunks themselves.
     volume: (select) => index.volume({ ...select, uploadedOnly: true }),
   };
 }
@@ -72,7 +77,7 @@ export async function readStreamFromChunks(
       const object = await chunks?.get({ tenant, fingerprint, ref }, signal);
       if (object !== undefined) return { labels: object.labels, fingerprint };
     } catch (error) {
-      addWarning(stats, unreadable(error).message);
+      addWarning(stats, asUnreadableError(error).message);
     }
   }
   return undefined;

@@ -1,3 +1,4 @@
+/** Tests inferring a bucket's schema periods from its index tables and chunk keys. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -30,7 +31,7 @@ test("discoverSchema() finds where the schema or the prefix changes", async () =
   const old = await cloneStore((await smallBucket({ schema: "v12" })).objects);
   const later = (await smallBucket({ schema: "v13" })).objects;
   for await (const { key } of old.list(`index/index_${DAY + 1}/`)) await old.delete(key);
-  // Ten more days of the old form, then ten of the new one.
+  // Add ten more days with the old schema, then ten with the new one.
   const copyTable = async (from: ObjectStore, table: string, to: string) => {
     for await (const { key } of from.list(`index/${table}/`))
       await old.put(key.replace(table, to), (await from.get(key))!);

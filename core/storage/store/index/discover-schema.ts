@@ -67,7 +67,7 @@ function isSameSchema(a: SchemaPeriod, b: SchemaPeriod | undefined): boolean {
   return a.schema === b?.schema && a.indexPrefix === b.indexPrefix && a.store === b.store;
 }
 
-/** Undefined when none of its files can be read. */
+/** Infers the schema period of one table. Returns undefined if none of its files is readable. */
 async function inferTablePeriod(
   bucket: Bucket,
   table: string,

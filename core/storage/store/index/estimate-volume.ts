@@ -7,7 +7,10 @@ import type { Window } from "../../tsdb/chunk-list.ts";
 /** Below this size, rounding to whole KiB can be more than 5 % off. */
 export const SMALL_BYTES = 10 * 1024;
 
-/** A chunk that is partly outside the range counts in proportion to its overlap. */
+/**
+ * Sums the chunks, counting each in proportion to its overlap with the range. With `wholeKb`, each
+ * chunk's share is rounded down to whole KiB and entries.
+ */
 export function estimateVolume(
   chunks: readonly Omit<ChunkRef, "checksum">[],
   { fromMs, throughMs, wholeKb }: Window & { readonly wholeKb?: boolean | undefined },
@@ -17,13 +20,13 @@ export function estimateVolume(
   for (const ref of chunks) {
     const fraction = overlapFraction(ref, fromMs, throughMs);
     entries += wholeKb ? Math.floor(ref.entries * fraction) : ref.entries * fraction;
-    // Rounding would leave nothing of a chunk below one KiB.
+    // Do not round a chunk below 1 KiB, which would count as zero.
     kb += wholeKb && ref.kb >= 1 ? Math.floor(ref.kb * fraction) : ref.kb * fraction;
   }
   return { chunks: chunks.length, entries, bytes: 1024 * kb };
 }
 
-/** KiB as an index keeps them: rounded half away from zero. */
+/** Rounds a byte count to the nearest KiB, as the index stores it. */
 export function roundToKb(bytes: number): number {
   return Math.round(bytes / 1024);
 }

@@ -12,7 +12,7 @@ import { readSegment } from "../../wal/segment-reader.ts";
 import { chunkId } from "../segments/keys.ts";
 import type { IndexEntry } from "../sink.ts";
 
-/** First byte of a record. */
+/** Record types, stored in the first byte of a record. */
 const SERIES = 0;
 const CHUNKS = 1;
 const SERIES_WITH_FINGERPRINT = 2;
@@ -24,7 +24,10 @@ interface HeadLog {
   readonly chunks: Map<string, IndexEntry>;
 }
 
-/** The chunks in the segments of one log, each once. Damaged records are reported and skipped. */
+/**
+ * Returns the distinct chunks recorded in the segment files of one WAL. Damaged records are
+ * reported and skipped.
+ */
 export async function readHeadLog(
   folder: ObjectStore,
   segments: readonly string[],
@@ -63,13 +66,17 @@ function readRecord(cursor: ByteCursor, log: HeadLog): void {
       log.chunks.set(`${tenant} ${chunkId(chunk)}`, chunk);
     }
   } else if (type === SERIES || type === SERIES_WITH_FINGERPRINT) {
-    const logged = type === SERIES_WITH_FINGERPRINT ? cursor.u64() : undefined;
+    const storedFingerprint = type === SERIES_WITH_FINGERPRINT ? cursor.u64() : undefined;
     const inner = cursor.u8();
     if (inner !== PROMETHEUS_SERIES) throw new Corrupt(`series record holds type ${inner}`);
     while (cursor.left > 0) {
       const key = `${tenant} ${cursor.u64()}`;
       const labels = readLabels(cursor);
-      log.series.set(key, { tenant, labels, fingerprint: logged ?? fingerprint(labels) });
+      log.series.set(key, {
+        tenant,
+        labels,
+        fingerprint: storedFingerprint ?? fingerprint(labels),
+      });
     }
   } else {
     throw new Corrupt(`unknown record type: ${type}`);

@@ -34,7 +34,7 @@ class CountingStore extends MemoryObjectStore {
   }
 }
 
-interface Machine {
+interface TestNode {
   readonly bucket: Bucket;
   readonly cache: IndexCache;
   readonly sync: IndexSync;
@@ -46,22 +46,22 @@ class TestEnv {
   readonly disk = new MemoryObjectStore();
   readonly clock = new SimClock(START);
 
-  /** `days` tables of a file each; the last one is today's. */
+  /** Creates one table with one index file for each of the last `days` days, including today. */
   async fill(days: number): Promise<this> {
     for (let day = 1 - days; day <= 0; day++) {
-      const served = await new InMemoryServer({ limits: { rejectOldSamples: false } }).start();
-      await served.push({ app: "a" }, [[day * 86_400, `day ${day}`]]);
-      await served.flush();
-      for await (const { key } of served.objects.list("")) {
+      const server = await new InMemoryServer({ limits: { rejectOldSamples: false } }).start();
+      await server.push({ app: "a" }, [[day * 86_400, `day ${day}`]]);
+      await server.flush();
+      for await (const { key } of server.objects.list("")) {
         const name = key.startsWith("index/") ? key.replace(/-u-\d+\.tsdb/, `-u${-day}.tsdb`) : key;
-        await this.remote.put(name, (await served.objects.get(key))!);
+        await this.remote.put(name, (await server.objects.get(key))!);
       }
     }
     return this;
   }
 
   /** Simulates a process start on the same disk. */
-  boot({ readyDays = 0, tenants = {}, readersBytes = 1 << 20 }: BootOptions = {}): Machine {
+  boot({ readyDays = 0, tenants = {}, readersBytes = 1 << 20 }: BootOptions = {}): TestNode {
     const { clock } = this;
     const lines: string[] = [];
     const logger: Logger = { log: (_, message) => lines.push(message) };
@@ -86,7 +86,7 @@ class TestEnv {
       resyncMs: 300_000,
       ready: {
         of: (tenant) => tenants[tenant] ?? readyDays,
-        most: () => Math.max(readyDays, ...Object.values(tenants)),
+        max: () => Math.max(readyDays, ...Object.values(tenants)),
       },
     });
     return { bucket, cache, sync, lines };
@@ -105,7 +105,7 @@ interface BootOptions {
 }
 
 async function countChunks(
-  { bucket }: Machine,
+  { bucket }: TestNode,
   warnings: string[] = [],
   from = START - BigInt(40 * DAY) * 1_000_000n,
 ): Promise<number> {
@@ -131,7 +131,7 @@ test("a file is downloaded once across concurrent queries and restarts", async (
 });
 
 for (const [harm, change] of [
-  ["cut", (bytes: Uint8Array) => bytes.slice(0, 100)],
+  ["truncated", (bytes: Uint8Array) => bytes.slice(0, 100)],
   ["empty", () => new Uint8Array(0)],
   [
     "with a bit flipped",
@@ -158,29 +158,29 @@ test("a file that is corrupt in the bucket is not cached, and is retried", async
   const { key } = (await Array.fromAsync(env.remote.list("index/")))[0]!;
   const bytes = (await env.remote.get(key))!;
   await env.remote.put(key, bytes.slice(0, 50));
-  const machine = env.boot();
+  const node = env.boot();
   const warnings: string[] = [];
-  assert.equal(await countChunks(machine, warnings), 0);
+  assert.equal(await countChunks(node, warnings), 0);
   assert.equal(warnings.length, 1);
   assert.deepEqual(await env.diskKeys(), []);
   await env.remote.put(key, bytes);
-  assert.equal(await countChunks(machine), 1);
+  assert.equal(await countChunks(node), 1);
 });
 
 test("files evicted from memory are reloaded from disk, not from the bucket", async () => {
   const env = await new TestEnv().fill(4);
-  const machine = env.boot({ readersBytes: 1 });
-  for (let round = 0; round < 3; round++) assert.equal(await countChunks(machine), 4);
+  const node = env.boot({ readersBytes: 1 });
+  for (let round = 0; round < 3; round++) assert.equal(await countChunks(node), 4);
   assert.equal(env.remote.indexGets().length, 4);
 });
 
 test("a disk failure bypasses the cache without failing the query", async () => {
   const env = await new TestEnv().fill(2);
   env.disk.faults.add({ op: "put", error: "ENOSPC" });
-  const machine = env.boot();
-  assert.equal(await countChunks(machine), 2);
+  const node = env.boot();
+  assert.equal(await countChunks(node), 2);
   assert.deepEqual(await env.diskKeys(), []);
-  assert.ok(machine.lines.includes("index cache"));
+  assert.ok(node.lines.includes("index cache"));
   env.disk.faults.add({ op: "list" });
   env.disk.faults.add({ op: "get" });
   assert.equal(await countChunks(env.boot()), 2);
@@ -188,11 +188,11 @@ test("a disk failure bypasses the cache without failing the query", async () => 
 
 test("sync() prefetches the tables of recent days", async () => {
   const env = await new TestEnv().fill(4);
-  const machine = env.boot({ readyDays: 2 });
-  await machine.sync.sync();
+  const node = env.boot({ readyDays: 2 });
+  await node.sync.sync();
   assert.equal(env.remote.indexGets().length, 3);
-  assert.equal(machine.lines.filter((line) => line === "downloaded file").length, 3);
-  assert.equal(await countChunks(machine, [], START - BigInt(2 * DAY) * 1_000_000n), 3);
+  assert.equal(node.lines.filter((line) => line === "downloaded file").length, 3);
+  assert.equal(await countChunks(node, [], START - BigInt(2 * DAY) * 1_000_000n), 3);
   assert.deepEqual(env.remote.indexGets(), []);
 });
 
@@ -209,9 +209,9 @@ test("sync() prefetches a tenant's files for its configured number of days", asy
   for (const key of keys) await env.remote.delete(key);
   const fetched = async (options: BootOptions) => {
     await Promise.all((await env.diskKeys()).map((key) => env.disk.delete(key)));
-    const machine = env.boot(options);
+    const node = env.boot(options);
     env.remote.indexGets();
-    await machine.sync.sync();
+    await node.sync.sync();
     const tenants = env.remote.indexGets().map((key) => key.split("/")[2]!);
     return tenants.sort().join("");
   };
@@ -223,8 +223,8 @@ test("sync() prefetches a tenant's files for its configured number of days", asy
 
 test("sync() downloads new files of cached tables and evicts deleted ones", async () => {
   const env = await new TestEnv().fill(2);
-  const machine = env.boot();
-  await countChunks(machine);
+  const node = env.boot();
+  await countChunks(node);
   env.remote.indexGets();
   const keys = (await Array.fromAsync(env.remote.list("index/"))).map(({ key }) => key);
   const tenantKey = keys[0]!.replace(/[^/]+$/, "fake/1-compactor-2-3.tsdb.gz");
@@ -234,7 +234,7 @@ test("sync() downloads new files of cached tables and evicts deleted ones", asyn
   await env.remote.delete(keys[0]!);
   await env.remote.put("index/index_10000/x.tsdb.gz", new Uint8Array(9));
   env.remote.indexGets();
-  await machine.sync.sync();
+  await node.sync.sync();
   // The tenant's file and the old table were never queried. The deleted file is probed once.
   assert.deepEqual(env.remote.indexGets(), [newer, keys[0]]);
   const disk = await env.diskKeys();
@@ -243,19 +243,19 @@ test("sync() downloads new files of cached tables and evicts deleted ones", asyn
   for (const { key } of await Array.fromAsync(env.remote.list("index/"))) {
     await env.remote.delete(key);
   }
-  await machine.sync.sync();
+  await node.sync.sync();
   assert.deepEqual(await env.diskKeys(), []);
 });
 
 test("unused tables are evicted from disk after the TTL", async () => {
   const env = await new TestEnv().fill(2);
-  const machine = env.boot();
+  const node = env.boot();
   const controller = new AbortController();
-  const running = machine.sync.run(controller.signal);
-  await countChunks(machine);
+  const running = node.sync.run(controller.signal);
+  await countChunks(node);
   for (let hour = 0; hour < 20; hour++) await env.clock.advance(HOUR);
   assert.equal((await env.diskKeys()).length, 2);
-  await countChunks(machine, [], START - 1000n);
+  await countChunks(node, [], START - 1000n);
   for (let hour = 0; hour < 10; hour++) await env.clock.advance(HOUR);
   const left = await env.diskKeys();
   assert.equal(left.length, 1);

@@ -22,14 +22,14 @@ export interface IndexCacheOptions {
   readonly ttlMs: number;
 }
 
-const CACHED = /^((?:[^/]+\/){1,2}[^/]+\.tsdb)\.([0-9a-f]{8})$/;
+const CACHE_FILE_PATTERN = /^((?:[^/]+\/){1,2}[^/]+\.tsdb)\.([0-9a-f]{8})$/;
 /** Names from the bucket are untrusted, so a path with an unsafe component is not cached. */
 const SAFE_NAME = /^[\w!*'()+=@,-][\w.!*'()+=@,-]{0,180}$/;
 
 export class IndexCache {
   readonly #options: IndexCacheOptions;
   /** When each table was last queried. */
-  readonly #usedMs = new Map<string, number>();
+  readonly #lastUsedMs = new Map<string, number>();
   #listing: Promise<Map<string, string>> | undefined;
 
   constructor(options: IndexCacheOptions) {
@@ -49,8 +49,8 @@ export class IndexCache {
   }
 
   /** Keeps a file's table from expiring, also while the file is served from memory. */
-  use(path: string): void {
-    this.#usedMs.set(tableFromPath(path), this.#options.clock.nowMs());
+  touch(path: string): void {
+    this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.nowMs());
   }
 
   async has(path: string): Promise<boolean> {
@@ -64,7 +64,7 @@ export class IndexCache {
     if (names.has(path)) await this.remove([path]);
     if (await this.#ignoreDiskErrors(() => this.#options.folder.put(name, bytes)))
       names.set(path, name);
-    this.use(path);
+    this.touch(path);
   }
 
   /** The paths of the cached files, by table. */
@@ -85,8 +85,8 @@ export class IndexCache {
   async expire(): Promise<void> {
     const { clock, logger, ttlMs } = this.#options;
     for (const [table, paths] of await this.tables()) {
-      if ((this.#usedMs.get(table) ?? 0) > clock.nowMs() - ttlMs) continue;
-      this.#usedMs.delete(table);
+      if ((this.#lastUsedMs.get(table) ?? 0) > clock.nowMs() - ttlMs) continue;
+      this.#lastUsedMs.delete(table);
       await this.remove(paths);
       const fields = { "table-name": table, files: paths.length };
       logger.log("info", "cleaned up unused index table", fields);
@@ -95,10 +95,10 @@ export class IndexCache {
 
   /** Returns the file names by path. Files from an earlier process count as just used. */
   #names(): Promise<Map<string, string>> {
-    const list = () => listKeys(this.#options.folder, "", CACHED);
+    const list = () => listKeys(this.#options.folder, "", CACHE_FILE_PATTERN);
     this.#listing ??= this.#ignoreDiskErrors(list).then((names = []) => {
-      for (const name of names) this.use(name);
-      return new Map(names.map((name) => [CACHED.exec(name)![1]!, name]));
+      for (const name of names) this.touch(name);
+      return new Map(names.map((name) => [CACHE_FILE_PATTERN.exec(name)![1]!, name]));
     });
     return this.#listing;
   }

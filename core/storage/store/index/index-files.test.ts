@@ -45,21 +45,21 @@ async function setUp(readersBytes: number, memory = new MemoryCache()) {
 }
 
 test("decoded series count towards the limit and evict the least recently used files", async () => {
-  const sizes = await setUp(1 << 30);
-  const one = await sizes.open("a");
-  const plain = one.bytes;
-  for (let round = 0; round < 2; round++) sizes.decode("a", one);
-  assert.ok(one.bytes > plain);
-  assert.equal(sizes.gauge.bytes, one.bytes);
+  const unlimited = await setUp(1 << 30);
+  const sample = await unlimited.open("a");
+  const undecodedBytes = sample.bytes;
+  for (let round = 0; round < 2; round++) unlimited.decode("a", sample);
+  assert.ok(sample.bytes > undecodedBytes);
+  assert.equal(unlimited.gauge.bytes, sample.bytes);
 
   // The limit fits all three files undecoded, or one decoded and one undecoded.
-  const bound = Math.max(4 * plain, one.bytes + plain);
+  const bound = Math.max(4 * undecodedBytes, sample.bytes + undecodedBytes);
   const { open, decode, gauge } = await setUp(bound);
   for (let round = 0; round < 4; round++) {
     for (const name of FILES) {
       const file = await open(name);
       for (let lookup = 0; lookup < 2; lookup++) decode(name, file);
-      assert.equal(file.bytes, one.bytes, `${name} is decoded`);
+      assert.equal(file.bytes, sample.bytes, `${name} is decoded`);
       assert.ok(gauge.bytes <= bound, `${gauge.bytes} of ${bound} bytes`);
       assert.ok(gauge.bytes >= file.bytes);
     }
@@ -68,11 +68,11 @@ test("decoded series count towards the limit and evict the least recently used f
 
 test("decoding an evicted file does not count towards the limit", async () => {
   const { open, decode, gauge } = await setUp(1);
-  const old = await open("a");
-  const young = await open("b");
-  assert.equal(gauge.bytes, young.bytes);
-  for (let lookup = 0; lookup < 2; lookup++) decode("a", old);
-  assert.equal(gauge.bytes, young.bytes);
+  const evicted = await open("a");
+  const cached = await open("b");
+  assert.equal(gauge.bytes, cached.bytes);
+  for (let lookup = 0; lookup < 2; lookup++) decode("a", evicted);
+  assert.equal(gauge.bytes, cached.bytes);
 });
 
 test("a file that fills the cache budget and the listings do not evict each other", async () => {
@@ -83,8 +83,11 @@ test("a file that fills the cache budget and the listings do not evict each othe
   assert.ok((await open("a")) === file, "downloaded again");
 });
 
-/** A table with a file of tenant `t` and a common one, which `compact` replaces. */
-async function compactable() {
+/**
+ * Creates table `d` with one file of tenant `t` and one multi-tenant file. `compact` replaces both
+ * with a new file.
+ */
+async function setUpUncompactedTable() {
   const clock = new SimClock();
   const state = { listings: 0, beforeResponse: async (_folder: string) => {} };
   const objects = new (class extends MemoryObjectStore {
@@ -106,7 +109,7 @@ async function compactable() {
 }
 
 test("a new listing of a table is not combined with an older one of the tenant's folder", async () => {
-  const { clock, state, files, compact } = await compactable();
+  const { clock, state, files, compact } = await setUpUncompactedTable();
   await files.list("d", "other");
   await clock.advance(30_000);
   assert.deepEqual(await files.list("d", "t"), ["i/d/t/old.tsdb", "i/d/common.tsdb"]);
@@ -122,7 +125,7 @@ test("a new listing of a table is not combined with an older one of the tenant's
 });
 
 test("a slow listing of the tenant's folder from before a compaction is not shared", async () => {
-  const { clock, state, files, compact } = await compactable();
+  const { clock, state, files, compact } = await setUpUncompactedTable();
   state.beforeResponse = (folder) => clock.sleep(folder === "i/d/t/" ? 1000 : 0);
   const before = files.list("d", "t");
   await clock.advance(1);
@@ -135,7 +138,7 @@ test("a slow listing of the tenant's folder from before a compaction is not shar
 });
 
 test("an outdated listing of the tenant's folder is reported when the store fails", async () => {
-  const { state, files, compact } = await compactable();
+  const { state, files, compact } = await setUpUncompactedTable();
   await files.list("d", "t");
   await compact();
   await files.folder("d", { fresh: true });
@@ -146,7 +149,7 @@ test("an outdated listing of the tenant's folder is reported when the store fail
 });
 
 test("a file that is uploaded and replaced during a listing does not vanish from it", async () => {
-  const { state, files, compact } = await compactable();
+  const { state, files, compact } = await setUpUncompactedTable();
   state.beforeResponse = async () => {
     await files.upload("d", "upload.tsdb", Uint8Array.of(1));
     await compact("new");

@@ -10,8 +10,8 @@ import type { Logger } from "../../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../../ports/meter.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { GZIP_SUFFIX, isBoltKey, parseIndexKey, TENANT_LABEL } from "../../tsdb/table.ts";
-import { counted } from "../metered.ts";
-import { unreadable } from "../unreadable.ts";
+import { countOutcome } from "../metered.ts";
+import { asUnreadableError } from "../unreadable.ts";
 import type { IndexCache } from "./index-cache.ts";
 import { type Freshness, type Listing, Listings, type ListingsOptions } from "./listings.ts";
 import { OpenIndex } from "./open-index.ts";
@@ -21,13 +21,15 @@ import { fetchStoredIndex } from "./stored-index.ts";
 export const CONCURRENT_FETCHES = 8;
 /** Default limit of open files: their decompressed bytes and decoded series. */
 const READERS_BYTES = 256 << 20;
-/** Bounds of the wait until uploads are listed. */
+/** The timeout, poll interval and consecutive failure limit of `waitUntilListed`. */
 const LISTED_WAIT_MS = 60_000;
 const LISTED_POLL_MS = 1000;
 const LISTED_FAILURES_MAX = 4;
 
 export interface IndexCacheSettings {
+  /** How long a cached listing stays valid. */
   readonly listingMs?: number;
+  /** The memory limit for open index files. */
   readonly readersBytes?: number;
   readonly cache?: IndexCache;
   /** Called with the gzipped file once the bucket has it. Must not reject. */
@@ -70,7 +72,7 @@ export class IndexFiles {
     return this.#listings.withSubfolder(`${this.#options.prefix}${table}/`, tenant, freshness);
   }
 
-  /** The tenants that have a folder in a table, or series in its common files. */
+  /** Returns the tenants that have a folder in the table or series in its multi-tenant files. */
   async tenants(table: string): Promise<string[]> {
     const { folders, keys } = await this.folder(table);
     const tenants = new Set(folders);
@@ -80,18 +82,21 @@ export class IndexFiles {
     return [...tenants];
   }
 
-  /** Skips files that are gone or unreadable, which only queries report. */
+  /** Opens each file in turn, silently skipping those that are deleted or unreadable. */
   async *readable(keys: readonly string[]): AsyncGenerator<[string, OpenIndex]> {
     for (const key of keys) {
-      const file = await this.open(key).catch(unreadable);
+      const file = await this.open(key).catch(asUnreadableError);
       if (file instanceof OpenIndex) yield [key, file];
     }
   }
 
-  /** Undefined when the compactor has replaced the file; the next listing says by what. */
+  /**
+   * Opens a file through the caches. Returns undefined if it was deleted, in which case a new
+   * listing shows its replacement.
+   */
   async open(key: string): Promise<OpenIndex | undefined> {
     const { cache, meter } = this.#options;
-    cache?.use(this.cachePath(key));
+    cache?.touch(this.cachePath(key));
     const file = this.#readers.get(key) ?? (await this.#readers.load(key, () => this.#read(key)));
     meter?.gauge("lokits_index_open_bytes", this.#readers.bytes);
     return file;
@@ -106,7 +111,7 @@ export class IndexFiles {
     try {
       return void lookup(file, key);
     } catch (error) {
-      return unreadable(error);
+      return asUnreadableError(error);
     } finally {
       if (file.bytes !== before && this.#readers.peek(key) === file) {
         this.#readers.set(key, file, file.bytes);
@@ -134,7 +139,7 @@ export class IndexFiles {
     const stored = compressed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
     const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
     const put = () => objects.put(key, stored);
-    await counted(meter, "loki_tsdb_shipper_tables_upload_operation_total", put);
+    await countOutcome(meter, "loki_tsdb_shipper_tables_upload_operation_total", put);
     this.#listings.add(key);
     await this.#options.onUpload?.(table, name, stored);
     await cache?.put(this.cachePath(key), bytes);
@@ -204,7 +209,7 @@ export class IndexFiles {
       bytes: found.stored.length,
       duration: `${Math.round(clock.ticksMs() - startMs)}ms`,
     });
-    // A damaged file throws before it is cached, and may be intact at the next download.
+    // Open the file before caching it, so that a corrupt download is never cached.
     const reader = IndexReader.open(found.bytes);
     await cache?.put(this.cachePath(key), found.bytes);
     return reader;
@@ -215,8 +220,11 @@ export class IndexFiles {
     const cached = await cache?.get(this.cachePath(key));
     const reader = cached ? IndexReader.open(cached) : await this.download(key);
     if (reader === undefined) return undefined;
-    const common = parseIndexKey(prefix, key)?.tenant === undefined;
-    const value = new OpenIndex(reader, { common, bytesMax: this.#readers.maxBytes });
+    const isMultiTenant = parseIndexKey(prefix, key)?.tenant === undefined;
+    const value = new OpenIndex(reader, {
+      common: isMultiTenant,
+      bytesMax: this.#readers.maxBytes,
+    });
     return { value, bytes: value.bytes };
   }
 }

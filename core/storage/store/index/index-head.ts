@@ -1,6 +1,6 @@
 /**
- * The index of chunks that this process has stored and not yet uploaded an index file for. It
- * becomes one multi-tenant file per table, as in Loki's ingesters.
+ * The index head is an in-memory index of the chunks that this process has stored since its last
+ * index upload. A flush writes it as one multi-tenant file per table, as Loki's ingesters do.
  */
 
 import { labelsKey } from "../../../lib/labels/labels.ts";
@@ -28,7 +28,7 @@ interface HeadTable {
 
 export class IndexHead {
   readonly #tables = new Map<string, HeadTable>();
-  /** Tables that take no more chunks and stay queryable until their upload has ended. */
+  /** Tables that are being uploaded. They accept no more chunks but remain queryable. */
   readonly #uploading = new Set<HeadTable>();
 
   add(table: Table, { tenant, labels, fingerprint, ref }: IndexEntry): void {
@@ -42,7 +42,7 @@ export class IndexHead {
     getOrInsert(series, key, () => ({ stream, chunks: [] })).chunks.push(ref);
   }
 
-  /** A stream is returned once for each of its tables. */
+  /** Returns the matching series. A stream appears once for each table that contains it. */
   find(select: IndexSelect): IndexedSeries[] {
     const found: IndexedSeries[] = [];
     for (const { table, tenants } of [...this.#uploading, ...this.#tables.values()]) {

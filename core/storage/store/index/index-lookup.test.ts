@@ -13,24 +13,24 @@ import { Bucket } from "../bucket.ts";
 
 /** A store that runs a hook before each index file read. */
 class ChangingStore extends MemoryObjectStore {
-  before: (key: string) => Promise<void> = async () => {};
+  beforeRead: (key: string) => Promise<void> = async () => {};
 
   override async get(key: string): Promise<Uint8Array | undefined> {
-    if (key.startsWith("index/")) await this.before(key);
+    if (key.startsWith("index/")) await this.beforeRead(key);
     return await super.get(key);
   }
 }
 
 /** Three streams, each in an index file of its own. */
 async function setUp(): Promise<{ objects: ChangingStore; keys: string[] }> {
-  const served = await new InMemoryServer().start();
+  const server = await new InMemoryServer().start();
   for (const app of ["a", "b", "c"]) {
-    await served.push({ app }, [[1, app]]);
-    await served.flush();
+    await server.push({ app }, [[1, app]]);
+    await server.flush();
   }
   const objects = new ChangingStore();
-  for await (const { key } of served.objects.list("index/")) {
-    await objects.put(key, (await served.objects.get(key))!);
+  for await (const { key } of server.objects.list("index/")) {
+    await objects.put(key, (await server.objects.get(key))!);
   }
   return { objects, keys: (await Array.fromAsync(objects.list(""))).map(({ key }) => key) };
 }
@@ -70,7 +70,7 @@ test("a file replaced during a lookup is found under its new name", async () => 
   for (let victim = 0; victim < 3; victim++) {
     const { objects, keys } = await setUp();
     let done = false;
-    objects.before = async () => {
+    objects.beforeRead = async () => {
       if (!done) await rename(objects, keys[victim]!);
       done = true;
     };
@@ -98,7 +98,7 @@ test("a table that keeps changing yields a warning and the readable chunks", asy
 
 test("a permanently deleted file loses only its own chunks", async () => {
   const { objects, keys } = await setUp();
-  objects.before = async (key) => {
+  objects.beforeRead = async (key) => {
     if (key === keys[0]) await objects.delete(keys[2]!);
   };
   const { chunks, warnings } = await lookUp(objects);

@@ -1,6 +1,7 @@
 /**
- * Lookups over the index head and the index tables of a bucket. A table has files from ingesters
- * (all tenants together) and from the compactor (one tenant each); several may name one chunk.
+ * Looks up series and labels in a bucket's index files and in the head, which indexes chunks that
+ * are in no file yet. A table has multi-tenant files from ingesters and single-tenant files from
+ * the compactor. Several files may reference the same chunk, so results are deduplicated.
  */
 
 import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
@@ -19,7 +20,7 @@ import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
 import { type IndexedSeries, orderChunks } from "../../tsdb/series-cache.ts";
 import { mergeSortedStrings, sortByBytes } from "../../tsdb/strings.ts";
 import { isBoltKey, TENANT_LABEL } from "../../tsdb/table.ts";
-import { unreadable, warnUnreadable } from "../unreadable.ts";
+import { asUnreadableError, warnUnreadable } from "../unreadable.ts";
 import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
 import type { IndexHead } from "./index-head.ts";
 import type { Lag } from "./listings.ts";
@@ -28,9 +29,12 @@ import type { ReplacementTracker } from "./replacement-tracker.ts";
 
 /** How often a table that keeps changing is listed. */
 const LISTINGS_MAX = 4;
-/** Chunks that ingesters no longer count are in a file that may be seconds old. */
+/**
+ * The maximum listing age for `uploadedOnly` lookups. Ingesters stop counting a chunk once its
+ * index is uploaded, so new files must be seen promptly.
+ */
 const UPLOADED_ONLY_LISTING_MS = 5000;
-const UNSIZED =
+const NO_SIZES_WARNING =
   "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
 
 export interface IndexesOptions {
@@ -42,7 +46,10 @@ export interface IndexesOptions {
   readonly meter: Meter;
 }
 
-/** Matters for boltdb-shipper files, which have no sizes and have their labels by day. */
+/**
+ * What a lookup needs. This affects only boltdb-shipper files, which record no sizes and index
+ * labels by whole days.
+ */
 type Purpose = "chunks" | "sizes" | "labels";
 
 type Visit = (file: OpenIndex, query: IndexSelect, found: IndexedSeries[]) => void;
@@ -91,7 +98,8 @@ export class Indexes {
   async #find(select: Select, purpose: Purpose, visit = findSeries): Promise<IndexedSeries[]> {
     const matchers = select.matchers.map(compileMatcher);
     const exact = { ...indexWindow(select), tenant: select.tenant, matchers };
-    // The head is read first: what leaves it meanwhile is in the files when they are listed.
+    // Read the head first. A chunk that is flushed from it in the meantime is then found in the
+    // files.
     const unflushed = select.uploadedOnly ? [] : this.#options.head.find(exact);
     const found: IndexedSeries[] = [];
     const { replacements, isWanted } = this.#options;
@@ -99,7 +107,7 @@ export class Indexes {
     const used = new Set<string>();
     const listed = await this.#visitFiles(select, (file, key) => {
       const isBolt = purpose !== "chunks" && isBoltKey(key);
-      if (isBolt && purpose === "sizes") return addWarning(select.stats, UNSIZED);
+      if (isBolt && purpose === "sizes") return addWarning(select.stats, NO_SIZES_WARNING);
       const query = isBolt ? { ...exact, ...wholeDays(exact) } : exact;
       const countBefore = found.length;
       if (overlaps(file.reader, query)) visit(file, query, found);
@@ -113,8 +121,8 @@ export class Indexes {
   }
 
   /**
-   * Returns the last listing of each table. The compactor may replace files meanwhile; their tables
-   * are then listed again.
+   * Calls `visit` on each relevant index file, and returns the final listing of each table. If the
+   * compactor replaces a file during the lookup, its table is listed again.
    */
   async #visitFiles(
     select: Select,
@@ -140,7 +148,7 @@ export class Indexes {
       const listed = await mapConcurrent(tables, CONCURRENT_FETCHES, list);
       const keys = listed.flat().filter((key) => !visited.has(key));
       const opened = mapWithLookahead(keys, CONCURRENT_FETCHES, (key) =>
-        files.open(key).catch(unreadable),
+        files.open(key).catch(asUnreadableError),
       );
       for await (const [key, file] of opened) {
         if (file === undefined) continue;
@@ -161,12 +169,18 @@ export class Indexes {
   }
 }
 
-/** An index window excludes its end: one more millisecond keeps what shares the last one. */
+/**
+ * Converts a query's range to milliseconds. The end is exclusive, so one is added to include the
+ * last partial millisecond.
+ */
 export function indexWindow({ from, through }: Select): Window {
   return { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1 };
 }
 
-/** Each stream once, with its chunks in order. The inputs are shared and stay unchanged. */
+/**
+ * Combines the results for each stream, sorting and deduplicating its chunks. The inputs are
+ * shared, so they are not modified.
+ */
 function mergeSeries(found: readonly IndexedSeries[]): IndexedSeries[] {
   const numbers = numbersByFingerprint([found.map(({ stream }) => stream)])[0]!;
   const merged: IndexedSeries[] = [];
@@ -186,7 +200,10 @@ function mergeSeries(found: readonly IndexedSeries[]): IndexedSeries[] {
   });
 }
 
-/** In whole minutes, so that the splits of one query give the same warning. */
+/**
+ * Formats the warning for a stale listing. The age is in whole minutes, so that all splits of a
+ * query produce the same text.
+ */
 function formatLagWarning({ ms, why }: Lag): string {
   const minutes = Math.floor(ms / 60_000);
   const age = ["less than a minute", "a minute"][minutes] ?? `${minutes} minutes`;

@@ -9,7 +9,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { parseIndexKey, tableNumber } from "../../tsdb/table.ts";
-import { counted } from "../metered.ts";
+import { countOutcome } from "../metered.ts";
 import type { IndexCache } from "./index-cache.ts";
 import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
 
@@ -22,15 +22,15 @@ export interface IndexSyncOptions {
   readonly logger: Logger;
   readonly meter: Meter;
   readonly resyncMs: number;
-  readonly ready: ReadyDays;
+  readonly ready: PrefetchDays;
 }
 
 /** How many past days to prefetch; 0 for none. The values are read again for each sync. */
-export interface ReadyDays {
+export interface PrefetchDays {
   /** Applies to one tenant's files. */
   of(tenant: string): number;
   /** The maximum over all tenants, which applies to multi-tenant files. */
-  most(): number;
+  max(): number;
 }
 
 export class IndexSync {
@@ -58,7 +58,7 @@ export class IndexSync {
   async sync(): Promise<void> {
     const { files, cache, clock, logger, meter } = this.#options;
     const startMs = clock.ticksMs();
-    await counted(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
+    await countOutcome(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
       const cached = await cache.tables();
       const stored = new Set(await files.tables({ fresh: true }));
       for (const [table, paths] of cached) if (!stored.has(table)) await cache.remove(paths);
@@ -97,7 +97,7 @@ export class IndexSync {
   /** Without a tenant, checks whether any tenant needs the table. */
   #shouldPrefetch(table: string, tenant?: string): boolean {
     const { clock, ready } = this.#options;
-    const days = tenant === undefined ? ready.most() : ready.of(tenant);
+    const days = tenant === undefined ? ready.max() : ready.of(tenant);
     if (days <= 0) return false;
     const today = Math.floor(clock.nowMs() / DAY_MS);
     const day = tableNumber(table);

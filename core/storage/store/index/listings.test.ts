@@ -1,3 +1,6 @@
+/**
+ * Tests the cache of index folder listings: expiry, store outages, and listings that omit files.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StoreUnreachable, Unavailable } from "../../../model/errors.ts";
@@ -11,12 +14,13 @@ const MINUTE = 60_000;
 /** A store that can fail, hang or return stale listings. */
 class FaultyStore extends MemoryObjectStore {
   readonly requests: string[] = [];
+  /** Whether listings succeed ("well"), never return ("hangs"), or fail as unreachable ("away"). */
   mode: "well" | "hangs" | "away" = "well";
-  readonly #old = new Map<string, Folders>();
+  readonly #pinned = new Map<string, Folders>();
 
   /** Pins the listing of a folder until `catchUp` is called. */
   pinListing(folder: string, listing: Folders): void {
-    this.#old.set(folder, listing);
+    this.#pinned.set(folder, listing);
   }
 
   async lag(...folders: string[]): Promise<void> {
@@ -24,14 +28,14 @@ class FaultyStore extends MemoryObjectStore {
   }
 
   catchUp(): void {
-    this.#old.clear();
+    this.#pinned.clear();
   }
 
   override async folders(prefix: string, options?: CallOptions): Promise<Folders> {
     this.requests.push(`list ${prefix}`);
     if (this.mode === "hangs") return await new Promise(() => {});
     if (this.mode === "away") throw new StoreUnreachable("no answer");
-    return this.#old.get(prefix) ?? (await super.folders(prefix, options));
+    return this.#pinned.get(prefix) ?? (await super.folders(prefix, options));
   }
 
   override async get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {

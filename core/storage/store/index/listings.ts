@@ -1,12 +1,13 @@
 /**
- * Cached listings of index folders. A listing is valid for a minute, and for another minute it is
- * served while it is refreshed. While the store is unavailable the last one stands in.
+ * Caches the listings of index folders. A listing is valid for a minute, and is served for another
+ * minute while it is refreshed in the background. During an outage, the last listing is used as a
+ * fallback.
  *
- * An eventually consistent store may omit a file, even one that it has listed before. A known
- * file stays listed until a request for it finds it gone.
+ * An eventually consistent store may omit a file, even one that it listed before. A known file
+ * therefore stays listed until a direct request confirms that it is gone.
  *
- * The compactor moves series from a table's files to its tenants' folders. A folder's listing is therefore
- * complete only if it was requested after the last change was seen in the table's.
+ * The compactor moves series from a table's folder into its tenant subfolders. A subfolder's
+ * listing is trusted only if it was requested after the last observed change to the table's folder.
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
@@ -16,7 +17,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { isIndexKey } from "../../tsdb/table.ts";
 
-/** The same as in Loki's list cache. Uploads of this process show at once. */
+/** How long a listing is valid, as in Loki. This process's own uploads appear immediately. */
 export const LISTING_MS = 60_000;
 /** How long after its upload a file may be missing from a listing. */
 export const RECENT_MS = 600_000;
@@ -24,7 +25,7 @@ const CACHE_BYTES = 32 << 20;
 const NAME_BYTES = 150;
 const CONCURRENT_PROBES = 16;
 
-/** Both are sorted. */
+/** The subfolders and index file keys of a folder, both sorted. */
 export interface Listing {
   readonly folders: readonly string[];
   readonly keys: readonly string[];
@@ -35,10 +36,11 @@ export interface Freshness {
   readonly fresh?: boolean;
   /** Shortens the validity of a cached listing. */
   readonly maxAgeMs?: number | undefined;
-  /** Called when an expired listing stands in. */
+  /** Called when a stale listing is served because the store is unavailable. */
   readonly lagging?: (lag: Lag) => void;
 }
 
+/** The age of a stale listing, and the error that prevented its refresh. */
 export interface Lag {
   readonly ms: number;
   readonly why: Unavailable;
@@ -53,11 +55,14 @@ export interface ListingsOptions {
 interface Entry {
   listing: Listing;
   readonly requestedMs: number;
-  /** Numbers the requests in the order in which they were sent. */
+  /** The sequence number of the request that produced this listing. */
   readonly request: number;
-  /** The last request that was sent before the folder was first seen with these files. */
+  /**
+   * The latest request number at the time this folder's files were seen to change. Subfolder
+   * listings must be newer.
+   */
   readonly changedAfter: number;
-  /** Known to be outdated, so it only stands in when the store fails. */
+  /** Set if the listing is known to be outdated. It is then used only if the store fails. */
   readonly isInvalid?: boolean;
   /** Why the last refresh failed. */
   failure?: Unavailable;
@@ -74,17 +79,24 @@ export class Listings {
 
   constructor(options: ListingsOptions) {
     this.#options = options;
-    // Outside the shared budget, where a large index file and its listings would evict each other.
+    // Use a separate cache. In the shared one, a large index file and its listings would evict each
+    // other.
     const memory = new MemoryCache();
     this.#cache = memory.region("index_listings", { maxBytes: CACHE_BYTES, keepsOversized: true });
   }
 
-  /** `folder` ends in "/". Throws Unavailable if there is no listing to stand in. */
+  /**
+   * Lists a folder, whose name must end in "/". Throws Unavailable if the store fails and no cached
+   * listing can be used.
+   */
   async get(folder: string, freshness?: Freshness): Promise<Listing> {
     return (await this.#entry(folder, freshness)).listing;
   }
 
-  /** The keys in a subfolder and in its parent, without losing what moved from the parent to it. */
+  /**
+   * Returns the keys of a folder and one subfolder, from listings that cannot miss data that
+   * compaction moved between them.
+   */
   async withSubfolder(
     folder: string,
     name: string,
@@ -96,7 +108,10 @@ export class Listings {
     return [...subfolder.listing.keys, ...listing.keys];
   }
 
-  /** The result of a request later than `after`, unless it is reported as lagging. */
+  /**
+   * Returns a listing from a request numbered above `after`. If the store is unavailable, it falls
+   * back to the cached listing and reports that to the caller.
+   */
   async #entry(
     folder: string,
     { fresh, maxAgeMs, lagging }: Freshness = {},
@@ -121,7 +136,7 @@ export class Listings {
     return cached;
   }
 
-  /** Lists a file that this process has uploaded. */
+  /** Adds a file that this process uploaded to the cached listings. */
   add(key: string): void {
     this.#recent.set(key, this.#options.clock.nowMs());
     this.#expireRecent();
@@ -132,7 +147,10 @@ export class Listings {
     }
   }
 
-  /** A listed file is gone, and its replacement may be anywhere below the folder `within`. */
+  /**
+   * Records that a file is gone, and invalidates all listings under `within`, where its replacement
+   * may be.
+   */
   markDeleted(key: string, within: string): void {
     this.#recent.delete(key);
     for (const folder of this.#cache.keys().filter((name) => name.startsWith(within))) {
@@ -173,7 +191,8 @@ export class Listings {
     this.#concurrentUploads.add(uploads);
     try {
       const listed = await this.#list(folder);
-      // These stay even if they are gone, because the response is older than their replacement.
+      // Include files uploaded during the request even if they are already deleted, because the
+      // response predates their replacement.
       const listing = withFiles(
         folder,
         listed,
@@ -202,8 +221,10 @@ export class Listings {
     }
     this.#expireRecent();
     const recent = () => [...this.#recent.keys()].filter((key) => key.startsWith(folder));
-    const known = new Set([...previous.keys, ...recent()]);
-    const omitted = [...known].filter((key) => !keys.has(key) && !key.includes("/", folder.length));
+    const expectedKeys = new Set([...previous.keys, ...recent()]);
+    const omitted = [...expectedKeys].filter(
+      (key) => !keys.has(key) && !key.includes("/", folder.length),
+    );
     await mapConcurrent(omitted, CONCURRENT_PROBES, async (key) => {
       if (await this.#mayExist(key)) keys.add(key);
       else this.#recent.delete(key);

@@ -1,9 +1,11 @@
 /**
- * Copies of recently uploaded index files in `active_index_directory`. The next ingester on
- * the disk, ours or Loki's, names their chunks to queriers, which would not see them until their next listing.
+ * Keeps copies of recently uploaded index files in `active_index_directory`. After a restart, the
+ * ingester (lokits or Loki) reads them and reports their chunks to queriers, which may not have
+ * listed the uploaded files yet.
  *
- * Each copy has a receipt, `lokits/uploaded/<key>`, with the upload time and a hash. It tells the copy
- * from a file that Loki has yet to upload: a second upload could bring back chunks deleted since.
+ * Each copy has a receipt, `lokits/uploaded/<key>`, with the upload time and a hash. The receipt
+ * distinguishes a copy from a file that Loki has not uploaded yet. Uploading a copy again could
+ * restore chunks that have since been deleted.
  */
 import { fromUtf8, utf8 } from "../../../lib/bytes/text.ts";
 import { xxhash64 } from "../../../lib/bytes/xxhash64.ts";
@@ -15,7 +17,7 @@ import { listKeys } from "../objects/list-keys.ts";
 import { openIndexFile } from "./stored-index.ts";
 import { INDEX_PROPAGATION_MS, type UploadedChunks } from "./uploaded-chunks.ts";
 
-const RECEIPTS = "lokits/uploaded/";
+const RECEIPTS_PREFIX = "lokits/uploaded/";
 
 export async function keepCopy(
   folder: ObjectStore,
@@ -23,11 +25,11 @@ export async function keepCopy(
   bytes: Uint8Array,
   clock: Clock,
 ): Promise<void> {
-  await folder.put(RECEIPTS + key, utf8(`${clock.nowMs()} ${xxhash64(bytes)}`));
+  await folder.put(RECEIPTS_PREFIX + key, utf8(`${clock.nowMs()} ${xxhash64(bytes)}`));
   await folder.put(key, bytes);
 }
 
-/** False when Loki has written to the file since. */
+/** Whether the file has a receipt and has not been modified since its upload. */
 export async function isUploadedCopy(folder: ObjectStore, key: string): Promise<boolean> {
   return (await readCopy(folder, key)) !== undefined;
 }
@@ -39,17 +41,21 @@ async function readCopy(folder: ObjectStore, key: string) {
   return { bytes, uploadedMs: receipt.uploadedMs };
 }
 
-/** The bucket is not enough: the compactor may merge a file before a querier has listed it or its replacement. */
+/**
+ * Loads the chunks of the local copies into `uploaded`. Reading the bucket is not enough, because
+ * the compactor may already have replaced the files there.
+ */
 export async function recallCopies(
   folder: ObjectStore,
   uploaded: UploadedChunks,
   codecs: Codecs,
 ): Promise<void> {
-  for (const listed of await listKeys(folder, RECEIPTS)) {
-    const key = listed.slice(RECEIPTS.length);
+  for (const receiptKey of await listKeys(folder, RECEIPTS_PREFIX)) {
+    const key = receiptKey.slice(RECEIPTS_PREFIX.length);
     const copy = await readCopy(folder, key);
     if (copy === undefined) continue;
-    // The name tells the format, and boltdb-shipper copies have only a number.
+    // The format is inferred from the file name. A boltdb-shipper copy is named by a bare number,
+    // so build a full name for it.
     const name = key.endsWith(".tsdb")
       ? key
       : boltIngesterName(Number(key.split("/").at(-1)), "copy");
@@ -59,17 +65,17 @@ export async function recallCopies(
 }
 
 export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<void> {
-  for (const listed of await listKeys(folder, RECEIPTS)) {
-    const key = listed.slice(RECEIPTS.length);
+  for (const receiptKey of await listKeys(folder, RECEIPTS_PREFIX)) {
+    const key = receiptKey.slice(RECEIPTS_PREFIX.length);
     const receipt = await readReceipt(folder, key);
     if (receipt && receipt.uploadedMs + INDEX_PROPAGATION_MS > clock.nowMs()) continue;
     if (await isUploadedCopy(folder, key)) await folder.delete(key);
-    await folder.delete(listed);
+    await folder.delete(receiptKey);
   }
 }
 
 async function readReceipt(folder: ObjectStore, key: string) {
-  const bytes = await folder.get(RECEIPTS + key);
+  const bytes = await folder.get(RECEIPTS_PREFIX + key);
   if (bytes === undefined) return undefined;
   const [time, hash] = fromUtf8(bytes).split(" ");
   return { uploadedMs: Number(time), hash };

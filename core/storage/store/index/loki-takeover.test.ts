@@ -31,18 +31,18 @@ const SCHEMA: Schema = [
   },
 ];
 const TABLE = `index_${Math.floor(Number(START / 1_000_000n) / DAY_MS)}`;
-const BUILT = `multitenant/${TABLE}/1700000000-host-1700000000000000000.tsdb`;
+const BUILT_INDEX_PATH = `multitenant/${TABLE}/1700000000-host-1700000000000000000.tsdb`;
 
 /** Creates a bucket with two chunks, and returns their index file without uploading it. */
 async function setUp() {
-  const served = await new InMemoryServer().start();
-  await served.push({ app: "a" }, [[1, "one"]]);
-  await served.push({ app: "b" }, [[2, "two"]]);
-  await served.flush();
+  const server = await new InMemoryServer().start();
+  await server.push({ app: "a" }, [[1, "one"]]);
+  await server.push({ app: "b" }, [[2, "two"]]);
+  await server.flush();
   const objects = new MemoryObjectStore();
   let index = new Uint8Array(0);
-  for await (const { key } of served.objects.list("")) {
-    const bytes = (await served.objects.get(key))!;
+  for await (const { key } of server.objects.list("")) {
+    const bytes = (await server.objects.get(key))!;
     if (!key.startsWith("index/")) await objects.put(key, bytes);
     else
       index = (
@@ -147,7 +147,7 @@ function segment(...records: readonly Uint8Array[]): Uint8Array {
 test("index files that were built are uploaded under their names and removed", async () => {
   const env = await setUp();
   assert.deepEqual(await streams(env), {});
-  await env.folder.put(BUILT, env.index);
+  await env.folder.put(BUILT_INDEX_PATH, env.index);
   await env.folder.put("uploader/name", new Uint8Array(3));
   await takeOver(env);
   assert.deepEqual(await streams(env), { '{app="a"}': 1, '{app="b"}': 1 });
@@ -160,12 +160,12 @@ test("index files that were built are uploaded under their names and removed", a
 test("both WAL layouts and both series record types are read, without duplicate chunks", async () => {
   const env = await setUp();
   const all = await listChunks(env);
-  const served = await new InMemoryServer().start();
-  await served.push({ app: "a" }, [[1, "one"]]);
-  await served.flush();
-  const ofA = (await listChunks({ ...env, objects: served.objects }))[0]!.fingerprint;
-  const a = all.filter(({ fingerprint }) => fingerprint === ofA);
-  const b = all.filter(({ fingerprint }) => fingerprint !== ofA);
+  const server = await new InMemoryServer().start();
+  await server.push({ app: "a" }, [[1, "one"]]);
+  await server.flush();
+  const fingerprintOfA = (await listChunks({ ...env, objects: server.objects }))[0]!.fingerprint;
+  const a = all.filter(({ fingerprint }) => fingerprint === fingerprintOfA);
+  const b = all.filter(({ fingerprint }) => fingerprint !== fingerprintOfA);
   await env.folder.put(
     "wal/s3_2020-01-01/1700000000/00000000",
     segment(seriesRecord(2, 1n, "b", b[0]!.fingerprint), chunksRecord(1n, b)),
@@ -184,7 +184,7 @@ test("both WAL layouts and both series record types are read, without duplicate 
 test("a corrupt file is kept, a corrupt record is skipped, and both are logged", async () => {
   const env = await setUp();
   const all = await listChunks(env);
-  await env.folder.put(BUILT, env.index.slice(0, 90));
+  await env.folder.put(BUILT_INDEX_PATH, env.index.slice(0, 90));
   await env.folder.put("multitenant/other_123/1-x-1.tsdb", env.index);
   const log = segment(
     seriesRecord(2, 1n, "b", all[0]!.fingerprint),
@@ -195,7 +195,7 @@ test("a corrupt file is kept, a corrupt record is skipped, and both are logged",
   await takeOver(env);
   assert.deepEqual(Object.values(await streams(env)), [1]);
   const left = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
-  assert.deepEqual(left, [BUILT, "multitenant/other_123/1-x-1.tsdb"]);
+  assert.deepEqual(left, [BUILT_INDEX_PATH, "multitenant/other_123/1-x-1.tsdb"]);
   assert.deepEqual(env.logs, [
     "warn index file of an earlier Loki is left alone",
     "warn index file of an earlier Loki is left alone",
@@ -205,14 +205,14 @@ test("a corrupt file is kept, a corrupt record is skipped, and both are logged",
   ]);
 });
 
-test("nothing is removed that could not be uploaded", async () => {
+test("local files are kept if their upload fails", async () => {
   const env = await setUp();
   const all = await listChunks(env);
   await env.folder.put(
     "wal/1/00000000",
     segment(seriesRecord(2, 1n, "b", all[0]!.fingerprint), chunksRecord(1n, all)),
   );
-  await env.folder.put(BUILT, env.index);
+  await env.folder.put(BUILT_INDEX_PATH, env.index);
   env.objects.faults.add({ op: "put", path: "index/*" });
   await assert.rejects(takeOver(env));
   assert.equal((await Array.fromAsync(env.folder.list(""))).length, 2);

@@ -46,7 +46,10 @@ export async function takeOverTsdbIndex(deps: TakeoverDeps): Promise<void> {
   }
 }
 
-/** For the directory of the boltdb shipper. Files get the names that Loki would have given them. */
+/**
+ * Takes over the directory of the BoltDB shipper, uploading files under the names that Loki would
+ * use. Returns their number.
+ */
 export async function takeOverBoltIndex(deps: TakeoverDeps, codecs: Codecs): Promise<number> {
   const nameFile = await deps.folder.get("uploader/name");
   const uploader = nameFile === undefined ? "loki" : fromUtf8(nameFile).trim();
@@ -63,7 +66,10 @@ export async function takeOverBoltIndex(deps: TakeoverDeps, codecs: Codecs): Pro
 
 type Upload = { name: string; reader: IndexReader; packed?: Uint8Array };
 
-/** A damaged file stays and is logged; an uploaded one is removed, unless it is kept as a copy. */
+/**
+ * Uploads files and returns their number. An uploaded file is deleted unless it is kept as a local
+ * copy. A corrupt file is logged and left in place.
+ */
 async function uploadFiles(
   { folder, buckets, logger }: TakeoverDeps,
   keys: readonly string[],

@@ -53,7 +53,7 @@ const series = fc.uniqueArray(
   fc.record({
     tenant: fc.constantFrom(...TENANTS),
     labels: fc.dictionary(name, value, { maxKeys: 3 }).map((pairs) => createLabels(pairs)),
-    // Some share a fingerprint that is not that of their labels.
+    // Colliding series all get the same fingerprint, regardless of their labels.
     collides: fc.boolean(),
     chunks,
   }),
@@ -77,21 +77,30 @@ const version = fc.constantFrom(2 as const, 3 as const);
 
 test("cached series give the same results as the uncached reader", () => {
   fc.assert(
-    fc.property(series, version, fc.boolean(), queryLists, (all, version, common, queries) => {
-      const bytes = buildFile(all, { version, common });
-      const file = openWarm(bytes, common);
-      assert.equal(isDecoded(file), file.reader.seriesCount() > 0, "it is decoded");
-      const full = new OpenIndex(IndexReader.open(bytes), { common, bytesMax: 0 });
-      for (const item of queries) {
-        const select = { tenant: TENANT, ...item };
-        assert.deepEqual(runLookup(file, select), runLookup(uncached(file), select));
-        const names = new Set<string>();
-        file.addLabelNames(select, names);
-        const labels = runLookup(uncached(file), select).series.flatMap(([first]) => first);
-        assert.deepEqual(names, new Set(labels.map(([first]) => first)));
-        assert.deepEqual(runLookup(full, select), runLookup(uncached(file), select));
-      }
-    }),
+    fc.property(
+      series,
+      version,
+      fc.boolean(),
+      queryLists,
+      (all, version, isMultiTenant, queries) => {
+        const bytes = buildFile(all, { version, common: isMultiTenant });
+        const file = openWarm(bytes, isMultiTenant);
+        assert.equal(isDecoded(file), file.reader.seriesCount() > 0, "it is decoded");
+        const withFullCache = new OpenIndex(IndexReader.open(bytes), {
+          common: isMultiTenant,
+          bytesMax: 0,
+        });
+        for (const item of queries) {
+          const select = { tenant: TENANT, ...item };
+          assert.deepEqual(runLookup(file, select), runLookup(uncached(file), select));
+          const names = new Set<string>();
+          file.addLabelNames(select, names);
+          const labels = runLookup(uncached(file), select).series.flatMap(([first]) => first);
+          assert.deepEqual(names, new Set(labels.map(([first]) => first)));
+          assert.deepEqual(runLookup(withFullCache, select), runLookup(uncached(file), select));
+        }
+      },
+    ),
     RUNS,
   );
 });
@@ -101,12 +110,12 @@ test("a corrupt file gives the same error and partial result with and without th
   fc.assert(
     fc.property(
       ...[series, version, fc.boolean(), queryLists, fc.nat(), fc.nat(7)],
-      (all, version, common, queries, at, bit) => {
-        const bytes = buildFile(all, { version, common });
+      (all, version, isMultiTenant, queries, at, bit) => {
+        const bytes = buildFile(all, { version, common: isMultiTenant });
         bytes[at % bytes.length]! ^= 1 << bit;
         let file: OpenIndex;
         try {
-          file = openWarm(bytes, common);
+          file = openWarm(bytes, isMultiTenant);
         } catch (error) {
           // The uncached reader cannot open this file either.
           assert.ok(error instanceof Corrupt);
@@ -176,12 +185,12 @@ function isDecoded(file: OpenIndex): boolean {
 
 function buildFile(
   all: readonly Series[],
-  { version, common }: { version: 2 | 3; common: boolean },
+  { version, common: isMultiTenant }: { version: 2 | 3; common: boolean },
 ): Uint8Array {
   const writer = new IndexWriter({ version });
   for (const { tenant, labels, collides, chunks } of all) {
-    if (!common && tenant !== TENANT) continue;
-    const storedLabels = common ? withTenant(labels, tenant) : labels;
+    if (!isMultiTenant && tenant !== TENANT) continue;
+    const storedLabels = isMultiTenant ? withTenant(labels, tenant) : labels;
     writer.add(storedLabels, collides ? 77n : fingerprint(labels), chunks);
   }
   return writer.finish();
@@ -199,8 +208,8 @@ function uncached(file: OpenIndex): Pick<OpenIndex, "find"> {
 }
 
 /** Opens a file and queries every tenant to fill its series cache. */
-function openWarm(bytes: Uint8Array, common: boolean): OpenIndex {
-  const options = { common, bytesMax: LARGE_LIMIT };
+function openWarm(bytes: Uint8Array, isMultiTenant: boolean): OpenIndex {
+  const options = { common: isMultiTenant, bytesMax: LARGE_LIMIT };
   const file = new OpenIndex(IndexReader.open(bytes), options);
   for (let round = 0; round < 2; round++) {
     for (const tenant of TENANTS) {

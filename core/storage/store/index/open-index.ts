@@ -1,4 +1,7 @@
-/** An open index file, with the series that queries have decoded so far. */
+/**
+ * Wraps the reader of one index file with tenant filtering and a cache of the series that queries
+ * have decoded.
+ */
 
 import type { CompiledMatcher } from "../../../lib/labels/matcher.ts";
 import type { Tenant } from "../../../model/tenant.ts";
@@ -14,15 +17,18 @@ export interface IndexSelect extends Window {
 
 export class OpenIndex {
   readonly reader: IndexReader;
-  /** A file of all tenants together. */
+  /** Whether the file holds all tenants, distinguished by a tenant label. */
   readonly common: boolean;
   readonly #series: SeriesCache;
 
-  /** Series are cached until the file takes `bytesMax` with them. */
-  constructor(reader: IndexReader, { common, bytesMax }: { common: boolean; bytesMax: number }) {
+  /** `bytesMax` limits the combined memory of the file and its cached series. */
+  constructor(
+    reader: IndexReader,
+    { common: isMultiTenant, bytesMax }: { common: boolean; bytesMax: number },
+  ) {
     this.reader = reader;
-    this.common = common;
-    this.#series = reader.seriesCache(bytesMax, common ? TENANT_LABEL : undefined);
+    this.common = isMultiTenant;
+    this.#series = reader.seriesCache(bytesMax, isMultiTenant ? TENANT_LABEL : undefined);
   }
 
   /** Memory in use, which grows as the file is queried. */
@@ -30,7 +36,10 @@ export class OpenIndex {
     return this.reader.heldBytes + this.#series.bytes;
   }
 
-  /** Whether every chunk is in the window, so that the postings alone can answer for labels. */
+  /**
+   * Whether all of the file's chunks are inside the window. Label queries can then be answered
+   * without decoding series.
+   */
   isWithin({ fromMs, throughMs }: Window): boolean {
     return this.reader.fromMs >= fromMs && this.reader.throughMs < throughMs;
   }
@@ -39,12 +48,18 @@ export class OpenIndex {
     return this.common ? [tenantMatcher(tenant), ...matchers] : matchers;
   }
 
-  /** Appends the matching series. Damage throws Corrupt, and those before it stay appended. */
+  /**
+   * Appends the matching series to `found`. On corruption it throws Corrupt, leaving the series
+   * found so far.
+   */
   find(select: IndexSelect, found: IndexedSeries[]): void {
     this.#series.read(this.reader.select(this.matchers(select)), select, found);
   }
 
-  /** Adds the label names of the matching series. Stops once the file has no other name. */
+  /**
+   * Adds the label names of the matching series. It stops early once all of the file's names have
+   * been found.
+   */
   addLabelNames(select: IndexSelect, names: Set<string>): void {
     const missing = new Set(this.reader.labelNames().filter((name) => !names.has(name)));
     if (this.matchers(select).length === 0 && this.isWithin(select)) {

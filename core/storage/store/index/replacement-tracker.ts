@@ -10,7 +10,7 @@ import { getOrInsert } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { isBoltKey } from "../../tsdb/table.ts";
-import { unreadable } from "../unreadable.ts";
+import { asUnreadableError } from "../unreadable.ts";
 import { RECENT_MS } from "./listings.ts";
 
 /** The retention policy that the compactor of lokits applied last. */
@@ -41,8 +41,9 @@ export class ReplacementTracker {
   }
 
   /**
-   * Must be called before a lookup lists anything, so that it is not compared with newer listings.
-   * The returned function records the lookup and returns the tables that lack a replacement.
+   * Starts tracking a lookup. Call it before listing anything, so that the lookup is compared only
+   * with older listings. The returned function records the result, and returns the tables that lost
+   * files without gaining a replacement.
    */
   begin(
     tenant: string,
@@ -62,7 +63,7 @@ export class ReplacementTracker {
         const previous = new Set(expected.get(table));
         const current = listed.get(table) ?? [];
         const hasLostFiles = current.filter((key) => previous.has(key)).length < previous.size;
-        if (hasLostFiles && !current.some(isCompacted) && !(await this.#hasOwnRetention())) {
+        if (hasLostFiles && !current.some(isCompacted) && !(await this.#hasLokitsRetention())) {
           incomplete.push(table);
           continue;
         }
@@ -77,9 +78,12 @@ export class ReplacementTracker {
     };
   }
 
-  /** Our compactor waits for listings, so a file that it removed without a replacement has none. */
-  async #hasOwnRetention(): Promise<boolean> {
-    const policy = await this.#objects.get(RETENTION_POLICY_KEY).catch(unreadable);
+  /**
+   * Whether the lokits compactor applies retention to this bucket. It waits until replacements are
+   * listed, so a file that vanishes without one was deleted on purpose.
+   */
+  async #hasLokitsRetention(): Promise<boolean> {
+    const policy = await this.#objects.get(RETENTION_POLICY_KEY).catch(asUnreadableError);
     return policy instanceof Uint8Array;
   }
 }

@@ -1,3 +1,4 @@
+/** Tests the parsing of query shards, such as `3_of_16`, into fingerprint ranges. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseShard } from "./shard.ts";

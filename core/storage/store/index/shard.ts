@@ -11,17 +11,17 @@ import { nsToMs } from "../../../model/time.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
 import { computeRowShard, computeSeriesId } from "../../boltdb/write-index.ts";
 
-const FINGERPRINTS = 2n ** 64n;
+const FINGERPRINT_COUNT = 2n ** 64n;
 
-/** The first and last fingerprint. Throws BadRequest for an unknown form. */
+/** Returns a shard's inclusive fingerprint range. Throws BadRequest for invalid text. */
 export function parseShard(text: string): { min: bigint; max: bigint } {
   const [, number, count] = NUMBERED.exec(text) ?? [];
   if (count !== undefined && BigInt(number!) < BigInt(count)) {
-    const width = FINGERPRINTS / BigInt(count);
-    const min = BigInt(number!) * width;
+    const shardSize = FINGERPRINT_COUNT / BigInt(count);
+    const min = BigInt(number!) * shardSize;
     // The last shard takes the remainder.
     const isLast = BigInt(number!) + 1n === BigInt(count);
-    return { min, max: isLast ? FINGERPRINTS - 1n : min + width - 1n };
+    return { min, max: isLast ? FINGERPRINT_COUNT - 1n : min + shardSize - 1n };
   }
   // JSON.parse would lose precision above 2^53.
   const bounds = /"bounds":\{"min":(\d{1,20}),"max":(\d{1,20})\}/.exec(text);
@@ -32,7 +32,10 @@ export function parseShard(text: string): { min: bigint; max: bigint } {
 const BY_SERIES_ID = "series-id:";
 const NUMBERED = /^(\d{1,9})_of_(\d{1,9})$/;
 
-/** Call it once per query, so that all sources and all reads divide the streams in the same way. */
+/**
+ * Marks numbered shards as divided by series ID if the query starts in a boltdb-shipper period.
+ * Call it once per query, so that all sources divide the streams in the same way.
+ */
 export function resolveShards(
   shards: readonly string[] | undefined,
   schema: Schema | undefined,
@@ -58,12 +61,12 @@ function compileShard(text: string): (stream: StreamId) => boolean {
 export function inShards(source: LogSource, shards: readonly string[]): LogSource {
   if (shards.length === 0) return source;
   const tests = shards.map(compileShard);
-  const wants = (stream: StreamId) => tests.some((contains) => contains(stream));
-  const isWanted = ({ stream }: { stream: StreamId }) => wants(stream);
+  const isInShards = (stream: StreamId) => tests.some((contains) => contains(stream));
+  const isWanted = ({ stream }: { stream: StreamId }) => isInShards(stream);
   return {
     streams: async (select) =>
-      (await source.streams({ ...select, wants, shards })).filter(isWanted),
-    series: async (select) => (await source.series(select)).filter(wants),
+      (await source.streams({ ...select, wants: isInShards, shards })).filter(isWanted),
+    series: async (select) => (await source.series(select)).filter(isInShards),
     volume: async (select) => (await source.volume(select)).filter(isWanted),
     // Requests for label names and values are never sharded.
     labelNames: (select) => source.labelNames(select),

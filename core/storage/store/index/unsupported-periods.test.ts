@@ -1,3 +1,7 @@
+/**
+ * Tests how writes and queries handle schema periods whose index type lokits cannot read, such as
+ * DynamoDB.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS, type Schema, type SchemaPeriod } from "../../../model/schema.ts";

@@ -42,14 +42,14 @@ export function findUnsupportedPeriods(schema: Schema): readonly UnsupportedPeri
 export function schemaForWrites(schema: Schema): Schema {
   return schema.map((period, index) => {
     if (period.store === "tsdb") return period;
-    const home =
+    const hostPeriod =
       schema.slice(index).find(isTsdb) ??
       schema.findLast(isTsdb) ??
       schema.findLast(isSupportedIndex);
-    if (home === undefined) return period;
-    const indexPrefix = `${home.indexPrefix}late_`;
-    if (!isSupportedIndex(period)) return { ...home, fromMs: period.fromMs, indexPrefix };
-    return isTsdb(home) ? { ...period, late: { indexPrefix, home } } : period;
+    if (hostPeriod === undefined) return period;
+    const indexPrefix = `${hostPeriod.indexPrefix}late_`;
+    if (!isSupportedIndex(period)) return { ...hostPeriod, fromMs: period.fromMs, indexPrefix };
+    return isTsdb(hostPeriod) ? { ...period, late: { indexPrefix, home: hostPeriod } } : period;
   });
 }
 

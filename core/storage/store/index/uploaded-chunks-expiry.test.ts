@@ -1,3 +1,8 @@
+/**
+ * Tests that an ingester stops reporting recently uploaded chunks to queriers in time. A processed
+ * delete request filters queries for only an hour, so reporting a replaced chunk for longer would
+ * expose deleted lines.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
@@ -5,7 +10,7 @@ import { SINGLE_TENANT as tenant } from "../../../model/tenant.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { UploadedChunks } from "./uploaded-chunks.ts";
 
-test("an idle ingester stops naming its chunks before a processed delete request stops hiding their lines", async () => {
+test("an idle ingester stops reporting an uploaded chunk within an hour", async () => {
   const clock = new SimClock();
   const schema: Schema = [
     {

@@ -1,3 +1,7 @@
+/**
+ * Tests that a restarted ingester recovers, from the bucket, the list of recently uploaded chunks
+ * that it reports to queriers.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";

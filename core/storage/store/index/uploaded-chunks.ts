@@ -27,7 +27,7 @@ export interface UploadedChunksDeps {
 
 interface Upload {
   readonly chunks: readonly IndexEntry[];
-  /** Infinite while it is in progress. */
+  /** When the upload finished, or Infinity while it is in progress. */
   doneMs: number;
 }
 
@@ -79,8 +79,8 @@ export class UploadedChunks implements ChunkSink {
   }
 
   /**
-   * Reads the last index files of this instance's previous process, which others may not see yet.
-   * `instance` is the name in index files without the time at which its process began.
+   * Reloads the chunks of the index files that this instance uploaded shortly before it restarted.
+   * `instance` is the uploader name without its start time suffix.
    */
   async recall(buckets: Buckets, instance: string): Promise<void> {
     const doneMs = this.#deps.clock.nowMs();
@@ -102,7 +102,10 @@ export class UploadedChunks implements ChunkSink {
     }
   }
 
-  /** Adds an index file of the previous process. A chunk that several files name is added once. */
+  /**
+   * Adds the chunks of an index file from before the restart, skipping any that were already
+   * restored.
+   */
   restore(series: Iterable<SeriesRefs>, doneMs: number): void {
     const chunks: IndexEntry[] = [];
     for (const chunk of indexEntries(series)) {
@@ -120,7 +123,7 @@ export class UploadedChunks implements ChunkSink {
     );
   }
 
-  /** The same chunks by stream, with the sizes that the index has for them. */
+  /** Returns the estimated volume of the matching chunks, per stream. */
   volumes(select: Select): StreamVolume[] {
     const window = {
       fromMs: nsToMs(select.from),
@@ -139,15 +142,16 @@ export class UploadedChunks implements ChunkSink {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
     const fromMs = nsToMs(from);
     const throughMs = nsToMs(through);
-    const tested = new Map<Labels, boolean>();
+    const matchCache = new Map<Labels, boolean>();
     const oldestMs = this.#deps.clock.nowMs() - INDEX_PROPAGATION_MS;
     for (const { chunks, doneMs } of this.#uploads) {
-      // The compactor may have replaced these chunks; naming them would bring deleted lines back.
+      // Skip expired uploads. The compactor may have rewritten their chunks, and reporting the
+      // originals would expose deleted lines.
       if (doneMs < oldestMs) continue;
       for (const chunk of chunks) {
         const { tenant: owner, ref, labels } = chunk;
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
-        if (getOrInsert(tested, labels, () => matchesAll(compiled, labels))) yield chunk;
+        if (getOrInsert(matchCache, labels, () => matchesAll(compiled, labels))) yield chunk;
       }
     }
   }

@@ -120,13 +120,13 @@ test("chunks and tables go to their period's store, in its key format", async ()
   const stores = createStores();
   await store(stores, "a", [-30, -20]);
   await store(stores, "b", [20, 30]);
-  const old = await keys(stores.old);
-  const now = await keys(stores.new);
-  assert.deepEqual(old.tables, [`index_${BOUNDARY_DAY - 1}`]);
-  assert.deepEqual(now.tables, [`index_${BOUNDARY_DAY}`]);
+  const oldKeys = await keys(stores.old);
+  const newKeys = await keys(stores.new);
+  assert.deepEqual(oldKeys.tables, [`index_${BOUNDARY_DAY - 1}`]);
+  assert.deepEqual(newKeys.tables, [`index_${BOUNDARY_DAY}`]);
   // On disk the last key component is base64-encoded. In S3 the key is used as is.
-  assert.match(old.chunks.join(" "), /^fake\/[0-9a-f]+\/[A-Za-z0-9+_-]+=*$/);
-  assert.match(now.chunks.join(" "), /^fake\/[0-9a-f]+\/[0-9a-f]+:[0-9a-f]+:[0-9a-f]+$/);
+  assert.match(oldKeys.chunks.join(" "), /^fake\/[0-9a-f]+\/[A-Za-z0-9+_-]+=*$/);
+  assert.match(newKeys.chunks.join(" "), /^fake\/[0-9a-f]+\/[0-9a-f]+:[0-9a-f]+:[0-9a-f]+$/);
   assert.deepEqual(await lines(stores), ["a -30", "a -20", "b 20", "b 30"]);
   assert.deepEqual(await lines(stores, '{app="b"}'), ["b 20", "b 30"]);
 });
@@ -134,10 +134,10 @@ test("chunks and tables go to their period's store, in its key format", async ()
 test("a chunk that spans the boundary is in both stores, and its lines are returned once", async () => {
   const stores = createStores();
   await store(stores, "a", [-30, -1, 0, 1, 30]);
-  const old = await keys(stores.old);
-  const now = await keys(stores.new);
-  assert.deepEqual([old.chunks.length, old.tables], [1, [`index_${BOUNDARY_DAY - 1}`]]);
-  assert.deepEqual([now.chunks.length, now.tables], [1, [`index_${BOUNDARY_DAY}`]]);
+  const oldKeys = await keys(stores.old);
+  const newKeys = await keys(stores.new);
+  assert.deepEqual([oldKeys.chunks.length, oldKeys.tables], [1, [`index_${BOUNDARY_DAY - 1}`]]);
+  assert.deepEqual([newKeys.chunks.length, newKeys.tables], [1, [`index_${BOUNDARY_DAY}`]]);
   assert.deepEqual(await lines(stores), ["a -30", "a -1", "a 0", "a 1", "a 30"]);
 });
 
@@ -167,7 +167,7 @@ test("a bucket ignores tables of another store's period", async () => {
   assert.deepEqual(found, []);
 });
 
-test("tenants and bounds are those of all stores", async () => {
+test("tenants() and bounds() cover all stores", async () => {
   const stores = createStores();
   assert.deepEqual(await openBuckets(stores).bounds(SINGLE_TENANT), { fromMs: 0, throughMs: 0 });
   await store(stores, "a", [-30]);

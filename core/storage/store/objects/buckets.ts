@@ -66,7 +66,7 @@ export class Buckets implements ChunkSink {
     for (const bucket of this.all) if (bucket.ownsChunk(chunk.ref)) await bucket.chunks.put(chunk);
     // Index only after all puts succeed, so that a retry does not add the chunk twice.
     this.remember(chunk);
-    // A segment belongs with the table of the day on which its chunks end.
+    // A chunk's index segment goes to the store of the day on which the chunk ends.
     await this.all.findLast((bucket) => bucket.ownsChunk(chunk.ref))?.segmentWriter?.add(chunk);
   }
 

@@ -1,3 +1,7 @@
+/**
+ * Tests the shared cache in front of an object store: checksum verification, what is cached, and
+ * skipping duplicate uploads.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
@@ -13,11 +17,11 @@ const BYTES = utf8("the bytes of an object");
 const KEY = `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:${crc32c(BYTES).toString(16)}`;
 const INDEX = "index/index_19658/1-a-1.tsdb.gz";
 
-function setUp(hasWritten = false) {
+function setUp(useWrittenCache = false) {
   const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
   const store = new MemoryObjectStore();
   const meter = new Metrics();
-  const caches = hasWritten ? { written: cache } : { chunks: cache, index: cache };
+  const caches = useWrittenCache ? { written: cache } : { chunks: cache, index: cache };
   return { cache, store, meter, cached: cachedObjects(store, { ...caches, meter }) };
 }
 
@@ -26,7 +30,7 @@ for (const [name, key] of [
   [filesystemKey(KEY), KEY],
   [INDEX, `lokits-index:1:${INDEX}`],
 ] as const) {
-  test(`${name} is read from the store once, and again when the cache has other bytes`, async () => {
+  test(`${name} is served from the cache unless the cached value is corrupt`, async () => {
     const { cache, store, cached } = setUp();
     await store.put(name, BYTES);
     await cache.put(key, utf8("something else"));
@@ -57,7 +61,7 @@ test("mutable objects are not cached", async () => {
   assert.equal(await cached.get(name), undefined);
 });
 
-test("a replica's chunk is not sent again, unless the store has lost it", async () => {
+test("a chunk that another replica stored is not uploaded again, unless the store has lost it", async () => {
   for (const { store, cached, meter } of [setUp(), setUp(true)]) {
     for (let replica = 0; replica < 3; replica++) await cached.put(KEY, BYTES);
     await store.delete(KEY);

@@ -39,7 +39,10 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     return bytes;
   }
 
-  /** The cached value is prefixed with its checksum. */
+  /**
+   * Reads an index file or segment range through the cache. Cached values are prefixed with their
+   * checksum.
+   */
   async function getChecked(cache: Cache, name: string, options: GetOptions) {
     const { range } = options;
     const key = INDEX_PREFIX + name + (range ? `:${range.offset}+${range.size}` : "");
@@ -89,7 +92,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
   };
 }
 
-/** Undefined for other objects. */
+/** Returns a chunk's key and checksum, or undefined if the object is not a chunk. */
 function parseChunkObjectName(
   name: string,
 ): { readonly key: string; readonly checksum: number } | undefined {

@@ -1,3 +1,7 @@
+/**
+ * Tests that with `chunk_delimiter` set, a chunk is found under Loki's name (colons replaced) and
+ * under the legacy name that earlier releases wrote (colons kept).
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { objectStoreContract } from "../../../ports/object-store.contract.ts";

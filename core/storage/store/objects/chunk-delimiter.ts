@@ -28,9 +28,11 @@ export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":")
     async get(key, options = {}) {
       const name = names.toStoredName(key);
       if (!isRenamed(key)) return await current.get(name, options);
-      // Waiting for a lagging store comes last, or each legacy chunk would pay for it.
-      const once = { ...options, named: false };
-      const bytes = (await current.get(name, once)) ?? (await legacy.get(key, once));
+      // Try both names without not-found retries first, so that reading a legacy chunk does not
+      // wait for them.
+      const withoutRetries = { ...options, named: false };
+      const bytes =
+        (await current.get(name, withoutRetries)) ?? (await legacy.get(key, withoutRetries));
       return bytes ?? (options.named ? await current.get(name, options) : undefined);
     },
 
@@ -48,9 +50,9 @@ export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":")
     },
 
     async *list(prefix, { startAfter = "", ...options } = {}) {
-      const wider = { ...options, startAfter: streamPrefix(startAfter) };
+      const listOptions = { ...options, startAfter: streamPrefix(startAfter) };
       const listings = stores.map(async function* (store) {
-        yield* store.list(prefix.split(":")[0]!, wider);
+        yield* store.list(prefix.split(":")[0]!, listOptions);
       });
       const isWanted = ({ key }: ObjectInfo) =>
         key.startsWith(prefix) && compareText(key, startAfter) > 0;
@@ -75,9 +77,12 @@ export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":")
   };
 }
 
-/** Tenant and start of the fingerprint. Renaming changes the order only among keys that share it. */
-const STREAM = /^[^/]+\/[0-9a-f]{4}/;
+/**
+ * Matches the tenant and the first digits of the fingerprint. Replacing colons changes the sort
+ * order only among keys that share this prefix, so listings are re-sorted in those groups.
+ */
+const STREAM_PREFIX_PATTERN = /^[^/]+\/[0-9a-f]{4}/;
 
 function streamPrefix(key: string): string {
-  return STREAM.exec(key)?.[0] ?? key;
+  return STREAM_PREFIX_PATTERN.exec(key)?.[0] ?? key;
 }

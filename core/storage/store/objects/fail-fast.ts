@@ -1,6 +1,9 @@
 import type { ObjectStore } from "../../../ports/object-store.ts";
 
-/** For queries: reads do not wait for a store that is unavailable. Writes still do. */
+/**
+ * Wraps an object store for use by queries. Reads and listings set the `impatient` option, so they
+ * fail quickly during an outage instead of retrying. Writes and deletes are unchanged.
+ */
 export function failFastStore(store: ObjectStore): ObjectStore {
   return {
     get: (key, options) => store.get(key, { ...options, impatient: true }),

@@ -1,6 +1,9 @@
 import type { ObjectStore } from "../../../ports/object-store.ts";
 
-/** The keys below a prefix that match a pattern, in order. */
+/**
+ * Collects the keys under a prefix of an object store into a sorted array, optionally filtered by a
+ * pattern.
+ */
 export async function listKeys(
   store: ObjectStore,
   prefix: string,

@@ -1,4 +1,7 @@
-/** The part of an object store below a prefix, as a store of its own: its keys are without the prefix. */
+/**
+ * Presents the objects under a key prefix as a separate object store. The prefix is added to
+ * requests and stripped from listings.
+ */
 import { assert } from "../../../model/errors.ts";
 import type { ObjectInfo, ObjectStore } from "../../../ports/object-store.ts";
 

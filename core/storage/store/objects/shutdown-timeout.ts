@@ -14,11 +14,14 @@ export interface ShutdownTimeouts {
   readonly totalMs: number;
 }
 
-export class StoreCalls {
+export class StoreCallTracker {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #abort = new AbortController();
-  /** A query makes thousands of calls with one signal, and combining signals is slow. */
+  /**
+   * Caches each caller's signal combined with the shutdown signal. A query makes thousands of calls
+   * with one signal, and combining is slow.
+   */
   readonly #combined = new WeakMap<AbortSignal, AbortSignal>();
   #inFlight = 0;
   /** The time of the last response, or of the first call after an idle period. */
@@ -30,7 +33,7 @@ export class StoreCalls {
   }
 
   /** Wraps a store so that its calls are tracked. */
-  through(store: ObjectStore): ObjectStore {
+  wrap(store: ObjectStore): ObjectStore {
     const calls = this;
     return {
       get: (key, options) => this.#call(options, (callOptions) => store.get(key, callOptions)),
@@ -55,7 +58,10 @@ export class StoreCalls {
   }
 
   /** Aborts all calls if either timeout expires before `done`. */
-  async bound({ stallTimeoutMs, totalMs }: ShutdownTimeouts, done: AbortSignal): Promise<void> {
+  async enforceTimeouts(
+    { stallTimeoutMs, totalMs }: ShutdownTimeouts,
+    done: AbortSignal,
+  ): Promise<void> {
     const startMs = this.#clock.ticksMs();
     this.#lastProgressMs = startMs;
     while (!done.aborted) {
@@ -96,12 +102,12 @@ export class StoreCalls {
   }
 
   #withAbortSignal<O extends CallOptions>(options?: O): O | CallOptions {
-    const { signal: end } = this.#abort;
+    const { signal: shutdownSignal } = this.#abort;
     const callerSignal = options?.signal;
-    if (callerSignal === undefined) return { ...options, signal: end };
+    if (callerSignal === undefined) return { ...options, signal: shutdownSignal };
     let signal = this.#combined.get(callerSignal);
     if (signal === undefined)
-      this.#combined.set(callerSignal, (signal = AbortSignal.any([end, callerSignal])));
+      this.#combined.set(callerSignal, (signal = AbortSignal.any([shutdownSignal, callerSignal])));
     return { ...options, signal };
   }
 }

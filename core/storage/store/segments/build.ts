@@ -1,4 +1,7 @@
-/** Builds and stores the segments for a set of chunks. Flush, catch-up, merge and rewrite all end here. */
+/**
+ * Builds and uploads the index segments (search indexes over chunk contents) for a set of chunks.
+ * Both ingesters and the compactor write segments through this file.
+ */
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -62,20 +65,26 @@ export interface BuildContext {
   readonly onChunk?: ((chunk: ChunkLocation, problem?: string) => void) | undefined;
 }
 
-/** The bound of a segment: 512 MiB of lines, 2 million lines or 16,384 chunks. */
+/**
+ * The maximum total `chunkWeight` of a segment: 512 MiB of lines, 2 million lines or 16,384 chunks.
+ */
 export const MAX_SEGMENT_WEIGHT = 512 << 10;
-/** Chunks that are in memory, and sent to the builder, at once. */
+/** The total weight of the chunks that are loaded and passed to the builder at a time. */
 const BATCH_WEIGHT = 8 << 10;
 const CONCURRENT_FETCHES = 16;
 
-/** In KiB of lines. Loki's older index has no sizes. */
+/**
+ * Estimates the cost of indexing a chunk, in KiB of lines. A chunk of unknown size, from a BoltDB
+ * index, counts as 512.
+ */
 export function chunkWeight({ kb, entries }: ChunkRef): number {
   return entries === 0 && kb === 0 ? 512 : Math.max(kb, entries / 4, 32);
 }
 
 /**
- * Yields the chunks of each segment once it is stored. The chunks must be of one partition; missing
- * and damaged ones are left out. The segments are dated after `newerThanMs`, whatever the clock says.
+ * Writes segments and yields the chunks of each one after its upload. All chunks must belong to one
+ * tenant and day; missing and corrupt ones are skipped. The segments' creation times are later than
+ * `newerThanMs`, even if the clock is behind.
  */
 export async function* writeSegments(
   chunks: readonly SourceChunk[],
@@ -143,7 +152,10 @@ function reportUnusable(chunk: ChunkLocation, err: string, context: BuildContext
   context.onChunk?.(chunk, err);
 }
 
-/** Bypasses the chunk cache, which belongs to queries. */
+/**
+ * Loads a chunk, or reports it and returns undefined if it is unusable. It bypasses the chunk cache
+ * to avoid evicting what queries use.
+ */
 async function readInput(
   source: SourceChunk,
   context: BuildContext,

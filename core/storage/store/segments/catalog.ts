@@ -1,4 +1,7 @@
-/** Finds the segments that cover chunks: one listing per partition and one read per footer, both cached. */
+/**
+ * Finds the index segments that cover a query's chunks. It lists each partition (one tenant and
+ * day) and reads the footer of each candidate segment; both results are cached.
+ */
 import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
@@ -26,7 +29,7 @@ import {
 } from "./keys.ts";
 
 export interface CatalogSettings {
-  /** With false no chunk is covered and the store is never asked. */
+  /** If false, lookups find nothing and send no requests. */
   readonly enabled?: boolean;
   /** Limit of decoded sections in the cache. */
   readonly cacheBytes?: number;
@@ -36,7 +39,10 @@ export interface CatalogSettings {
 
 export interface CatalogOptions extends CatalogSettings {
   readonly objects: ObjectStore;
-  /** A request costs little on a local disk, so fewer unneeded bytes are read to save one. */
+  /**
+   * Whether the store is a local disk. Requests are cheap there, so distant ranges are not combined
+   * into one read.
+   */
   readonly isLocal: boolean;
   readonly memory: MemoryCache;
   readonly codecs: Codecs;
@@ -61,7 +67,7 @@ interface Listing {
   readonly listedMs: number;
 }
 
-/** The keys of one partition: their positions among all keys, and their `throughMs`. */
+/** The requested chunks of one partition: their positions in the request, and their end times. */
 interface PartitionKeys extends Partition {
   readonly positions: number[];
   readonly endsMs: number[];
@@ -128,7 +134,7 @@ export class SegmentCatalog implements ChunkIndex {
       }
       covered += found;
     });
-    // Listings and footers are shared between queries, so a cancelled one only stops waiting.
+    // Loads are shared between queries, so a cancelled query stops waiting without aborting them.
     await (signal ? unlessAborted(signal, done) : done);
     signal?.throwIfAborted();
     meter.count("lokits_segment_lookups_total", covered, { result: "covered" });
@@ -136,12 +142,15 @@ export class SegmentCatalog implements ChunkIndex {
     return results;
   }
 
-  /** The segments of a partition have changed. */
+  /** Drops a partition's cached listing after its segments have changed. */
   invalidate(partition: Partition): void {
     this.#listings.delete(partitionPrefix(partition));
   }
 
-  /** While the store fails, the last listing stands in. */
+  /**
+   * Returns a listing at most `ttlMs` old. If the store fails, it falls back to the previous
+   * listing.
+   */
   async #list(prefix: string, ttlMs: number, { stats, signal }: IndexAccess): Promise<Listing> {
     const { clock } = this.#options;
     signal?.throwIfAborted();
@@ -206,7 +215,10 @@ export class SegmentCatalog implements ChunkIndex {
       .catch((err) => logger.log("warn", "failed to mark index segment for repair", { key, err }));
   }
 
-  /** An outage is reported by the store client, and by the chunk reads that follow. */
+  /**
+   * Logs outages only at debug level, since the store client and the subsequent chunk reads report
+   * them.
+   */
   #logFailure(key: string, err: unknown): void {
     const level = err instanceof Unavailable ? "debug" : "warn";
     this.#options.logger.log(level, "failed to read index segments", { key, err });

@@ -13,7 +13,10 @@ export interface SegmentStorage {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A listed segment has been replaced. Readers fall back as for damage, but nothing is wrong. */
+/**
+ * Thrown when a segment was deleted after it was listed, which is normal. It extends Corrupt so
+ * that readers fall back to the chunks in the same way.
+ */
 export class SegmentGone extends Corrupt {}
 
 export async function listSegments(
@@ -25,7 +28,7 @@ export async function listSegments(
   return parseListing(listed);
 }
 
-/** Range reads of a segment, without a cache. */
+/** Returns an uncached source that reads byte ranges of a stored segment. */
 export function segmentSource(
   file: SegmentFile,
   { objects, codecs, signal }: SegmentStorage,
@@ -48,17 +51,20 @@ export function segmentSource(
   };
 }
 
-/** Opens a segment for maintenance, or says why it is unusable. `verifies` reads every section. */
+/**
+ * Opens a segment for maintenance, returning the error if it is unusable. Optionally verifies the
+ * checksum of every section.
+ */
 export async function inspectSegment(
   file: SegmentFile,
   storage: SegmentStorage,
-  verifies = false,
+  verifySections = false,
 ): Promise<Segment | Corrupt> {
   if (file.isMarkedDamaged) return new Corrupt("a query found the segment damaged");
   const access = { stats: newScanStats(), signal: storage.signal };
   try {
     const segment = await openSegment(segmentSource(file, storage), access);
-    if (verifies) await segment.verify(access);
+    if (verifySections) await segment.verify(access);
     return segment;
   } catch (error) {
     if (error instanceof Corrupt) return error;
@@ -66,7 +72,10 @@ export async function inspectSegment(
   }
 }
 
-/** The marker goes first: without its segment nothing would ever remove it. */
+/**
+ * Deletes a segment. Its damage marker is deleted first, because a marker without a segment would
+ * never be cleaned up.
+ */
 export async function removeSegment(
   file: SegmentFile,
   { objects, signal }: SegmentStorage,

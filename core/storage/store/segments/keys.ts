@@ -20,7 +20,7 @@ export interface Partition {
 
 export interface SegmentName extends Partition {
   readonly createdMs: number;
-  /** Range of the `throughMs` of its chunks. */
+  /** The earliest and latest end time of the segment's chunks. */
   readonly firstEndMs: number;
   readonly lastEndMs: number;
   readonly footerSize: number;
@@ -34,7 +34,10 @@ export interface SegmentFile extends SegmentName {
   readonly isMarkedDamaged: boolean;
 }
 
-/** By the end of a chunk, because both flushing and retention follow it. */
+/**
+ * Returns the day on which a chunk ends. The end time is used because it determines both flushing
+ * and retention.
+ */
 export function partitionDay(ref: Pick<ChunkRef, "throughMs">): number {
   return Math.floor(ref.throughMs / DAY_MS);
 }
@@ -56,7 +59,7 @@ export function segmentKey(name: SegmentName, checksum: number): string {
 
 const KEY = /^lokits\/segments\/([^/]+)\/(-?\d+)\/(\d+)-(\d+)-(\d+)-(\d+)-[0-9a-f]+(-full)?\.seg$/;
 
-/** The segments in a listing, newest first: a merged one precedes its inputs. */
+/** Parses the segments in a listing, newest first, so that a merged segment precedes its inputs. */
 export function parseListing(objects: readonly ObjectInfo[]): SegmentFile[] {
   const keys = new Set(objects.map(({ key }) => key));
   const files: SegmentFile[] = [];
@@ -85,7 +88,7 @@ export interface ChunkIdentity {
   readonly ref: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">;
 }
 
-/** Unique within a tenant. */
+/** Returns an ID for a chunk that is unique within its tenant. */
 export function chunkId({ fingerprint, ref }: ChunkIdentity): string {
   return [fingerprint, ref.fromMs, ref.throughMs, ref.checksum].join(":");
 }

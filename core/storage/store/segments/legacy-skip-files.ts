@@ -1,4 +1,7 @@
-/** Earlier releases wrote a skip file for each chunk. Nothing reads them, but they hold parts of lines and must go with their chunks. */
+/**
+ * Locates skip files, the per-chunk search indexes that earlier releases wrote. They are no longer
+ * read, but they contain parts of log lines, so each must be deleted together with its chunk.
+ */
 
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { type ChunkName, chunkKey, parseChunkKey } from "../../chunk/keys.ts";

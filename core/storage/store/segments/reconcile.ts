@@ -1,9 +1,10 @@
 /**
- * Makes the segments of a partition agree with the tsdb index: covers new chunks, merges small
- * segments, and replaces those that are damaged or describe a chunk that the index no longer names.
+ * Brings the index segments of one partition (a tenant and day) in line with the TSDB index. It
+ * builds segments for chunks that have none, merges small segments, and replaces those that are
+ * corrupt or cover deleted chunks.
  *
- * There is no state besides the objects. Replacements are stored before their inputs are removed, and
- * a chunk belongs to the newest segment that lists it, so the work can be killed at any step.
+ * The work is crash-safe without any extra state: replacements are stored before their inputs are
+ * removed, and a chunk belongs to the newest segment that lists it.
  */
 import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
 import { Corrupt } from "../../../model/errors.ts";
@@ -28,18 +29,22 @@ import { chunkId, type Partition, partitionPrefix, type SegmentFile } from "./ke
 
 export interface ReconcilePolicy {
   /**
-   * How long other processes get to finish their part: an ingester to upload the index that names
-   * the chunks of its segment, or to flush the rest of a day. 0 does all work at once.
+   * How long to wait for ingesters before treating a segment's unindexed chunks as deleted, or a
+   * day as complete. 0 disables waiting.
    */
   readonly graceMs: number;
+  /** Whether small segments are merged. */
   readonly merges: boolean;
-  /** Leaves partitions alone that have nothing to remove. */
+  /**
+   * If set, a partition is processed only if it has corrupt segments or segments with deleted
+   * chunks.
+   */
   readonly onlyPurges?: boolean;
   /** Reads every section instead of the footers only. */
   readonly verifies?: boolean;
   readonly dryRun?: boolean | undefined;
   readonly onUncovered?: (chunk: ChunkLocation) => void;
-  /** An uncovered chunk has got a segment. */
+  /** Called for each chunk that had no segment and now has one. */
   readonly onCovered?: () => void;
   readonly onChunk?: BuildContext["onChunk"];
 }
@@ -48,7 +53,7 @@ export interface ReconcileContext
   extends ReconcilePolicy,
     SegmentStorage,
     Omit<BuildContext, "startBuild"> {
-  /** Without it segments are only removed. */
+  /** If undefined, segments are removed but not built. */
   readonly startBuild: StartBuild | undefined;
   /** The partition's chunks according to the index, possibly with repeats. Iterated twice. */
   readonly indexedChunks: () => AsyncIterable<SourceChunk>;
@@ -66,7 +71,7 @@ export interface SegmentCounts {
   missing: number;
   missingKb: number;
   made: number;
-  /** Chunks that a segment described and the index does not name. */
+  /** The number of chunks that a segment lists but that are no longer in the index. */
   strays: number;
   /** The numbers of segments written and removed. */
   written: number;
@@ -85,7 +90,10 @@ const CONCURRENT_FOOTERS = 8;
 
 interface SegmentState {
   readonly file: SegmentFile;
-  /** Ids of the indexed chunks that no newer segment lists, and their weight. */
+  /**
+   * The IDs of the indexed chunks for which this is the newest segment, and their total
+   * `chunkWeight`.
+   */
   readonly owned: string[];
   weight: number;
   strays: number;
@@ -99,12 +107,12 @@ export async function reconcile(
 ): Promise<{ counts: SegmentCounts; isSettled: boolean }> {
   const { clock, graceMs, dryRun } = context;
   const counts = emptyCounts();
-  const { segments, uncovered } = await survey(partition, context, counts);
+  const { segments, uncovered } = await assignChunksToSegments(partition, context, counts);
   const newestMs = segments[0]?.file.createdMs ?? 0;
-  const hasAged = (sinceMs: number) => graceMs === 0 || clock.nowMs() - sinceMs >= graceMs;
+  const isPastGrace = (sinceMs: number) => graceMs === 0 || clock.nowMs() - sinceMs >= graceMs;
 
   const invalid = segments.filter(
-    ({ isDamaged, strays, file }) => isDamaged || (strays > 0 && hasAged(file.createdMs)),
+    ({ isDamaged, strays, file }) => isDamaged || (strays > 0 && isPastGrace(file.createdMs)),
   );
   // Chunks also look removed if a listing omitted their index file.
   if (invalid.some(({ strays }) => strays > 0) && (await context.relistIndex()))
@@ -116,13 +124,14 @@ export async function reconcile(
     ({ file, weight }) => weight > 0 && weight < MAX_SEGMENT_WEIGHT / 2 && !file.isFull,
   );
   const missing = new Set([...uncovered].filter((id) => !context.pending.has(id)));
-  const wanted = new Set([...missing, ...invalid.flatMap(({ owned }) => owned)]);
+  const chunksToIndex = new Set([...missing, ...invalid.flatMap(({ owned }) => owned)]);
 
-  const isFinal = hasAged(Math.max(newestMs, (partition.day + 1) * DAY_MS));
-  // A one-off run has no later visit to merge what it adds now.
-  const mergeable = graceMs === 0 && wanted.size > 0 ? small : chooseMerge(small, isFinal);
+  const isFinal = isPastGrace(Math.max(newestMs, (partition.day + 1) * DAY_MS));
+  // Without a grace period this is a one-off run, so merge the small segments with the new chunks
+  // right away.
+  const mergeable = graceMs === 0 && chunksToIndex.size > 0 ? small : chooseMerge(small, isFinal);
   const merged = context.merges ? mergeable : [];
-  for (const { owned } of merged) for (const id of owned) wanted.add(id);
+  for (const { owned } of merged) for (const id of owned) chunksToIndex.add(id);
 
   const remove = async (states: readonly SegmentState[]) => {
     if (dryRun) return;
@@ -131,25 +140,32 @@ export async function reconcile(
   };
   let isComplete = false;
   try {
-    isComplete = await cover({ wanted, missing, newestMs, counts }, context);
+    isComplete = await buildSegments({ chunksToIndex, missing, newestMs, counts }, context);
   } finally {
-    // Deleted lines must go even when the store is too full for a replacement.
+    // When purging, remove segments with deleted lines even if their replacement could not be
+    // written.
     if (isComplete || context.onlyPurges || context.startBuild === undefined) await remove(invalid);
   }
-  // With a grace period the inputs of a merge stay until the next visit, when other processes have
-  // listed the replacement. One with an unreadable chunk would never be superseded.
+  // With a grace period, merged inputs are kept until the next run, so that other processes can
+  // list the replacement first. An input with an unreadable chunk is removed now, because it would
+  // never count as superseded.
   const isRemovableNow = ({ owned }: SegmentState) =>
-    graceMs === 0 || owned.some((id) => wanted.has(id));
+    graceMs === 0 || owned.some((id) => chunksToIndex.has(id));
   if (isComplete) await remove(merged.filter(isRemovableNow));
   await remove(superseded);
 
-  const isTidy = valid.length === segments.length && superseded.length === 0 && small.length < 2;
+  const needsNoCleanup =
+    valid.length === segments.length && superseded.length === 0 && small.length < 2;
   const isIdle = isComplete && counts.written === 0 && missing.size === uncovered.size;
-  return { counts, isSettled: isTidy && isIdle };
+  return { counts, isSettled: needsNoCleanup && isIdle };
 }
 
 /** Assigns each indexed chunk to the newest segment that lists it. */
-async function survey(partition: Partition, context: ReconcileContext, counts: SegmentCounts) {
+async function assignChunksToSegments(
+  partition: Partition,
+  context: ReconcileContext,
+  counts: SegmentCounts,
+) {
   const files = await listSegments(partitionPrefix(partition), context);
   const weights = new Map<string, number>();
   for await (const chunk of context.indexedChunks())
@@ -188,7 +204,10 @@ async function survey(partition: Partition, context: ReconcileContext, counts: S
   return { segments, uncovered };
 }
 
-/** Before the final merge a segment at least triples with each merge, so a chunk is rebuilt few times. */
+/**
+ * Selects the segments to merge. Until the day is complete, the result must be at least three times
+ * as large as any input, which limits how often a chunk is reindexed.
+ */
 function chooseMerge(small: readonly SegmentState[], isFinal: boolean): readonly SegmentState[] {
   if (isFinal) return small.length > 1 ? small : [];
   const chosen = small.toSorted((a, b) => a.weight - b.weight);
@@ -197,39 +216,41 @@ function chooseMerge(small: readonly SegmentState[], isFinal: boolean): readonly
   return chosen.length >= MERGE_FAN_IN ? chosen : [];
 }
 
-interface CoverJob {
-  /** Ids of the chunks to index. Those that get a segment are removed. */
-  readonly wanted: Set<string>;
+interface BuildJob {
+  /**
+   * The IDs of the chunks to index. Each ID is removed from the set once its segment is written.
+   */
+  readonly chunksToIndex: Set<string>;
   /** The wanted chunks that have no segment at present. */
   readonly missing: ReadonlySet<string>;
   readonly newestMs: number;
   readonly counts: SegmentCounts;
 }
 
-/** Whether every wanted chunk was tried. */
-async function cover(
-  { wanted, missing, newestMs, counts }: CoverJob,
+/** Builds segments for the requested chunks. Returns whether all of them were attempted. */
+async function buildSegments(
+  { chunksToIndex, missing, newestMs, counts }: BuildJob,
   context: ReconcileContext,
 ): Promise<boolean> {
-  if (wanted.size === 0) return true;
+  if (chunksToIndex.size === 0) return true;
   let startBuild = context.dryRun ? undefined : context.startBuild;
-  let untried = wanted.size;
+  let untried = chunksToIndex.size;
   const write = async (round: readonly SourceChunk[]) => {
     if (startBuild === undefined) return;
     for await (const written of writeSegments(round, { ...context, startBuild }, newestMs)) {
       counts.written++;
       for (const id of written.map(chunkId)) {
-        if (!wanted.delete(id) || !missing.has(id)) continue;
+        if (!chunksToIndex.delete(id) || !missing.has(id)) continue;
         counts.made++;
         context.onCovered?.();
       }
-      if (context.onWritten() || wanted.size === 0) continue;
+      if (context.onWritten() || chunksToIndex.size === 0) continue;
       startBuild = undefined;
       return;
     }
     untried -= round.length;
   };
-  const unseen = new Set(wanted);
+  const unseen = new Set(chunksToIndex);
   const round: SourceChunk[] = [];
   for await (const chunk of context.indexedChunks()) {
     const id = chunkId(chunk);

@@ -1,6 +1,7 @@
 /**
- * Collects the chunks that this process stores and writes one segment per partition and index upload.
- * It never fails a write: what it cannot index is left to the compactor's catch-up.
+ * Builds index segments for the chunks that this process stores, normally one per tenant and day at
+ * each index upload. A failure here never fails the write: the compactor later builds any missing
+ * segments.
  */
 
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
@@ -10,20 +11,30 @@ import { type BuildContext, type SourceChunk, type StartBuild, writeSegments } f
 import { chunkId, type Partition, partitionDay, partitionPrefix } from "./keys.ts";
 
 export interface WriterOptions extends Omit<BuildContext, "signal" | "onChunk"> {
-  /** A server's flush does not wait for segments. A command's does, which bounds its backlog. */
+  /**
+   * Whether `flush` returns without waiting for segments, as in a server. Commands wait, which
+   * limits their backlog.
+   */
   readonly inBackground: boolean;
   readonly onWritten: (partition: Partition) => void;
 }
 
-/** A batch of this many compressed bytes does not wait for the index upload. */
+/**
+ * A batch is written as soon as it reaches this many compressed bytes, without waiting for an index
+ * upload.
+ */
 const BATCH_BYTES = 24 << 20;
-/** Beyond this only references are queued, and the chunks are fetched again. */
+/**
+ * The limit on buffered chunk bytes. Further chunks are queued by reference and downloaded again
+ * later.
+ */
 const BUFFER_BYTES = 40 << 20;
 const MAX_PENDING_CHUNKS = 100_000;
 
 /**
- * Frequent small flushes must not litter the store. After a few small segments of a partition, further
- * small batches accumulate until the period ends; they are cheap to scan meanwhile.
+ * These limits prevent frequent flushes from creating many tiny segments. After a partition has
+ * written a few small segments, further small batches accumulate until the period ends. Queries
+ * scan those chunks directly in the meantime.
  */
 const SMALL_BATCH_CHUNKS = 100;
 const SMALL_BATCH_BYTES = 1 << 20;
@@ -40,8 +51,11 @@ export class SegmentWriter {
   readonly startBuild: StartBuild;
   readonly #options: WriterOptions;
   readonly #closed = new AbortController();
-  /** By partition prefix. */
-  readonly #open = new Map<string, Batch>();
+  /**
+   * The batches that still accept chunks, and the number of small flushes in this period, both by
+   * partition prefix.
+   */
+  readonly #openBatches = new Map<string, Batch>();
   readonly #smallSegments = new Map<string, number>();
   readonly #queued = new Set<Batch>();
   #queue: Promise<void> = Promise.resolve();
@@ -54,19 +68,21 @@ export class SegmentWriter {
     this.startBuild = options.startBuild;
   }
 
-  /** Chunks that were left to catch-up since the process started. */
+  /** The number of chunks that this writer failed to index and left to the compactor. */
   get droppedChunks(): number {
     return this.#droppedChunks;
   }
 
   /** The ids of the chunks that this writer is yet to cover. */
   pending({ tenant, day }: Partition): Set<string> {
-    const batches = [...this.#open.values(), ...this.#queued];
-    const own = batches.filter((batch) => batch.tenant === tenant && batch.day === day);
-    return new Set(own.flatMap(({ chunks }) => [...chunks.keys()]));
+    const batches = [...this.#openBatches.values(), ...this.#queued];
+    const partitionBatches = batches.filter(
+      (batch) => batch.tenant === tenant && batch.day === day,
+    );
+    return new Set(partitionBatches.flatMap(({ chunks }) => [...chunks.keys()]));
   }
 
-  /** Copies the bytes of a chunk that has been stored. */
+  /** Queues a stored chunk for indexing. Its bytes are copied, so the caller may reuse them. */
   async add({ tenant, fingerprint, ref, labels, object }: StoredChunk): Promise<void> {
     if (!this.#options.inBackground) {
       if (this.#pendingChunks >= MAX_PENDING_CHUNKS) await this.drain();
@@ -78,7 +94,7 @@ export class SegmentWriter {
     }
     const partition = { tenant, day: partitionDay(ref) };
     const prefix = partitionPrefix(partition);
-    const batch = this.#open.get(prefix) ?? {
+    const batch = this.#openBatches.get(prefix) ?? {
       ...partition,
       chunks: new Map(),
       bytes: 0,
@@ -88,18 +104,18 @@ export class SegmentWriter {
     if (batch.chunks.has(id)) return;
     const fits = this.#bufferedBytes + object.length <= BUFFER_BYTES;
     const bytes = fits ? new Uint8Array(chunkInObject(object)) : undefined;
-    this.#open.set(prefix, batch);
+    this.#openBatches.set(prefix, batch);
     batch.chunks.set(id, { tenant, fingerprint, ref, labels, bytes });
     batch.bytes += object.length;
     batch.bufferedBytes += bytes?.length ?? 0;
-    this.#account(1, bytes?.length ?? 0);
+    this.#adjustPending(1, bytes?.length ?? 0);
     if (batch.bytes >= BATCH_BYTES) this.#enqueue(batch);
   }
 
-  /** Call after an index upload. */
+  /** Writes the segments for the collected chunks. Call it after an index upload. */
   async flush(): Promise<void> {
     if (!this.#options.inBackground) return await this.drain();
-    for (const [prefix, batch] of this.#open) {
+    for (const [prefix, batch] of this.#openBatches) {
       if (batch.chunks.size < SMALL_BATCH_CHUNKS && batch.bytes < SMALL_BATCH_BYTES) {
         if (this.#smallSegments.size === 0) void this.#endPeriod();
         const count = (this.#smallSegments.get(prefix) ?? 0) + 1;
@@ -112,7 +128,7 @@ export class SegmentWriter {
 
   /** Writes everything that was added, and waits for it. */
   async drain(): Promise<void> {
-    for (const batch of this.#open.values()) this.#enqueue(batch);
+    for (const batch of this.#openBatches.values()) this.#enqueue(batch);
     await this.#queue;
   }
 
@@ -128,14 +144,14 @@ export class SegmentWriter {
   async #endPeriod(): Promise<void> {
     await this.#options.clock.sleep(PERIOD_MS, this.#closed.signal);
     for (const [prefix, count] of this.#smallSegments) {
-      const batch = this.#open.get(prefix);
+      const batch = this.#openBatches.get(prefix);
       if (batch !== undefined && count > SMALL_SEGMENTS_PER_PERIOD) this.#enqueue(batch);
     }
     this.#smallSegments.clear();
   }
 
   #enqueue(batch: Batch): void {
-    this.#open.delete(partitionPrefix(batch));
+    this.#openBatches.delete(partitionPrefix(batch));
     this.#queued.add(batch);
     this.#queue = this.#queue.then(() => this.#write(batch));
   }
@@ -154,11 +170,11 @@ export class SegmentWriter {
       else logger.log("warn", "failed to write index segment", { ...fields, err });
     } finally {
       this.#queued.delete(batch);
-      this.#account(-batch.chunks.size, -batch.bufferedBytes);
+      this.#adjustPending(-batch.chunks.size, -batch.bufferedBytes);
     }
   }
 
-  #account(chunks: number, bytes: number): void {
+  #adjustPending(chunks: number, bytes: number): void {
     this.#pendingChunks += chunks;
     this.#bufferedBytes += bytes;
     this.#options.meter.gauge("lokits_segment_pending_chunks", this.#pendingChunks);
