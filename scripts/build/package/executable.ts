@@ -46,8 +46,8 @@ export async function buildExecutable(platform: Platform): Promise<Executable> {
     executablePath: downloadBun(platform, downloadDir),
   };
   const stage = new StagingDir();
-  // The build-time name must be "lokits": cmd/platform/workers.ts checks it before starting worker
-  // threads. The file may be renamed afterwards.
+  // The build-time name must be "lokits": cmd/platform/thread-support.ts checks it before worker
+  // threads are started. The file may be renamed afterwards.
   const path = join(stage.path, `lokits${getExecutableSuffix(platform)}`);
   await compile({ outfile: path, ...crossCompileOptions });
   return { platform, path, [Symbol.dispose]: () => stage[Symbol.dispose]() };
