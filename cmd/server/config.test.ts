@@ -262,14 +262,14 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
 });
 
 test("querierSources() honours query_store_only and query_ingester_only", () => {
-  const [ingester, store, named] = [{}, {}, {}] as LogSource[];
+  const [ingester, store, storeWithRecentChunks] = [{}, {}, {}] as LogSource[];
   const sourcesWith = (...set: string[]) =>
     querierSources(new Config([new Map(set.map((key) => [`querier.${key}`, true]))]), {
       ingester: ingester!,
       store: store!,
-      storeWithRecentChunks: named!,
+      storeWithRecentChunks: storeWithRecentChunks!,
     });
-  assert.deepEqual(sourcesWith(), [ingester, named]);
+  assert.deepEqual(sourcesWith(), [ingester, storeWithRecentChunks]);
   assert.equal(sourcesWith("query_store_only")[0], store);
   assert.equal(sourcesWith("query_store_only").length, 1);
   assert.equal(sourcesWith("query_ingester_only")[0], ingester);

@@ -23,7 +23,7 @@ export interface Route extends RouteDoc {
    * Whether this route's error messages end with a newline. This mirrors Loki, where plain handlers
    * add one and the query frontend does not.
    */
-  readonly newline: boolean;
+  readonly errorsEndWithNewline: boolean;
   /** GET has side effects on this route, so HEAD is rejected. */
   readonly hasSideEffects?: true;
   /** The GET handler serves every method, as Loki's `/metrics` does. */
@@ -89,10 +89,10 @@ export function route(
   methods: readonly Method[],
   path: string,
   handler: Handler,
-  doc: RouteDoc & Partial<Pick<Route, "newline" | "hasSideEffects" | "anyMethod">>,
+  doc: RouteDoc & Partial<Pick<Route, "errorsEndWithNewline" | "hasSideEffects" | "anyMethod">>,
 ): Route {
   const entries = methods.map((method) => [method, handler]);
-  return { newline: true, ...doc, path, methods: Object.fromEntries(entries) };
+  return { errorsEndWithNewline: true, ...doc, path, methods: Object.fromEntries(entries) };
 }
 
 export function requiredAccess({ access }: Pick<Route, "access">, method: string): RouteAccess {

@@ -87,7 +87,7 @@ async function serve(
     const { status, text, level, retryAfter } = toHttpError(error);
     done(status, { cause: unwrapDownstreamError(error), level });
     // Loki's 401 messages end with a newline on every route.
-    const newline = route.newline || status === 401;
+    const newline = route.errorsEndWithNewline || status === 401;
     const response = textResponse(status, newline && !text.endsWith("\n") ? `${text}\n` : text);
     if (retryAfter !== undefined) response.headers.set("Retry-After", `${retryAfter}`);
     if (leavesBodyUnread(error)) response.headers.set("Connection", "close");

@@ -135,7 +135,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
         GET: () => messageResponse(`Current log level is ${admin.logLevel()}`),
         POST: setLogLevel,
       },
-      newline: true,
+      errorsEndWithNewline: true,
     },
   ];
 }

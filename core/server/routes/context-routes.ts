@@ -52,7 +52,7 @@ export function contextRoutes(deps: ReadRouteDeps): Route[] {
 
   return [
     route(["GET", "POST"], "/loki/api/v1/context", handleContext, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...READ_GROUP,
       isExtension: true,
       summary: "The lines around a line, in its own stream.",

@@ -83,7 +83,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     return { kind: "top_values", field: checkName("field", form.get("field")), limit };
   });
 
-  const sharedDoc = { newline: false, ...READ_GROUP, isExtension: true } as const;
+  const sharedDoc = { errorsEndWithNewline: false, ...READ_GROUP, isExtension: true } as const;
   return [
     route(["GET", "POST"], "/loki/api/v1/line_counts", lineCounts, {
       ...sharedDoc,

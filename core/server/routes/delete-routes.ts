@@ -189,7 +189,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
       ...DELETE_DOC,
       path: "/loki/api/v1/delete",
       methods: { POST: add, PUT: add, GET: list, DELETE: cancel },
-      newline: true,
+      errorsEndWithNewline: true,
     },
     route(["GET"], "/loki/api/v1/cache/generation_numbers", generation, {
       ...DELETE_GROUP,

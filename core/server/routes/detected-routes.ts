@@ -108,7 +108,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   const methods = ["GET", "POST"] as const;
   return [
     route(methods, "/loki/api/v1/detected_labels", labels, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Labels and how many values each has.",
       parameters: [OPTIONAL_SELECTOR, ...BOUNDS],
@@ -120,7 +120,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       },
     }),
     route(methods, "/loki/api/v1/detected_fields", fields, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Fields of lines and their types, from the newest lines of a query.",
       parameters: [QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],
@@ -133,7 +133,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       },
     }),
     route(methods, "/loki/api/v1/detected_field/:name/values", values, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Values of a field, from the newest lines of a query.",
       parameters: [NAME, QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],

@@ -48,7 +48,7 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
 
   return [
     route(["GET", "POST"], "/loki/api/v1/explain", explain, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...READ_GROUP,
       isExtension: true,
       summary: "Explains a query: an instant query if `time` is set, otherwise a range query.",

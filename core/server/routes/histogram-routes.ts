@@ -47,7 +47,7 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
 
   return [
     route(["GET", "POST"], "/loki/api/v1/histogram", histogram, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...READ_GROUP,
       isExtension: true,
       summary: "Lines of a log query by level and step of time, newest first, as they are counted.",

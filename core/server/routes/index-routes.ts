@@ -72,7 +72,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
   const methods = ["GET", "POST"] as const;
   return [
     route(methods, "/loki/api/v1/index/stats", stats, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Index statistics for a selector.",
       parameters: [SELECTOR, ...BOUNDS, STRICT],
@@ -84,7 +84,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
       },
     }),
     route(methods, "/loki/api/v1/index/volume", (call) => volume(call, false), {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Log volume in bytes by label, largest first.",
       parameters: [SELECTOR, ...BOUNDS, ...VOLUME_PARAMETERS, STRICT],
@@ -94,7 +94,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
       },
     }),
     route(methods, "/loki/api/v1/index/volume_range", (call) => volume(call, true), {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Bytes by labels at each step.",
       parameters: [SELECTOR, ...BOUNDS, ...VOLUME_PARAMETERS, STEP, STRICT],

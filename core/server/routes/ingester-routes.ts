@@ -105,7 +105,7 @@ function markerRoute(marker: ShutdownMarker | undefined): Route {
   return {
     ...MARKER_DOC,
     path,
-    newline: true,
+    errorsEndWithNewline: true,
     methods: {
       GET: async () => textResponse(200, (await marker.isSet()) ? "set" : "unset"),
       POST: () => marker.set().then(noContent),

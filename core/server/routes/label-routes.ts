@@ -93,14 +93,14 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   const handleLegacyValues = async (call: RouteCall) => legacyResponse(await values(call));
   return [
     route(methods, "/loki/api/v1/labels", handleNames, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Names of labels.",
       parameters: LABEL_PARAMETERS,
       responses: { 200: LIST_RESPONSE_DOC },
     }),
     route(methods, "/loki/api/v1/label", handleNames, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Names of labels.",
       parameters: LABEL_PARAMETERS,
@@ -108,14 +108,14 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       deprecated: "use /loki/api/v1/labels",
     }),
     route(methods, "/loki/api/v1/label/:name/values", handleValues, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Values of a label.",
       parameters: [NAME, ...LABEL_PARAMETERS],
       responses: { 200: LIST_RESPONSE_DOC },
     }),
     route(methods, "/loki/api/v1/series", series, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Label sets of streams.",
       parameters: [MATCH, ...BOUNDS, STRICT],
@@ -124,7 +124,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       },
     }),
     route(methods, "/api/prom/label", handleLegacyNames, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...LEGACY_GROUP,
       summary: "Names of labels.",
       parameters: LABEL_PARAMETERS,
@@ -132,7 +132,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       deprecated: "use /loki/api/v1/labels",
     }),
     route(methods, "/api/prom/label/:name/values", handleLegacyValues, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...LEGACY_GROUP,
       summary: "Values of a label.",
       parameters: [NAME, ...LABEL_PARAMETERS],
@@ -140,7 +140,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       deprecated: "use /loki/api/v1/label/{name}/values",
     }),
     route(methods, "/api/prom/series", series, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...LEGACY_GROUP,
       summary: "Label sets of streams.",
       parameters: [MATCH, ...BOUNDS],

@@ -36,7 +36,7 @@ export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | unde
 
   return [
     route(["GET", "POST"], "/loki/api/v1/patterns", patterns, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...READ_GROUP,
       summary: "Log patterns and their counts at each step.",
       parameters: [SELECTOR, ...BOUNDS, STEP],

@@ -143,7 +143,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
   const methods = ["GET", "POST"] as const;
   return [
     route(methods, "/loki/api/v1/query_range", handleRange, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...READ_GROUP,
       summary: "Range query: lines, or metric values at each step.",
       parameters: [...RANGE, STRICT, CURSOR, STREAM, ...CONTEXT_PARAMETERS],
@@ -156,7 +156,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       },
     }),
     route(methods, "/loki/api/v1/query", handleInstant, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...READ_GROUP,
       summary: "Instant query.",
       parameters: [QUERY, TIME, LIMIT, DIRECTION, STRICT],
@@ -169,7 +169,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       },
     }),
     route(methods, "/api/prom/query", handleLegacy, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...LEGACY_GROUP,
       summary: "Log query over a time range.",
       parameters: [...RANGE, REGEXP, STRICT],

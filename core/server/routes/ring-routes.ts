@@ -25,7 +25,7 @@ export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettin
   return Object.entries(rings).map(([path, ring]) => ({
     ...RING,
     path,
-    newline: true,
+    errorsEndWithNewline: true,
     methods: {
       GET: ({ request }: RouteCall) =>
         typeof ring === "string"

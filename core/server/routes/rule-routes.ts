@@ -72,13 +72,13 @@ export function ruleRoutes(
       route(["GET"], path, list, RULE_DOCS.all),
       {
         ...RULE_DOCS.namespace,
-        newline: true,
+        errorsEndWithNewline: true,
         path: `${path}/:namespace`,
         methods: { GET: list, POST: set, DELETE: remove },
       },
       {
         ...RULE_DOCS.group,
-        newline: true,
+        errorsEndWithNewline: true,
         path: `${path}/:namespace/:group`,
         // A group gets its name from a request body, where a slash is valid.
         allowsSlashIn: "group",

@@ -39,7 +39,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
 
   return [
     route(["GET", "POST"], "/loki/api/v1/index/shards", shards, {
-      newline: false,
+      errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Fingerprint ranges of a target size.",
       parameters: [QUERY, ...BOUNDS, TARGET_BYTES],
