@@ -119,7 +119,7 @@ async function runScenario(kind: string, folder: string): Promise<void> {
     const report = await runRetention(options);
     if (report!.failures.length > 0) throw report!.failures[0]!.error;
     printTiming(
-      `retention: ${SERIES * CHUNKS_PER_DAY * DAYS} references, ${report!.losses.total.chunks} expired`,
+      `retention: ${SERIES * CHUNKS_PER_DAY * DAYS} references, ${report!.removals.total.chunks} expired`,
       nowMs,
     );
     const sweepMs = Date.now();

@@ -37,7 +37,7 @@ function find(index: OpenIndex): void {
 }
 
 function open(content: Uint8Array): OpenIndex {
-  const options = { common: false, bytesMax: Number.POSITIVE_INFINITY };
+  const options = { isMultiTenant: false, bytesMax: Number.POSITIVE_INFINITY };
   return new OpenIndex(IndexReader.open(content), options);
 }
 

@@ -25,8 +25,8 @@ export function isUneventful(report: PassReport): boolean {
   return ![
     compaction.filesIn,
     report.orphans,
-    retention?.losses.total.chunks,
-    retention?.losses.total.lines,
+    retention?.removals.total.chunks,
+    retention?.removals.total.lines,
     retention?.finished.length,
     retention?.unconfirmedReductions.length,
     sweep?.chunksDeleted,
@@ -52,13 +52,13 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
         deleted: retention.deleted,
         isFirst: retention.isFirst,
         bytesAre: "uncompressed, of whole KiB a chunk and at least one",
-        losses: retention.losses.report({ streams }),
+        losses: retention.removals.report({ streams }),
         oldest: Object.fromEntries(
           [...retention.oldestMs].map(([tenant, ms]) => [tenant, formatDate(ms)]),
         ),
         unconfirmed: retention.unconfirmedReductions,
         ...(retention.unconfirmedReductions.length > 0 && {
-          withheld: retention.withheld.report({ streams }),
+          withheld: retention.unconfirmed.report({ streams }),
         }),
         deletes: retention.finished.map(({ request: { tenant, id, part, query }, receipt }) => ({
           tenant,
@@ -130,8 +130,8 @@ function formatRetention(
   retention: NonNullable<PassReport["retention"]>,
   { dryRun, streams, sizeBytes }: ReportOptions,
 ): string[] {
-  const { losses, withheld, unconfirmedReductions, oldestMs, finished } = retention;
-  const lines = formatLosses(dryRun ? "would go" : "went", losses.report({ streams }));
+  const { removals, unconfirmed, unconfirmedReductions, oldestMs, finished } = retention;
+  const lines = formatLosses(dryRun ? "would go" : "went", removals.report({ streams }));
   if (retention.isFirst) {
     const would = dryRun ? "would be" : "was";
     lines.push(`the first time that retention ${would} applied to this bucket`);
@@ -149,11 +149,11 @@ function formatRetention(
   if (unconfirmedReductions.length === 0) return lines;
   lines.push("not confirmed, since less would be kept than before:");
   lines.push(...unconfirmedReductions.map((change) => `  ${change}`));
-  lines.push(...formatLosses("would go with --confirm", withheld.report({ streams })));
+  lines.push(...formatLosses("would go with --confirm", unconfirmed.report({ streams })));
   return lines;
 }
 
-type Losses = ReturnType<NonNullable<PassReport["retention"]>["losses"]["report"]>;
+type Losses = ReturnType<NonNullable<PassReport["retention"]>["removals"]["report"]>;
 
 function formatLosses(verb: string, { total, tenants, streams, days }: Losses): string[] {
   if (total.lines === 0 && total.chunks === 0) return [`retention: nothing ${verb}`];

@@ -52,7 +52,7 @@ async function checkTable(
     const file = await bucket.files.open(key);
     for (const { labels, fingerprint, chunks } of file?.reader.wholeSeries() ?? []) {
       const ref = chunks.findLast(({ fromMs }) => periodAt(bucket.schema ?? [], fromMs) === period);
-      const tenant = literalTenant(file?.common ? labelValue(labels, TENANT_LABEL) : folder);
+      const tenant = literalTenant(file?.isMultiTenant ? labelValue(labels, TENANT_LABEL) : folder);
       if (ref !== undefined)
         return await checkChunk(bucket, period, { tenant, fingerprint, ref }, signal);
     }

@@ -52,10 +52,10 @@ export function retentionRoutes({
         period_seconds: periodMs / 1000,
       })),
       retention_size: forecast.settings.sizeBytes,
-      waiting: await forecast.waiting(tenant),
+      waiting: await forecast.listUnconfirmedReductions(tenant),
       ...(preview && {
-        would_go: formatRemovalReport(preview.losses),
-        if_confirmed: formatRemovalReport(preview.withheld),
+        would_go: formatRemovalReport(preview.removals),
+        if_confirmed: formatRemovalReport(preview.unconfirmed),
       }),
       ...(params.get("sizes") === "true" && { sizes: await sizes(tenant, call) }),
     };
@@ -64,12 +64,12 @@ export function retentionRoutes({
 
   /** The total size reveals other tenants' usage, so it needs admin rights on all tenants. */
   async function sizes(tenant: Tenant, { request, signal }: RouteCall): Promise<object> {
-    const { own, all } = await forecast.weigh(tenant, signal);
+    const { tenantBytes, totalBytes } = await forecast.measureUsage(tenant, signal);
     const grants = getCredential(request)?.grants;
     const maySeeTotal = !settings.authEnabled || (grants !== undefined && administersAll(grants));
     return {
-      tenant_bytes: own,
-      ...(maySeeTotal && { store_bytes: all, free_bytes: await freeBytes() }),
+      tenant_bytes: tenantBytes,
+      ...(maySeeTotal && { store_bytes: totalBytes, free_bytes: await freeBytes() }),
     };
   }
 

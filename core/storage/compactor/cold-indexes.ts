@@ -34,7 +34,7 @@ export interface ColdJob {
   /** The verb used in the log message "failed to <verb> table". */
   readonly verb: string;
   /** The key prefix of the objects that record which index files the job has completed. */
-  readonly records: string;
+  readonly recordPrefix: string;
   /** A table is processed ("cold") once its time range ended this long ago. */
   readonly afterMs: number;
   /**
@@ -59,7 +59,7 @@ export async function visitColdIndexes(
 ): Promise<TableFailure[]> {
   const { prefix, clock, logger, signal, dryRun, untilMs = Infinity } = options;
   const tables = await listSchemaTables(options);
-  const records = job.records + prefix.replaceAll("/", "-");
+  const records = job.recordPrefix + prefix.replaceAll("/", "-");
   if (!dryRun) await deleteObsoleteRecords(records, tables, options);
   const failures: TableFailure[] = [];
   for (const table of tables) {
@@ -100,7 +100,7 @@ async function visitTable(
   options: ColdOptions,
 ): Promise<void> {
   const { store, prefix, logger, clock, objects, dryRun, untilMs = Infinity } = options;
-  const { multiTenantFiles, own: tenantFiles } = await listTable(store, prefix, table.name, logger);
+  const { multiTenantFiles, tenantFiles } = await listTable(store, prefix, table.name, logger);
   // The table must be compacted first.
   if (multiTenantFiles.length > 0) return;
   const done = await readRecord(objects, recordKey);

@@ -143,7 +143,7 @@ export async function compactTable(
   if (table === undefined) return EMPTY_REPORT;
   const startMs = clock.ticksMs();
   const files = await listTable(store, prefix, table.name, logger);
-  const count = files.multiTenantFiles.length + [...files.own.values()].flat().length;
+  const count = files.multiTenantFiles.length + [...files.tenantFiles.values()].flat().length;
   logger.log("info", "listed files", { "table-name": table.name, count });
 
   const merger = new TableMerger(table, options);
@@ -237,7 +237,7 @@ class TableMerger {
     this.#hasOnlyInvalidTenants = this.#merge.tenants.size === 0;
   }
 
-  async addSingleTenant({ tenant, own: tenantFiles }: TenantJob): Promise<void> {
+  async addSingleTenant({ tenant, tenantFiles }: TenantJob): Promise<void> {
     await this.#download(tenantFiles, (bytes) => {
       const added = this.#merge.addSingleTenant(bytes, tenant);
       if (tenantFiles.length === 1) this.#singleFiles.set(tenant, added);
@@ -245,7 +245,7 @@ class TableMerger {
   }
 
   /** Replaces a tenant's own files and its share of the multi-tenant files with one file. */
-  async replace({ tenant, own: tenantFiles }: TenantJob): Promise<CompactReport> {
+  async replace({ tenant, tenantFiles }: TenantJob): Promise<CompactReport> {
     const { signal, dryRun, codecs, schema } = this.#options;
     signal?.throwIfAborted();
     const table = this.#table;
@@ -264,7 +264,7 @@ class TableMerger {
       return { ...EMPTY_REPORT, tenants: 1 };
     const report = { tables: 0, tenants: 1, filesIn: tenantFiles.length, filesOut: 1 };
     if (dryRun) return { ...report, bytes: 0 };
-    await uploadIndex({ table, tenant, own: tenantFiles, packed }, this.#options);
+    await uploadIndex({ table, tenant, tenantFiles, packed }, this.#options);
     await this.remove(tenantFiles, tenant);
     return { ...report, bytes: packed.stored.length };
   }
@@ -286,7 +286,7 @@ class TableMerger {
     if (this.#options.dryRun) return false;
     const { schema, codecs } = this.#options;
     const packed = await compressMergedIndex(invalidTenantSeries, { table, schema }, codecs);
-    await uploadIndex({ table, own: multiTenantFiles, packed }, this.#options);
+    await uploadIndex({ table, tenantFiles: multiTenantFiles, packed }, this.#options);
     return false;
   }
 
@@ -327,14 +327,17 @@ function isAlreadyMerged(file: AddedFile | undefined, all: WrittenIndex, version
 /** A tenant whose own files are merged with its series from the multi-tenant files. */
 export interface TenantJob {
   readonly tenant: Tenant;
-  readonly own: readonly string[];
+  readonly tenantFiles: readonly string[];
 }
 
 /** Returns a job for each tenant that has several files, or series in a multi-tenant file. */
 function planTable(files: TableFiles, tenantsInSharedFiles: Iterable<Tenant>): TenantJob[] {
   const touched = new Set(tenantsInSharedFiles);
-  for (const [tenant, tenantFiles] of files.own) if (tenantFiles.length > 1) touched.add(tenant);
-  return [...touched].sort().map((tenant) => ({ tenant, own: files.own.get(tenant) ?? [] }));
+  for (const [tenant, tenantFiles] of files.tenantFiles)
+    if (tenantFiles.length > 1) touched.add(tenant);
+  return [...touched]
+    .sort()
+    .map((tenant) => ({ tenant, tenantFiles: files.tenantFiles.get(tenant) ?? [] }));
 }
 
 function newestFirst<T extends { readonly number: number }>(tables: readonly T[]): T[] {
@@ -344,5 +347,7 @@ function newestFirst<T extends { readonly number: number }>(tables: readonly T[]
 /** Returns the files that no job merges. */
 function unmergedFiles(files: TableFiles, jobs: readonly TenantJob[]): string[] {
   const merged = new Set(jobs.map(({ tenant }) => tenant));
-  return [...files.own].filter(([tenant]) => !merged.has(tenant)).flatMap(([, keys]) => keys);
+  return [...files.tenantFiles]
+    .filter(([tenant]) => !merged.has(tenant))
+    .flatMap(([, keys]) => keys);
 }

@@ -70,7 +70,7 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     const { errors, retention } = await pass(env);
     assert.equal(errors.length, 1, text);
     assert.match(errors[0]!, reason);
-    assert.equal(retention.withheld.total.lines, 1);
+    assert.equal(retention.unconfirmed.total.lines, 1);
     assert.equal(retention.finished.length, 1);
     assert.equal((await env.lines()).length, 2);
     assert.equal(fromUtf8((await env.objects.get(RETENTION_POLICY_KEY))!), text);

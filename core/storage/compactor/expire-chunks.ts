@@ -35,7 +35,7 @@ interface ExpireDeps extends IndexDeps {
   /** Writes deletion marks, from which a later sweep deletes unreferenced chunks. */
   readonly marker: Marker;
   /** Accumulates statistics about the removed data. */
-  readonly losses: RemovalStats;
+  readonly removals: RemovalStats;
   readonly deletes?: DeleteRun;
   /** Called for each series. Throws once the table has timed out. */
   readonly checkTime?: () => void;
@@ -50,9 +50,9 @@ interface TenantTable {
   /**
    * The cutoffs of a policy awaiting confirmation. Chunks that they would expire are only counted.
    */
-  readonly withheld?: { readonly cutoffs: Cutoffs; readonly losses: RemovalStats };
+  readonly unconfirmed?: { readonly cutoffs: Cutoffs; readonly removals: RemovalStats };
   /** The files behind `reader`, which will be replaced. */
-  readonly own: readonly string[];
+  readonly tenantFiles: readonly string[];
   readonly reader: IndexReader;
 }
 
@@ -129,7 +129,7 @@ class TenantRun {
 
   /** Replaces the index when something changed. */
   async finish(): Promise<ExpireResult> {
-    const { table, tenant, own: tenantFiles } = this.#job;
+    const { table, tenant, tenantFiles } = this.#job;
     const { dryRun } = this.#deps;
     if (this.#chunksSeen === 0)
       throw new Corrupt(`index of ${tenant} in ${table.name} has no chunks`);
@@ -145,7 +145,7 @@ class TenantRun {
           { table, schema, tenant },
           codecs,
         );
-        await uploadIndex({ table, tenant, own: tenantFiles, packed }, this.#deps);
+        await uploadIndex({ table, tenant, tenantFiles, packed }, this.#deps);
       }
       await removeIndex({ table, tenant, keys: tenantFiles }, this.#deps);
     }
@@ -237,19 +237,19 @@ class TenantRun {
   #keep(labels: Labels, fingerprint: bigint, kept: readonly ChunkRef[]): void {
     if (kept.length === 0) return;
     this.#writer.add(labels, fingerprint, kept);
-    const { tenant, table, withheld: unconfirmed } = this.#job;
+    const { tenant, table, unconfirmed } = this.#job;
     const unconfirmedCutoffMs = unconfirmed?.cutoffs.of(labels) ?? -Infinity;
     for (const ref of kept) {
       if (ref.fromMs < this.#oldestMs) this.#oldestMs = ref.fromMs;
       if (ref.throughMs < unconfirmedCutoffMs)
-        unconfirmed!.losses.add({ tenant, labels, fingerprint, table }, ref);
+        unconfirmed!.removals.add({ tenant, labels, fingerprint, table }, ref);
     }
   }
 
   #drop(labels: Labels, fingerprint: bigint, ref: ChunkRef, lines?: number): void {
     const { tenant, table } = this.#job;
     this.#unindex(fingerprint, ref);
-    this.#deps.losses.add({ tenant, labels, fingerprint, table }, ref, lines);
+    this.#deps.removals.add({ tenant, labels, fingerprint, table }, ref, lines);
   }
 
   #unindex(fingerprint: bigint, ref: ChunkRef): void {

@@ -34,7 +34,7 @@ export interface TableFiles {
   /** Files with the series of all tenants. */
   readonly multiTenantFiles: readonly string[];
   /** Files of one tenant each. */
-  readonly own: ReadonlyMap<Tenant, readonly string[]>;
+  readonly tenantFiles: ReadonlyMap<Tenant, readonly string[]>;
 }
 
 import { IndexMerge } from "./merge-index.ts";
@@ -88,11 +88,11 @@ export async function readTenantIndex(
     readonly table: Table;
     readonly tenant: Tenant;
     readonly multiTenantFiles: readonly string[];
-    readonly own: readonly string[];
+    readonly tenantFiles: readonly string[];
   },
   deps: IndexDeps,
 ): Promise<IndexReader | undefined> {
-  const { table, tenant, multiTenantFiles, own: tenantFiles } = sources;
+  const { table, tenant, multiTenantFiles, tenantFiles } = sources;
   // Fast path: compacted already.
   if (multiTenantFiles.length === 0 && tenantFiles.length === 1)
     return await fetchIndex(tenantFiles[0]!, deps);
@@ -157,7 +157,7 @@ export async function compressIndexFile(
 interface Replacement {
   readonly table: Table;
   readonly tenant?: Tenant;
-  readonly own: readonly string[];
+  readonly tenantFiles: readonly string[];
   readonly packed: CompressedIndex;
 }
 
@@ -201,7 +201,7 @@ export function withFileContext<T>(key: string, read: () => T): T {
  * table of contents.
  */
 function unusedKey(
-  { table, tenant, own: tenantFiles, packed }: Replacement,
+  { table, tenant, tenantFiles, packed }: Replacement,
   { clock, prefix }: IndexDeps,
 ): string {
   let seconds = Math.floor(clock.nowMs() / 1000);
@@ -246,7 +246,7 @@ export async function listTable(
     const keys = indexFiles(listings[index]!.objects, warn);
     if (keys.length > 0) tenantFiles.set(tenant, keys);
   });
-  return { multiTenantFiles: indexFiles(objects, warn), own: tenantFiles };
+  return { multiTenantFiles: indexFiles(objects, warn), tenantFiles };
 }
 
 function indexFiles(objects: readonly ObjectInfo[], warn: (key: string) => void): string[] {

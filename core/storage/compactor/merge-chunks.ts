@@ -76,7 +76,12 @@ export async function mergeColdChunks(
 ): Promise<void> {
   const visit = async (table: Table, tenant: Tenant, file: string) =>
     await new TenantChunkMerger(table, tenant, options).run(file, report);
-  const job = { verb: "join", records: MERGED_PREFIX, afterMs: options.chunkMerge.afterMs, visit };
+  const job = {
+    verb: "join",
+    recordPrefix: MERGED_PREFIX,
+    afterMs: options.chunkMerge.afterMs,
+    visit,
+  };
   report.failures.push(...(await visitColdIndexes(job, options)));
 }
 
@@ -127,7 +132,7 @@ class TenantChunkMerger {
     await this.#uploadPending();
     const packed = await compressIndexFile(writer.finish(), { ...location, schema }, codecs);
     await this.#marker.mark(this.#originals);
-    const key = await uploadIndex({ ...location, own: [file], packed }, this.#options);
+    const key = await uploadIndex({ ...location, tenantFiles: [file], packed }, this.#options);
     await removeIndex({ ...location, keys: [file] }, this.#options);
     report.chunksBefore += this.#originals.length;
     report.chunksAfter += this.#written;

@@ -181,7 +181,7 @@ class OrphanScan {
   #tablesForChunk({
     fromMs,
     throughMs,
-  }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; site: IndexLocation }[] {
+  }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; indexLocation: IndexLocation }[] {
     const { schema, indexes } = this.#options;
     if (throughMs - fromMs > DAYS_MAX * DAY_MS) return [];
     const tables = tablesFor(schema, fromMs, throughMs);
@@ -190,7 +190,7 @@ class OrphanScan {
     if (tables.some(({ period }) => period.indexPrefix.endsWith("late_"))) return [];
     return tables.flatMap((table) => {
       const indexLocation = indexes.find(({ ownsTable }) => ownsTable?.(table.name) ?? true);
-      return indexLocation ? [{ table, site: indexLocation }] : [];
+      return indexLocation ? [{ table, indexLocation }] : [];
     });
   }
 
@@ -273,7 +273,7 @@ class OrphanScan {
     const { schema, codecs } = this.#options;
     const heads = new Map<IndexLocation, IndexHead>();
     for (const entry of entries) {
-      for (const { table, site: indexLocation } of this.#tablesForChunk(entry.ref))
+      for (const { table, indexLocation } of this.#tablesForChunk(entry.ref))
         getOrInsert(heads, indexLocation, () => new IndexHead()).add(table, entry);
     }
     for (const [indexLocation, head] of heads) {
@@ -286,7 +286,7 @@ class OrphanScan {
             `${indexLocation.prefix}${table.name}/`,
           );
           await uploadIndex(
-            { table, own: existingFiles, packed },
+            { table, tenantFiles: existingFiles, packed },
             { ...this.#options, ...indexLocation },
           );
         }

@@ -111,9 +111,9 @@ export interface PassReport {
 /** The retention results of all stores. */
 export interface PassRetention extends RetentionReport {
   /** The data that was removed, or would be in a dry run. */
-  readonly losses: RemovalStats;
+  readonly removals: RemovalStats;
   /** The data that would be removed if the policy were confirmed. */
-  readonly withheld: RemovalStats;
+  readonly unconfirmed: RemovalStats;
   readonly finished: readonly FinishedRequest[];
 }
 
@@ -195,7 +195,7 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   if (!isEnabled) return undefined;
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options);
-  const removalStats = { losses: new RemovalStats(), withheld: new RemovalStats() };
+  const removalStats = { removals: new RemovalStats(), unconfirmed: new RemovalStats() };
   const scanFailures: { table: string; error: unknown }[] = [];
   if (deletes !== undefined && !options.dryRun) {
     const { errors } = await scanStores(options, (store) => recoverForDeletes(deletes, store));

@@ -58,7 +58,7 @@ export async function recompressColdChunks(options: RecompressOptions): Promise<
   const run = new RecompressRun(options);
   const { afterMs } = options.recompression;
   const failures = await visitColdIndexes(
-    { verb: "pack", records: RECOMPRESSED_PREFIX, afterMs, visit: run.tenant.bind(run) },
+    { verb: "pack", recordPrefix: RECOMPRESSED_PREFIX, afterMs, visit: run.tenant.bind(run) },
     options,
   );
   return { ...run.report, failures };
@@ -100,7 +100,7 @@ class RecompressRun {
     await this.#flush();
     if (this.report.packed === before) return file;
     const packed = await compressIndexFile(writer.finish(), { table, schema, tenant }, codecs);
-    const key = await uploadIndex({ table, tenant, own: [file], packed }, this.#options);
+    const key = await uploadIndex({ table, tenant, tenantFiles: [file], packed }, this.#options);
     await removeIndex({ table, tenant, keys: [file] }, this.#options);
     return key;
   }

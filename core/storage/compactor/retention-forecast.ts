@@ -16,20 +16,23 @@ import { planRetention } from "./retention-policy.ts";
 export interface RetentionForecast {
   readonly settings: Pick<RetentionSettings, "enabled" | "sizeBytes">;
   /** Describes each retention reduction that awaits `retention_confirm`. */
-  waiting(tenant: Tenant): Promise<readonly string[]>;
+  listUnconfirmedReductions(tenant: Tenant): Promise<readonly string[]>;
   /**
    * Returns what a pass would remove `aheadMs` from now, and what confirming the policy would add.
    */
   preview(tenant: Tenant, aheadMs: number, signal: AbortSignal): Promise<Preview>;
   /** Returns the bytes stored by the tenant and in total. The values may be several minutes old. */
-  weigh(tenant: Tenant, signal: AbortSignal): Promise<{ own: number; all: number }>;
+  measureUsage(
+    tenant: Tenant,
+    signal: AbortSignal,
+  ): Promise<{ tenantBytes: number; totalBytes: number }>;
 }
 
 export interface Preview {
   /** The data that the pass would remove. */
-  readonly losses: RemovalReport;
+  readonly removals: RemovalReport;
   /** The additional data that it would remove if a shortened retention were confirmed. */
-  readonly withheld: RemovalReport;
+  readonly unconfirmed: RemovalReport;
 }
 
 const PREVIEW_STREAMS_MAX = 20;
@@ -70,7 +73,7 @@ export function createRetentionForecast(
 
   return {
     settings: retention,
-    async waiting(tenant) {
+    async listUnconfirmedReductions(tenant) {
       const changes = new Set<string>();
       for (const store of stores) {
         const plan = await planRetention(new Set([tenant]), retention, { ...options, store });
@@ -92,13 +95,13 @@ export function createRetentionForecast(
       }
       const toReport = (removals = new RemovalStats()) =>
         removals.report({ streams: PREVIEW_STREAMS_MAX });
-      return { losses: toReport(report?.losses), withheld: toReport(report?.withheld) };
+      return { removals: toReport(report?.removals), unconfirmed: toReport(report?.unconfirmed) };
     },
-    async weigh(tenant, signal) {
+    async measureUsage(tenant, signal) {
       const folders = await mutex.run(() => measureFolders(signal), signal);
       return {
-        own: folders.get(tenant) ?? 0,
-        all: [...folders.values()].reduce((a, b) => a + b, 0),
+        tenantBytes: folders.get(tenant) ?? 0,
+        totalBytes: [...folders.values()].reduce((a, b) => a + b, 0),
       };
     },
   };

@@ -37,7 +37,7 @@ export interface RetentionPlan {
   /** Returns the cutoffs to enforce. */
   of(tenant: Tenant): Cutoffs;
   /** Returns the cutoffs that await confirmation, if any. */
-  withheld(tenant: Tenant): Cutoffs | undefined;
+  unconfirmed(tenant: Tenant): Cutoffs | undefined;
   /** The size limit to enforce, in bytes; 0 for none. */
   readonly sizeBytes: number;
   /** The size limit that awaits confirmation; 0 for none. */
@@ -68,7 +68,7 @@ const NO_TENANT = "" as Tenant;
 
 const RETENTION_DISABLED: RetentionPlan = {
   of: () => KEEP_ALL,
-  withheld: () => undefined,
+  unconfirmed: () => undefined,
   sizeBytes: 0,
   unconfirmedSizeBytes: 0,
   isFirst: false,
@@ -100,7 +100,7 @@ export async function planRetention(
     const hint = isNewerVersion ? "retention is paused until it is removed" : "";
     return {
       of: () => KEEP_ALL,
-      withheld: (tenant) => computeCutoffs(rules(tenant), nowMs),
+      unconfirmed: (tenant) => computeCutoffs(rules(tenant), nowMs),
       sizeBytes: 0,
       unconfirmedSizeBytes: Math.max(0, configured.sizeBytes),
       isFirst: false,
@@ -128,7 +128,7 @@ export async function planRetention(
       await writeAppliedPolicy(store, current);
     return {
       of: (tenant) => computeCutoffs(rules(tenant), nowMs),
-      withheld: () => undefined,
+      unconfirmed: () => undefined,
       sizeBytes: current.sizeBytes,
       unconfirmedSizeBytes: 0,
       isFirst: last === undefined,
@@ -142,7 +142,7 @@ export async function planRetention(
   return {
     of: (tenant) =>
       intersectCutoffs(newCutoffs(tenant), computeCutoffs(previousRules(tenant), nowMs)),
-    withheld: newCutoffs,
+    unconfirmed: newCutoffs,
     sizeBytes:
       old!.sizeBytes === 0 || current.sizeBytes === 0
         ? 0

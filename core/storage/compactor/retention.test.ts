@@ -64,7 +64,7 @@ test("a chunk expires when its last line is older than its stream's retention pe
   assert.deepEqual(report.failures, []);
   assert.equal(report.oldestMs.get("t" as Tenant), DAY_0 + DAY_MS);
   assert.equal(report.oldestMs.get("u" as Tenant), DAY_0);
-  const { total, days, streams } = report.losses.report({ streams: 1 });
+  const { total, days, streams } = report.removals.report({ streams: 1 });
   assert.deepEqual([total.chunks, total.lines], [4, 12]);
   assert.deepEqual(
     days.map(({ day }) => day),
@@ -124,18 +124,18 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
       },
     ]);
     const trimmed = await applyRetention(env.options());
-    assert.deepEqual(trimmed.losses.total, { chunks: 0, lines: 0, bytes: 0 });
+    assert.deepEqual(trimmed.removals.total, { chunks: 0, lines: 0, bytes: 0 });
     assert.deepEqual((await env.objects.folders("index/")).folders.length, 3);
     if (shorter) {
       env.limit("t", { retentionPeriodMs: DAY_MS });
       const unconfirmed = await applyRetention(env.options());
-      assert.deepEqual(unconfirmed.withheld.total, { chunks: 2, lines: 14, bytes: 2048 });
-      assert.deepEqual(unconfirmed.losses.total.chunks, 0);
+      assert.deepEqual(unconfirmed.unconfirmed.total, { chunks: 2, lines: 14, bytes: 2048 });
+      assert.deepEqual(unconfirmed.removals.total.chunks, 0);
     } else await env.clock.advance(8 * DAY_MS);
     const options = env.options({ confirmed: true });
     const preview = await applyRetention({ ...options, dryRun: true });
     const applied = await applyRetention(options);
-    for (const { losses: removals } of [preview, applied]) {
+    for (const { removals } of [preview, applied]) {
       const { total, days } = removals.report({ streams: 0 });
       assert.deepEqual(total, { chunks: 2, lines: 14, bytes: 2048 });
       assert.deepEqual(
@@ -145,7 +145,7 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
     }
     assert.equal((await sweepAll(env)).chunksDeleted, 2);
     assert.deepEqual(await env.lines(), []);
-    assert.equal((await applyRetention(options)).losses.total.lines, 0);
+    assert.equal((await applyRetention(options)).removals.total.lines, 0);
   }
 });
 
@@ -248,13 +248,13 @@ test("reduced retention awaits confirmation and reports what it would remove", a
   env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
   const report = await applyRetention(env.options());
   assert.deepEqual(report.unconfirmedReductions, ["tenant t: 720h becomes 240h"]);
-  assert.equal(report.withheld.total.lines, 10);
+  assert.equal(report.unconfirmed.total.lines, 10);
   assert.equal((await env.lines()).length, 20);
   await applyRetention(env.options({ confirmed: true }));
   assert.equal((await env.lines()).length, 10);
   const sized = await applyRetention(env.options({ sizeBytes: 100 }));
   assert.deepEqual(sized.unconfirmedReductions, ["retention_size: no limit becomes 100 bytes"]);
-  assert.equal(sized.withheld.total.lines, 10);
+  assert.equal(sized.unconfirmed.total.lines, 10);
   assert.equal((await env.lines()).length, 10);
   assert.deepEqual((await applyRetention(env.options())).unconfirmedReductions, []);
 });
@@ -317,7 +317,7 @@ test("a dry run reports what would be removed and writes nothing", async () => {
     return found;
   };
   const before = await keys();
-  const { losses: removals } = await applyRetention({ ...env.options(), dryRun: true });
+  const { removals } = await applyRetention({ ...env.options(), dryRun: true });
   assert.deepEqual(await keys(), before);
   assert.equal(removals.total.lines, 11);
 });

@@ -50,11 +50,11 @@ export interface RetentionOptions extends CompactOptions {
   /** Limits a dry run to one tenant and evaluates it `aheadMs` in the future. */
   readonly preview?: { readonly tenant: Tenant; readonly aheadMs: number } | undefined;
   /** Accumulates statistics about the removed data. */
-  readonly losses: RemovalStats;
+  readonly removals: RemovalStats;
   /**
    * Accumulates statistics about data whose removal awaits confirmation of a shortened retention.
    */
-  readonly withheld: RemovalStats;
+  readonly unconfirmed: RemovalStats;
 }
 
 export interface RetentionReport {
@@ -101,10 +101,10 @@ class RetentionRun {
     );
     const cutoffs = (tenant: Tenant) => withMinimumCutoff(plan.of(tenant), sizeCutoffMs);
     const unconfirmed = (tenant: Tenant) => {
-      const rules = plan.withheld(tenant);
+      const rules = plan.unconfirmed(tenant);
       return rules && withMinimumCutoff(rules, unconfirmedSizeCutoffMs);
     };
-    const tenantCutoffs = { cutoffs, withheld: unconfirmed };
+    const tenantCutoffs = { cutoffs, unconfirmed };
     for (const [index, { table, files, tenants }] of listed.entries()) {
       const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
       await this.#tryTable(table, () => visit.run(files, tenants));
@@ -141,7 +141,7 @@ class RetentionRun {
   async #list(table: Table): Promise<ListedTable> {
     const { store, prefix, logger } = this.#options;
     const files = await listTable(store, prefix, table.name, logger);
-    const tenants = new Set(files.own.keys());
+    const tenants = new Set(files.tenantFiles.keys());
     for (const key of files.multiTenantFiles) {
       for (const id of (await fetchIndex(key, this.#options)).labelValues(TENANT_LABEL)) {
         const tenant = storedTenant(id);
@@ -180,7 +180,7 @@ interface ListedTable {
 
 interface TenantCutoffs {
   readonly cutoffs: (tenant: Tenant) => Cutoffs;
-  readonly withheld: (tenant: Tenant) => Cutoffs | undefined;
+  readonly unconfirmed: (tenant: Tenant) => Cutoffs | undefined;
 }
 
 interface VisitRecorder {
@@ -221,10 +221,10 @@ class TableVisit {
     let files = listed;
     let tenants = listedTenants;
     const isCompact =
-      files.multiTenantFiles.length === 0 && [...files.own.values()].every(isSingleFile);
+      files.multiTenantFiles.length === 0 && [...files.tenantFiles.values()].every(isSingleFile);
     if (!isCompact && !dryRun && tenants.some((tenant) => this.#isDue(tenant, files))) {
       files = await this.#compact();
-      tenants = [...files.own.keys()];
+      tenants = [...files.tenantFiles.keys()];
     }
     for (const tenant of tenants) {
       checkTime();
@@ -238,7 +238,7 @@ class TableVisit {
   }
 
   #isDue(tenant: Tenant, files: TableFiles): boolean {
-    const { cutoffs, withheld: unconfirmed } = this.#cutoffs;
+    const { cutoffs, unconfirmed } = this.#cutoffs;
     const latestMs = Math.max(cutoffs(tenant).latestMs, unconfirmed(tenant)?.latestMs ?? -Infinity);
     if (this.#table.fromMs < latestMs) return true;
     const { fromMs, throughMs } = boundsFromFileNames(this.#table, files, tenant);
@@ -256,21 +256,23 @@ class TableVisit {
     const { cutoffs } = this.#cutoffs;
     const startMs = clock.ticksMs();
     const table = this.#table;
-    const tenantFiles = files.own.get(tenant) ?? [];
+    const tenantFiles = files.tenantFiles.get(tenant) ?? [];
     const reader = await readTenantIndex(
-      { table, tenant, multiTenantFiles: files.multiTenantFiles, own: tenantFiles },
+      { table, tenant, multiTenantFiles: files.multiTenantFiles, tenantFiles },
       this.#options,
     );
     if (reader === undefined) return;
-    const unconfirmed = this.#cutoffs.withheld(tenant);
+    const unconfirmed = this.#cutoffs.unconfirmed(tenant);
     const marker = new Marker({ ...this.#options, store: this.#options.objects });
     const job = {
       table,
       tenant,
-      own: tenantFiles,
+      tenantFiles,
       reader,
       cutoffs: cutoffs(tenant),
-      ...(unconfirmed && { withheld: { cutoffs: unconfirmed, losses: this.#options.withheld } }),
+      ...(unconfirmed && {
+        unconfirmed: { cutoffs: unconfirmed, removals: this.#options.unconfirmed },
+      }),
     };
     const expired = await expireTenant(job, { ...this.#options, marker, checkTime });
     this.#run.recordResult(table, tenant, expired, clock.ticksMs() - startMs);
@@ -287,7 +289,7 @@ function isSingleFile(files: readonly string[]): boolean {
  */
 function boundsFromFileNames(
   table: Table,
-  { own: tenantFiles, multiTenantFiles }: TableFiles,
+  { tenantFiles, multiTenantFiles }: TableFiles,
   tenant: Tenant,
 ): { fromMs: number; throughMs: number } {
   let fromMs = Infinity;
@@ -342,7 +344,7 @@ class OldestRetained {
   }
 
   async #read(
-    { multiTenantFiles, own: tenantFiles }: TableFiles,
+    { multiTenantFiles, tenantFiles }: TableFiles,
     tenants: readonly Tenant[],
     deps: IndexDeps,
   ): Promise<void> {

@@ -65,7 +65,7 @@ export interface SegmentReport extends SegmentCounts {
 }
 
 interface ListedTable extends TableFiles {
-  readonly site: IndexLocation;
+  readonly indexLocation: IndexLocation;
   readonly name: string;
 }
 
@@ -189,7 +189,7 @@ export class SegmentMaintenance {
     const multiTenantFiles = await openFiles(day, (table) => table.multiTenantFiles, options);
     const tenants = new Set([
       ...day.segments.map(({ tenant }) => tenant),
-      ...day.tables.flatMap(({ own: tenantFiles }) => [...tenantFiles.keys()]),
+      ...day.tables.flatMap(({ tenantFiles }) => [...tenantFiles.keys()]),
       ...multiTenantFiles.flatMap((reader) => reader.labelValues(TENANT_LABEL)),
     ]);
     const counts = emptyCounts();
@@ -199,7 +199,11 @@ export class SegmentMaintenance {
       const tenant = storedTenant(name);
       if (tenant === undefined || policy.tenants?.has(tenant) === false) continue;
       const partition = { tenant, day: day.number };
-      const tenantFiles = await openFiles(day, (table) => table.own.get(tenant) ?? [], options);
+      const tenantFiles = await openFiles(
+        day,
+        (table) => table.tenantFiles.get(tenant) ?? [],
+        options,
+      );
       const invalidate = () => {
         for (const { segments } of options.locations) segments?.invalidate(partition);
       };
@@ -212,7 +216,7 @@ export class SegmentMaintenance {
           );
         }
         tenantFiles.push(
-          ...(await openFiles(omitted, (table) => table.own.get(tenant) ?? [], options)),
+          ...(await openFiles(omitted, (table) => table.tenantFiles.get(tenant) ?? [], options)),
         );
         return multiTenantFiles.length + tenantFiles.length > countBefore;
       };
@@ -284,7 +288,7 @@ async function listTables(
   const names = folders.filter((name) => tableNumber(name) !== undefined && isWanted(name));
   return await mapConcurrent(names, CONCURRENT_REQUESTS, async (name) => {
     return {
-      site: indexLocation,
+      indexLocation,
       name,
       ...(await listTable(indexLocation.store, indexLocation.prefix, name, NOOP_LOGGER)),
     };
@@ -309,19 +313,19 @@ async function listOmittedFiles(
       numbers.includes(tableNumber(name)!),
     )) {
       const tenantFiles = new Map(
-        Array.from(table.own, ([tenant, keys]) => [tenant, keys.filter(isNew)]),
+        Array.from(table.tenantFiles, ([tenant, keys]) => [tenant, keys.filter(isNew)]),
       );
       tables.push({
         ...table,
         multiTenantFiles: table.multiTenantFiles.filter(isNew),
-        own: tenantFiles,
+        tenantFiles,
       });
     }
   }
   return { ...day, tables };
 }
 
-function indexKeys({ multiTenantFiles, own: tenantFiles }: TableFiles): string[] {
+function indexKeys({ multiTenantFiles, tenantFiles }: TableFiles): string[] {
   return [multiTenantFiles, ...tenantFiles.values()].flat();
 }
 
@@ -340,9 +344,9 @@ function openFiles(
   options: MaintenanceOptions,
 ): Promise<IndexReader[]> {
   const files = day.tables.flatMap((table) =>
-    keys(table).map((key) => ({ key, site: table.site })),
+    keys(table).map((key) => ({ key, indexLocation: table.indexLocation })),
   );
-  return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, site: indexLocation }) =>
+  return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, indexLocation }) =>
     fetchIndex(key, { ...options, ...indexLocation }),
   );
 }

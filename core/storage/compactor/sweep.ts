@@ -238,7 +238,8 @@ export async function* indexFiles(
       const number = tableNumber(table);
       if (number === undefined || numbers?.has(number) === false) continue;
       const files = await listTable(index.store, index.prefix, table, options.logger);
-      for (const [tenant, keys] of files.own) for (const key of keys) yield { key, tenant, deps };
+      for (const [tenant, keys] of files.tenantFiles)
+        for (const key of keys) yield { key, tenant, deps };
       for (const key of files.multiTenantFiles) yield { key, deps };
     }
   }

@@ -18,7 +18,7 @@ const METRIC_PREFIX = "loki_compactor_apply_retention";
 const LEGACY_METRIC_PREFIX = "loki_boltdb_shipper_apply_retention";
 
 export function reportRetention(
-  report: RetentionReport & { readonly losses: RemovalStats; readonly withheld: RemovalStats },
+  report: RetentionReport & { readonly removals: RemovalStats; readonly unconfirmed: RemovalStats },
   { meter, logger, clock, dryRun, tookMs }: TelemetryDeps & { readonly tookMs: number },
 ): void {
   for (const [user, fromMs] of report.oldestMs) {
@@ -26,7 +26,7 @@ export function reportRetention(
     meter.gauge("lokits_retention_oldest_kept_timestamp_seconds", fromMs / 1000, { user });
   }
   meter.gauge("lokits_retention_unconfirmed", report.unconfirmedReductions.length);
-  const { lines, bytes } = report.withheld.total;
+  const { lines, bytes } = report.unconfirmed.total;
   for (const change of report.unconfirmedReductions) {
     logger.log("error", "retention would keep less than before and is not confirmed", {
       change,
@@ -43,20 +43,20 @@ export function reportRetention(
       meter.gauge(`${name}_last_successful_run_timestamp_seconds`, clock.nowMs() / 1000);
     }
   }
-  const { chunks } = report.losses.total;
+  const { chunks } = report.removals.total;
   if (report.isFirst) {
     // The first policy needs no confirmation, so its effect is logged.
     const verb = dryRun ? "would be" : "is";
-    const level = report.losses.total.lines > 0 ? "warn" : "info";
+    const level = report.removals.total.lines > 0 ? "warn" : "info";
     logger.log(level, `retention ${verb} applied to this bucket for the first time`, {
-      ...report.losses.total,
+      ...report.removals.total,
     });
   }
   if (chunks === 0 && report.modified + report.deleted === 0) return;
   logger.log("info", dryRun ? "retention would be applied" : "applied retention", {
     modified: report.modified,
     deleted: report.deleted,
-    ...report.losses.total,
+    ...report.removals.total,
   });
 }
 

@@ -43,12 +43,7 @@ export async function verifyUnknownTables(
   const unsupportedTables: string[] = [];
   for (const table of (await store.folders(prefix)).folders) {
     if (schemaTables.has(table) || tableNumber(table) === undefined) continue;
-    const { multiTenantFiles, own: tenantFiles } = await listTable(
-      store,
-      prefix,
-      table,
-      NOOP_LOGGER,
-    );
+    const { multiTenantFiles, tenantFiles } = await listTable(store, prefix, table, NOOP_LOGGER);
     const keys = [...multiTenantFiles, ...[...tenantFiles.values()].flat()];
     if (keys.length === 0) {
       unsupportedTables.push(table);

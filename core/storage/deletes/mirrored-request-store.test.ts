@@ -41,27 +41,27 @@ function createNode(objects: MemoryObjectStore, disk = new MemoryObjectStore()) 
   const bucket = new BucketDeleteRequests({ objects, clock, logger: NOOP_LOGGER });
   const local = new BucketDeleteRequests({ objects: disk, clock, logger: NOOP_LOGGER });
   const mirrored = new MirroredDeleteRequests({ local, bucket, clock, logger: NOOP_LOGGER });
-  return { home: mirrored, local, clock };
+  return { mirrored, local, clock };
 }
 
 deleteRequestsContract("mirrored", async () => {
   const objects = new MemoryObjectStore();
   const disk = new MemoryObjectStore();
   return {
-    store: createNode(objects, disk).home,
-    reopen: async () => createNode(objects, disk).home,
+    store: createNode(objects, disk).mirrored,
+    reopen: async () => createNode(objects, disk).mirrored,
   };
 });
 
 test("a lost local store is restored from the bucket", async () => {
   const objects = new MemoryObjectStore();
-  const { home: mirrored } = createNode(objects);
+  const { mirrored } = createNode(objects);
   for (const id of ["1", "2", "3"]) await mirrored.add(createRequest(id));
   await mirrored.process(TENANT, "1", 1, RECEIPT);
   await mirrored.cancel(TENANT, "2");
   await mirrored.process(TENANT, "3", 0, RECEIPT);
   await mirrored.cancel(TENANT, "3");
-  const { home: restored, local } = createNode(objects);
+  const { mirrored: restored, local } = createNode(objects);
   assert.deepEqual(await restored.list(), await mirrored.list());
   assert.deepEqual(await local.list(), await mirrored.list());
 });
@@ -70,19 +70,19 @@ test("another node's changes appear after the sync interval", async () => {
   const objects = new MemoryObjectStore();
   const one = createNode(objects);
   const two = createNode(objects);
-  await one.home.add(createRequest("1"));
-  await one.home.add(createRequest("2"));
-  assert.equal((await two.home.list()).length, 4);
-  await two.home.cancel(TENANT, "1");
-  await two.home.process(TENANT, "2", 0, RECEIPT);
-  assert.equal((await one.home.list()).length, 4);
+  await one.mirrored.add(createRequest("1"));
+  await one.mirrored.add(createRequest("2"));
+  assert.equal((await two.mirrored.list()).length, 4);
+  await two.mirrored.cancel(TENANT, "1");
+  await two.mirrored.process(TENANT, "2", 0, RECEIPT);
+  assert.equal((await one.mirrored.list()).length, 4);
   await one.clock.advance(30_000);
-  assert.deepEqual(await one.home.list(), await two.home.list());
+  assert.deepEqual(await one.mirrored.list(), await two.mirrored.list());
 });
 
 test("during a bucket outage reads succeed, but writes and the first sync fail", async () => {
   const objects = new MemoryObjectStore();
-  const { home: mirrored, clock } = createNode(objects);
+  const { mirrored, clock } = createNode(objects);
   await mirrored.add(createRequest("1"));
   objects.faults.add({ op: "list" });
   objects.faults.add({ op: "put" });
@@ -90,14 +90,14 @@ test("during a bucket outage reads succeed, but writes and the first sync fail",
   assert.deepEqual(await mirrored.list(), createRequest("1"));
   await assert.rejects(mirrored.add(createRequest("2")), { name: "Unavailable" });
   assert.deepEqual(await mirrored.list(), createRequest("1"));
-  await assert.rejects(createNode(objects).home.list(), { name: "Unavailable" });
+  await assert.rejects(createNode(objects).mirrored.list(), { name: "Unavailable" });
 });
 
 test("a change is atomic across a restart when its bucket or disk write fails", async () => {
   for (const where of ["bucket", "disk"]) {
     const objects = new MemoryObjectStore();
     const disk = new MemoryObjectStore();
-    const { home: mirrored } = createNode(objects, disk);
+    const { mirrored } = createNode(objects, disk);
     await mirrored.add(createRequest("1"));
     await mirrored.add(createRequest("2"));
     (where === "bucket" ? objects : disk).faults.add({ op: "put" });
@@ -116,7 +116,7 @@ test("a change is atomic across a restart when its bucket or disk write fails", 
     for (const store of [objects, disk]) store.faults.clear();
     const want = where === "bucket" ? "1 1 2 2" : "1 1 3 3";
     for (const node of [createNode(objects, disk), createNode(objects)]) {
-      const list = await node.home.list();
+      const list = await node.mirrored.list();
       assert.equal(list.map(({ id }) => id).join(" "), want);
       assert.equal(list[0]!.status, where === "bucket" ? "received" : "processed");
     }
@@ -125,6 +125,6 @@ test("a change is atomic across a restart when its bucket or disk write fails", 
 
 test("local requests missing from the bucket are dropped, since they may belong to another bucket", async () => {
   const disk = new MemoryObjectStore();
-  await createNode(new MemoryObjectStore(), disk).home.add(createRequest("1"));
-  assert.deepEqual(await createNode(new MemoryObjectStore(), disk).home.list(), []);
+  await createNode(new MemoryObjectStore(), disk).mirrored.add(createRequest("1"));
+  assert.deepEqual(await createNode(new MemoryObjectStore(), disk).mirrored.list(), []);
 });

@@ -1,3 +1,7 @@
+/**
+ * Chooses the order in which chunks are added to an index segment, which stores consecutive chunks
+ * together in row groups.
+ */
 import type { Labels } from "../../model/labels.ts";
 
 /**

@@ -1,3 +1,4 @@
+/** The typed-array list in which the index segment builders collect row numbers and IDs. */
 import { growArray } from "../../lib/bytes/copy.ts";
 
 /** A growable list of 32-bit integers. */

@@ -1,3 +1,4 @@
+/** Tests the stored format of index segments, using a fixture of format version 1. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+/** Converts strings to bytes for the hash functions and dictionaries of index segments. */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { encodeInto } from "../../logql/stages/decode-text.ts";
 

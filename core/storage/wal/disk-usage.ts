@@ -1,3 +1,4 @@
+/** Measures how much disk space the write-ahead log (WAL) takes. */
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
 

@@ -95,7 +95,7 @@ const PROBES_MAX = 32;
 
 /** v11 and v12 have the same index; their chunks' keys differ. */
 async function detectV11OrV12(bucket: Bucket, file: OpenIndex, tenant: string) {
-  const matchers = file.common ? [tenantMatcher(tenant)] : [];
+  const matchers = file.isMultiTenant ? [tenantMatcher(tenant)] : [];
   let probes = 0;
   for (const { fingerprint, chunks } of file.reader.wholeSeries(matchers)) {
     for (const ref of chunks) {

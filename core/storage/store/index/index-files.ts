@@ -222,7 +222,7 @@ export class IndexFiles {
     if (reader === undefined) return undefined;
     const isMultiTenant = parseIndexKey(prefix, key)?.tenant === undefined;
     const value = new OpenIndex(reader, {
-      common: isMultiTenant,
+      isMultiTenant,
       bytesMax: this.#readers.maxBytes,
     });
     return { value, bytes: value.bytes };

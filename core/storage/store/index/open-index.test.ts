@@ -83,11 +83,11 @@ test("cached series give the same results as the uncached reader", () => {
       fc.boolean(),
       queryLists,
       (all, version, isMultiTenant, queries) => {
-        const bytes = buildFile(all, { version, common: isMultiTenant });
+        const bytes = buildFile(all, { version, isMultiTenant });
         const file = openWarm(bytes, isMultiTenant);
         assert.equal(isDecoded(file), file.reader.seriesCount() > 0, "it is decoded");
         const withFullCache = new OpenIndex(IndexReader.open(bytes), {
-          common: isMultiTenant,
+          isMultiTenant,
           bytesMax: 0,
         });
         for (const item of queries) {
@@ -111,7 +111,7 @@ test("a corrupt file gives the same error and partial result with and without th
     fc.property(
       ...[series, version, fc.boolean(), queryLists, fc.nat(), fc.nat(7)],
       (all, version, isMultiTenant, queries, at, bit) => {
-        const bytes = buildFile(all, { version, common: isMultiTenant });
+        const bytes = buildFile(all, { version, isMultiTenant });
         bytes[at % bytes.length]! ^= 1 << bit;
         let file: OpenIndex;
         try {
@@ -141,7 +141,7 @@ test("a selected series is decoded once, unless the cache is full", () => {
     collides: false,
     chunks: [{ fromMs: 10, throughMs: 20, checksum: at, kb: 1, entries: 1 }],
   }));
-  const bytes = buildFile(all, { version: 3, common: false });
+  const bytes = buildFile(all, { version: 3, isMultiTenant: false });
   const item = {
     tenant: TENANT,
     fromMs: 0,
@@ -149,7 +149,7 @@ test("a selected series is decoded once, unless the cache is full", () => {
     matchers: [compileMatcher({ name: "a", op: "=", value: "x" })],
   };
   for (const bytesMax of [LARGE_LIMIT, bytes.length]) {
-    const file = new OpenIndex(IndexReader.open(bytes), { common: false, bytesMax });
+    const file = new OpenIndex(IndexReader.open(bytes), { isMultiTenant: false, bytesMax });
     const found: IndexedSeries[] = [];
     file.find(item, found);
     file.find(item, found);
@@ -185,7 +185,7 @@ function isDecoded(file: OpenIndex): boolean {
 
 function buildFile(
   all: readonly Series[],
-  { version, common: isMultiTenant }: { version: 2 | 3; common: boolean },
+  { version, isMultiTenant }: { version: 2 | 3; isMultiTenant: boolean },
 ): Uint8Array {
   const writer = new IndexWriter({ version });
   for (const { tenant, labels, collides, chunks } of all) {
@@ -209,7 +209,7 @@ function uncached(file: OpenIndex): Pick<OpenIndex, "find"> {
 
 /** Opens a file and queries every tenant to fill its series cache. */
 function openWarm(bytes: Uint8Array, isMultiTenant: boolean): OpenIndex {
-  const options = { common: isMultiTenant, bytesMax: LARGE_LIMIT };
+  const options = { isMultiTenant, bytesMax: LARGE_LIMIT };
   const file = new OpenIndex(IndexReader.open(bytes), options);
   for (let round = 0; round < 2; round++) {
     for (const tenant of TENANTS) {

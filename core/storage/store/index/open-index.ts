@@ -18,16 +18,16 @@ export interface IndexSelect extends Window {
 export class OpenIndex {
   readonly reader: IndexReader;
   /** Whether the file holds all tenants, distinguished by a tenant label. */
-  readonly common: boolean;
+  readonly isMultiTenant: boolean;
   readonly #series: SeriesCache;
 
   /** `bytesMax` limits the combined memory of the file and its cached series. */
   constructor(
     reader: IndexReader,
-    { common: isMultiTenant, bytesMax }: { common: boolean; bytesMax: number },
+    { isMultiTenant, bytesMax }: { isMultiTenant: boolean; bytesMax: number },
   ) {
     this.reader = reader;
-    this.common = isMultiTenant;
+    this.isMultiTenant = isMultiTenant;
     this.#series = reader.seriesCache(bytesMax, isMultiTenant ? TENANT_LABEL : undefined);
   }
 
@@ -45,7 +45,7 @@ export class OpenIndex {
   }
 
   matchers({ tenant, matchers }: IndexSelect): readonly CompiledMatcher[] {
-    return this.common ? [tenantMatcher(tenant), ...matchers] : matchers;
+    return this.isMultiTenant ? [tenantMatcher(tenant), ...matchers] : matchers;
   }
 
   /**

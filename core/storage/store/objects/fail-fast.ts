@@ -1,3 +1,4 @@
+/** Keeps queries from hanging while the object store is unavailable. */
 import type { ObjectStore } from "../../../ports/object-store.ts";
 
 /**

@@ -1,3 +1,4 @@
+/** A listing helper for callers that need only the keys of objects. */
 import type { ObjectStore } from "../../../ports/object-store.ts";
 
 /**
