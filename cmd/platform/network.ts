@@ -28,7 +28,7 @@ export async function fetchWithTransport(url: string, options: FetchOptions): Pr
   );
 }
 
-/** Like `fetchBy`, for any number of responses that may stay open for long. */
+/** Like `fetchWithTransport`, for any number of responses that may stay open for long. */
 export async function unlimitedFetch(url: string, options: FetchOptions): Promise<Response> {
   const { nodeFetch } = await import("../../adapters/runtime/node/fetch.ts");
   if (options.tls?.ca === undefined) await trustSystemAuthorities(url);

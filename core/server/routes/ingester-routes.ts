@@ -67,7 +67,7 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
       ...OPERATOR_GROUP,
       summary: "Flushes all in-memory chunks and waits for completion.",
       responses: {
-        204: { text: "The marker was set or cleared." },
+        204: { text: "The flush is complete." },
         202: textResponseDoc("Still running after ten seconds; the body shows progress."),
       },
     }),

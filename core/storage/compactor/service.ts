@@ -44,7 +44,8 @@ const SEGMENT_GRACE_PASSES = 3;
 
 const RUNNING_METRIC = "loki_boltdb_shipper_compactor_running";
 
-export interface CompactorOptions extends Omit<PassOptions, "signal" | "dryRun" | "provesAll"> {
+export interface CompactorOptions
+  extends Omit<PassOptions, "signal" | "dryRun" | "verifyAllIndexes"> {
   /**
    * Whether this instance is the elected compactor. Needed because Loki's compactors ignore the
    * lease.
