@@ -21,6 +21,8 @@ export interface Origin {
 export interface Reader {
   /** The source's current key in the positions file. */
   readonly source: string;
+  /** Whether lines are waiting to be read. Until they are, a stage must not time out an entry. */
+  readonly hasMore?: boolean;
   /**
    * Returns the position from which the line at `start` can be read again, or undefined if it
    * cannot.

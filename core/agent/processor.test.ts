@@ -8,10 +8,13 @@ import { snappyDecodeBlock } from "../lib/compress/snappy.ts";
 import { Metrics } from "../server/telemetry/metrics.ts";
 import { Random } from "../sim/random.ts";
 import { readAgentConfig } from "./config/config.ts";
+import { Entry } from "./entry.ts";
 import { LabelSet } from "./label-set.ts";
 import { Pipeline } from "./pipeline.ts";
 import { parsePositions, printPositions } from "./positions.ts";
 import { EntryProcessor } from "./processor.ts";
+import type { StageDeps } from "./stage.ts";
+import { MultilineStage } from "./stages/multiline.ts";
 
 const SECOND = 1_000_000_000n;
 
@@ -120,6 +123,50 @@ test("limits drop, truncate or delay lines, and count them", async () => {
   await check(rate, "a", /global_rate_limiter_drop"\} 2/);
   assert.equal(createProcessor("", `${rate}, readline_rate_drop: false`).take("a\nb\nc\nd\n"), 2);
 });
+
+for (const cause of ["a backlog", "a blocked sink"]) {
+  test(`a multiline block does not time out during ${cause}`, async () => {
+    let nowMs = 0;
+    const clock = { now: () => 0n, nowMs: () => 0, ticksMs: () => nowMs, sleep: async () => {} };
+    const stage = new MultilineStage({ firstline: "^boom" }, { clock } as unknown as StageDeps);
+    const job = {
+      name: "t",
+      pipeline: new Pipeline([{ name: "multiline", stage }]),
+      pausedUntilMs: 0,
+    };
+    const sink = Promise.withResolvers<boolean>();
+    const shown: string[] = [];
+    const processor = new EntryProcessor([job], {
+      config: readAgentConfig('clients: [{url: "http://server/push"}]'),
+      clock,
+      meter: new Metrics(),
+      random: new Random(1),
+      put: () => sink.promise,
+      show: ({ line }) => shown.push(line),
+    });
+    const reader = { source: "a", positionAt: () => undefined, hasMore: cause === "a backlog" };
+    const read = (line: string) =>
+      processor.process(
+        job,
+        new Entry(LabelSet.of([["job", "t"]]), 0n, line, { reader, start: 0 }),
+      );
+    read("boom");
+    const flushes = Array.from({ length: reader.hasMore ? 0 : 5 }, () => {
+      processor.recordPosition("b", { offset: "1", mark: "" });
+      return processor.flush();
+    });
+    nowMs += 15_000;
+    flushes.push(processor.tick());
+    sink.resolve(true);
+    await Promise.all(flushes);
+    await processor.tick();
+    read(" at a");
+    reader.hasMore = false;
+    nowMs += 3000;
+    await processor.tick();
+    assert.deepEqual(shown, ["boom\n at a"]);
+  });
+}
 
 test("positions round-trip for any source name", () => {
   const names = ["/var/log/a.log", "/a b: #c", '/ä\n"', "journal-x", `/${"long ".repeat(40)}`];

@@ -53,6 +53,8 @@ export interface Destination {
 export const READ_BLOCK_BYTES = 1 << 18;
 /** The limit on puts in flight while reading continues. */
 const PUTS_MAX = 4;
+/** After the sink has blocked them for this long, sources get as long to resume reading. */
+const STALL_MS = 500;
 /** If the clock is set back by less than this, timestamps keep increasing. */
 const CLOCK_STEP_MAX_NS = 60_000_000_000n;
 
@@ -68,6 +70,7 @@ export class EntryProcessor {
   #positions = new Map<string, Position>();
   #oldestMs: number | undefined;
   #nextTime = 0n;
+  #resumedByMs = 0;
   /** Whether the sink has rejected a put. */
   isRejected = false;
 
@@ -169,8 +172,10 @@ export class EntryProcessor {
 
   /** Runs the timeouts of buffering stages, and flushes if a batch is due. */
   async tick(): Promise<void> {
-    for (const { pipeline } of this.#jobs) pipeline.tick(this.#deliver);
     const now = this.#options.clock.ticksMs();
+    // While the sink blocks the sources, the rest of a buffered entry may be waiting to be read.
+    if (this.#puts.size < PUTS_MAX && now >= this.#resumedByMs)
+      for (const { pipeline } of this.#jobs) pipeline.tick(this.#deliver);
     const isDue = this.#oldestMs !== undefined && now - this.#oldestMs >= this.#waitMs;
     if (isDue || this.isFull) await this.flush();
   }
@@ -179,8 +184,10 @@ export class EntryProcessor {
    * Passes the buffered batches to the sink once a put slot is free. Does not wait for the write.
    */
   async flush(): Promise<void> {
+    const { clock, random } = this.#options;
+    const startMs = clock.ticksMs();
     while (this.#puts.size >= PUTS_MAX) await Promise.race(this.#puts);
-    const { random } = this.#options;
+    if (clock.ticksMs() - startMs >= STALL_MS) this.#resumedByMs = clock.ticksMs() + STALL_MS;
     const positions = this.#takePositions();
     const batches = this.#batcher
       .take()

@@ -120,6 +120,7 @@ export class TailerManager {
 
   /** Closes a tailer that is draining or whose file is unreadable. */
   end(tailer: FileTailer): void {
+    tailer.hasMore = false;
     const { file, name } = tailer;
     if (tailer.drainUntilMs === undefined) {
       file.close();

@@ -46,6 +46,7 @@ export class FileTailer implements Reader {
   waitMs = 0;
   /** Whether the file has been read to its end at least once. */
   hasCaughtUp = false;
+  hasMore = false;
   /** The previous file with this name, whose lines must be read first. */
   after: { readonly hasCaughtUp: boolean } | undefined;
   /** A renamed or deleted file is still read until this time. Undefined for an active file. */
@@ -116,7 +117,8 @@ export class FileTailer implements Reader {
     // An empty file gets a position too, because it may be filled and rotated while the agent is
     // stopped.
     if (block !== undefined || !this.#isSaved) this.save();
-    this.hasCaughtUp ||= block?.isMore !== true;
+    this.hasMore = block?.isMore === true;
+    this.hasCaughtUp ||= !this.hasMore;
     return block;
   }
 

@@ -77,7 +77,8 @@ export class MultilineStage implements BufferingStage {
   tick(next: Next): void {
     const now = this.#deps.clock.ticksMs();
     for (const [key, open] of this.#open) {
-      if (open !== undefined && now - open.lastMs >= this.#waitMs) this.#close(key, open, next);
+      if (open === undefined || open.entry.origin?.reader.hasMore) continue;
+      if (now - open.lastMs >= this.#waitMs) this.#close(key, open, next);
     }
   }
 
