@@ -2,6 +2,7 @@
  * Opens log files and standard input: plain, compressed or archived. Decompressors load on demand.
  */
 import {
+  appendFileSync,
   closeSync,
   createReadStream,
   fstatSync,
@@ -11,7 +12,7 @@ import {
   statSync,
 } from "node:fs";
 import { Readable } from "node:stream";
-import type { LogFile } from "../../core/ports/log-file.ts";
+import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
 import { descriptorStream, fileStream, NodeByteStream } from "./byte-streams.ts";
 import { detectContainerFormat, HEAD_BYTES } from "./detect-format.ts";
 
@@ -87,6 +88,46 @@ export async function spoolToTempFile(
   const path = await writeTempFile(copies());
   const openAt = async (offset: number) => fileStream(path, offset);
   return { name, modifiedMs, size: statSync(path).size, open: () => openAt(0), openAt };
+}
+
+const RECORDED_MEMORY_BYTES = 16 << 20;
+
+/**
+ * Records a pipe while it is read, and replays that when it is opened again. The start is kept in
+ * memory; with `all`, a longer input moves to a temporary file.
+ */
+export function recordPipe(pipe: LogFile, extent: "start" | "all"): LogFile {
+  const pieces: Uint8Array[] = [];
+  let sizeBytes = 0;
+  let path: string | undefined;
+  let isOpened = false;
+  async function record(bytes: Uint8Array): Promise<void> {
+    if (sizeBytes < RECORDED_MEMORY_BYTES) {
+      pieces.push(bytes.slice());
+      sizeBytes += bytes.length;
+    } else if (extent === "all") {
+      path ??= await (await import("./archive.ts")).writeTempFile(Readable.from(pieces.splice(0)));
+      appendFileSync(path, bytes);
+    }
+  }
+  async function open(): Promise<ByteStream> {
+    if (isOpened)
+      return path === undefined ? new NodeByteStream(Readable.from(pieces)) : fileStream(path, 0);
+    isOpened = true;
+    const stream = await pipe.open();
+    return {
+      get fault() {
+        return stream.fault;
+      },
+      async read(into) {
+        const size = await stream.read(into);
+        if (size > 0) await record(into.subarray(0, size));
+        return size;
+      },
+      close: () => stream.close(),
+    };
+  }
+  return { ...pipe, open };
 }
 
 /** Returns a log file with the same name and modification time whose content is `bytes`. */

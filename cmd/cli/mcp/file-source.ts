@@ -1,4 +1,5 @@
 /** The MCP source for local log files. */
+import { statSync } from "node:fs";
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
@@ -7,7 +8,9 @@ import type { ByteStream, LogFile } from "../../../core/ports/log-file.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
+import { explainEmptyResult } from "../query/empty-result.ts";
 import { describeFileError, expandPaths } from "../query/expand-paths.ts";
+import { findFileBlindSpot } from "../query/file-gate-check.ts";
 import { queryPlainFiles } from "../query/file-query.ts";
 import type { InputFile } from "../query/input-file.ts";
 import { type NamedLog, openLogs } from "../query/input-files.ts";
@@ -25,28 +28,18 @@ import type { Source } from "./source.ts";
 const ALL_FILES = '{filename=~".+"}';
 const PLAIN = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
-/** Globs, folders and archives are expanded once; each call reads the files as they are by then. */
+/** Each call expands the globs and folders again, and reads the files as they are by then. */
 export async function fileSource(flags: Flags): Promise<Source> {
   if (flags.positionals.includes("-"))
     throw new UsageError("standard input carries the protocol; specify files instead");
-  const { paths, found, errors } = await expandPaths(flags.positionals);
-  errors.forEach(warn);
-  const logs: NamedLog[] = [];
-  for (const path of paths) {
-    try {
-      for (const file of await logFilesAt(path)) logs.push({ file, path });
-    } catch (error) {
-      if (!found.has(path)) throw new Error(`${path}: ${describeFileError(error)}`);
-      warn(`${path}: ${describeFileError(error)}`);
-    }
-  }
-  if (logs.some(({ file }) => file.size === undefined))
-    throw new UsageError("a pipe can be read only once: save it to a file");
+  const cache: LogCache = new Map();
+  await listLogs(flags.positionals, cache, warn, (error) => {
+    throw error;
+  });
   const zone = resolveTimezone(flags).name;
   const reading = {
     labels: [],
     zone,
-    found,
     layout: flags.text("time-format"),
     field: flags.text("timestamp-field"),
   };
@@ -55,11 +48,19 @@ export async function fileSource(flags: Flags): Promise<Source> {
     async open(note, signal) {
       const pacer = new Pacer(systemClock, signal);
       const streams = new Set<ByteStream>();
+      const { logs, found } = await listLogs(flags.positionals, cache, note, ({ message }) =>
+        note(message),
+      );
       const trackedLogs = logs.map(({ file, path }) => ({
         path,
         file: trackStreams(file, streams, pacer),
       }));
-      const files = await openLogs(trackedLogs, { ...reading, onTrouble: note, onRemark: note });
+      const files = await openLogs(trackedLogs, {
+        ...reading,
+        found,
+        onTrouble: note,
+        onRemark: note,
+      });
       const { inputs } = files;
       return {
         ask(query) {
@@ -78,6 +79,25 @@ export async function fileSource(flags: Flags): Promise<Source> {
             onRemark: () => {},
           });
         },
+        async explainEmpty(request) {
+          if (inputs.length === 0) return "there are no files";
+          const query = { ...request, text: searchToLogql(request.text, ALL_FILES, PLAIN), signal };
+          const isTextSearch = isPlainSearch(request.text, PLAIN);
+          const spot = await findFileBlindSpot(query, files, { zone, isTextSearch });
+          if (spot?.kind === "selector")
+            return `no line matches ${request.text}; the files are ${inputs.map(({ name }) => name).join(", ")}`;
+          if (spot !== undefined && spot.kind !== "empty") return spot.message;
+          const reason = await explainEmptyResult(
+            { ...query, text: adaptToWrappedLogs(query.text, inputs) },
+            {
+              ask: (other) =>
+                queryPlainFiles(other, files, { zone, numbered: false, onRemark: () => {} }),
+              isText: true,
+              isServer: false,
+            },
+          );
+          return reason?.replace(ALL_FILES, "{}");
+        },
         async labels(name, { start, end }, limit) {
           if ((start ?? end) !== undefined)
             note("labels cover the whole files, regardless of the time range");
@@ -86,10 +106,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
             : await collectLineLabels(inputs, name, limit);
         },
         lines(name, window) {
-          const chosen = inputs.filter((text) => name === undefined || text.name === name);
-          if (chosen.length === 0)
-            throw new Error(`${name} is not among the files: labels with name=filename lists them`);
-          return readFileLines(chosen, window);
+          return readFileLines(name === undefined ? inputs : findByName(inputs, name), window);
         },
         close() {
           for (const stream of streams) stream.close();
@@ -97,6 +114,48 @@ export async function fileSource(flags: Flags): Promise<Source> {
       };
     },
   };
+}
+
+/** The logs at each path, so that an archive is extracted again only when it changes. */
+type LogCache = Map<string, { readonly version: string; readonly files: readonly LogFile[] }>;
+
+/** `onError` receives the failures of named paths, and `onWarning` those inside folders. */
+async function listLogs(
+  patterns: readonly string[],
+  cache: LogCache,
+  onWarning: (text: string) => void,
+  onError: (error: Error) => void,
+): Promise<{ logs: NamedLog[]; found: ReadonlySet<string> }> {
+  const { paths, found, errors } = await expandPaths(patterns, onError);
+  errors.forEach(onWarning);
+  const current = new Set(paths);
+  for (const path of cache.keys()) if (!current.has(path)) cache.delete(path);
+  const logs: NamedLog[] = [];
+  for (const path of paths) {
+    try {
+      const stat = statSync(path);
+      if (!stat.isFile()) throw new UsageError("a pipe can be read only once: save it to a file");
+      const version = `${stat.ino} ${stat.size} ${stat.mtimeMs}`;
+      if (cache.get(path)?.version !== version)
+        cache.set(path, { version, files: await logFilesAt(path) });
+      for (const file of cache.get(path)!.files) logs.push({ file, path });
+    } catch (error) {
+      const message = `${path}: ${describeFileError(error)}`;
+      if (found.has(path)) onWarning(message);
+      else onError(error instanceof UsageError ? error : new Error(message));
+    }
+  }
+  return { logs, found };
+}
+
+/** Accepts a full name, or the last parts of one if they are unambiguous. */
+function findByName(inputs: readonly InputFile[], name: string): InputFile[] {
+  const exact = inputs.filter((input) => input.name === name);
+  if (exact.length > 0) return exact;
+  const matches = inputs.filter((input) => input.name.replaceAll("\\", "/").endsWith(`/${name}`));
+  if (matches.length === 1) return matches;
+  const problem = matches.length === 0 ? "is not among the files" : "matches several files";
+  throw new Error(`${name} ${problem}: labels with name=filename lists them`);
 }
 
 /**

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -78,8 +78,30 @@ test("files: answers are bounded, and only the named files are read", () =>
       assert.match(await call("summary"), /> 2 \| ERROR disk is full/);
       assert.match(await call("context", { file: "other.log", line: 1 }), /^refused: .*not among/);
       assert.match(await call("summary", { file: "ci.log", baseline: "other.log" }), /^refused: /);
-      assert.equal(await call("query", { query: '{filename="other.log"}' }), "[nothing found]");
+      assert.equal(
+        await call("query", { query: '{filename="other.log"}' }),
+        '[nothing found]\n[note: no line matches {filename="other.log"}; the files are ci.log]',
+      );
       assert.match(await call("query", { query: "{} | jsn" }), /^refused: .*parse error/);
+    });
+  }));
+
+test("files: a folder is listed for each call, and an empty result is explained", () =>
+  inFolder(async (cwd) => {
+    mkdirSync(join(cwd, "logs/old"), { recursive: true });
+    await withClient(cwd, ["logs"], async (call) => {
+      writeFileSync(join(cwd, "logs/new.log"), '{"status":200}\n');
+      assert.match(await call("context", { file: "new.log", line: 1 }), /status/);
+      assert.match(await call("query", { query: "| json | stauts > 1" }), /label stauts/);
+      assert.match(await call("query", { query: "| json | status > 499" }), /status is "200"/);
+      assert.match(
+        await call("query", { query: "200", to: "2020-01-01" }),
+        /not in this time range/,
+      );
+      writeFileSync(join(cwd, "logs/old/new.log"), "x\n");
+      assert.match(await call("summary", { file: "new.log" }), /^refused: .*several/);
+      rmSync(join(cwd, "logs/new.log"));
+      assert.equal(await call("labels", { name: "filename" }), '"logs/old/new.log"');
     });
   }));
 
@@ -97,6 +119,7 @@ test("a bucket has the same tools", () =>
         await call("context", { query, time, after: 1 }),
         /^.*compiling.*\n.*full.*\n.*stopping"\}$/,
       );
+      assert.match(await call("query", { query: '{app="cd"}' }), /no stream matches/);
       const range = { from: time, to: "2024-05-14T09:30:12Z", baseline_offset: "1s" };
       assert.match(
         await call("summary", { query, ...range }),

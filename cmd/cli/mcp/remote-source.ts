@@ -3,6 +3,7 @@ import { getListField } from "../../client/response.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { openApi } from "../logcli/loki-api.ts";
+import { explainEmptyResult } from "../query/empty-result.ts";
 import {
   buildUnlimitedQuery,
   hasBucketFlag,
@@ -23,6 +24,8 @@ export async function remoteSource(flags: Flags): Promise<Source> {
       const ask: QueryRunner = (query) => remote({ ...query, signal });
       return {
         ask,
+        explainEmpty: (query) =>
+          explainEmptyResult(query, { ask, isText: false, isServer: !hasBucketFlag(flags) }),
         async labels(name, { start, end }) {
           const api = await openApi(flags, signal);
           const params = api.window();

@@ -135,14 +135,20 @@ function createServer(source: Source, zone: Zone): McpServer {
         direction: input.direction,
         limit: input.limit + 1,
       };
-      return await queryRows(call, query, input.limit);
+      const rows: string[] = [];
+      // A metric result may have far more rows than fit into a result.
+      for (const row of await queryRows(call, query, input.limit))
+        if (rows.push(row) > RESULT_CHARS_MAX) break;
+      const reason = rows.length === 0 ? await call.explainEmpty(query) : undefined;
+      if (reason !== undefined) call.note(reason.replace("(--since, --from, --to)", "(from, to)"));
+      return rows;
     },
   );
 
   const SUMMARY =
     "Show what went wrong: failing step, likely cause with its stack trace, error patterns, timeline, and changes against a baseline.";
   if (isFiles) {
-    const file = text("A value of the label filename");
+    const file = text("A value of the label filename, or its end, such as build.log");
     tool(
       "context",
       "Show the lines around a line of a file.",

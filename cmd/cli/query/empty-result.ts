@@ -10,13 +10,7 @@ import { printMatchers } from "../../../core/lib/labels/matcher.ts";
 import { findDroppingStage } from "../../../core/logql/stages/explain-empty.ts";
 import type { Expr, LogExpr } from "../../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import {
-  collectLogExprs,
-  collectRanges,
-  longestLookback,
-} from "../../../core/logql/syntax/visit.ts";
-import { LEVEL_LABELS } from "../../../core/model/line-level.ts";
-import type { Matcher } from "../../../core/model/matcher.ts";
+import { collectLogExprs, longestLookback } from "../../../core/logql/syntax/visit.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import { defaultToLastHour } from "../../terminal/time-flags.ts";
 import { localZone } from "../../terminal/timezone.ts";
@@ -28,7 +22,7 @@ const SAMPLE_LINES = 200;
  */
 const SERVER_LOOKBACK = 30n * 86_400_000_000_000n;
 
-interface LineSample {
+export interface LineSample {
   readonly ask: (userQuery: UserQuery) => Promise<QueryResponse>;
   /** Files and standard input: all is searched unless bounds are given, and the selector may be missing. */
   readonly isText: boolean;
@@ -54,36 +48,6 @@ export async function explainEmptyResult(
   } catch {
     return undefined;
   }
-}
-
-/** Throws unless a selector of the query has a line in its time range. */
-export async function requireSelectedLines(
-  userQuery: UserQuery,
-  sample: LineSample,
-): Promise<void> {
-  const expr = parseQuery(userQuery.text);
-  const scans = expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : collectRanges(expr);
-  if (scans.length === 0) return;
-  for (const { log, range, offset } of scans) {
-    const { start, end } = getScannedRange(log, userQuery, sample);
-    const window = {
-      start: start === undefined ? undefined : start - range - offset,
-      end: end === undefined ? undefined : end - offset,
-    };
-    for (const streams of new Set([log.matchers, log.matchers.map(anyLevel)].map(printMatchers))) {
-      if ((await fetchNewest({ streams, window, userQuery, sample }, window, 1)).length > 0) return;
-    }
-  }
-  throw new Error(
-    `${printMatchers(scans[0]!.log.matchers)} has no lines in the time range, so nothing was checked`,
-  );
-}
-
-/** In `{app="shop", level="error"}` the level is the gate's condition: a healthy service has no such stream. */
-function anyLevel(matcher: Matcher): Matcher {
-  return LEVEL_LABELS.includes(matcher.name)
-    ? { name: matcher.name, op: "=~", value: ".+" }
-    : matcher;
 }
 
 interface Search {
@@ -114,8 +78,8 @@ async function findReason(log: LogExpr, search: Search): Promise<string | undefi
   return `${streams} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
 }
 
-/** Fetches the newest lines of the streams, without the query's stages. */
-async function fetchNewest(
+/** Fetches the newest lines that `streams` selects. */
+export async function fetchNewest(
   { streams, userQuery, sample }: Search,
   { start, end }: Pick<UserQuery, "start" | "end">,
   limit: number,
@@ -153,7 +117,7 @@ function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): str
 }
 
 /** Returns the time range that the query read. */
-function getScannedRange(
+export function getScannedRange(
   expr: Expr,
   { start, end, at }: UserQuery,
   { isServer }: LineSample,

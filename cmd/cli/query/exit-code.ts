@@ -27,6 +27,11 @@ export function getExitCode(
   return flags.on("fail-on-empty") && !flags.on("fail-on-match") && found === 0 ? 1 : 0;
 }
 
+/** Whether any doubt that the query could have matched is a failure. */
+export function isStrictGate(flags: Flags): boolean {
+  return flags.on("fail-on-match") && flags.on("fail-on-empty");
+}
+
 /** Gives the error exit code 3 if a --fail-on flag is set. */
 export function withExitCode(flags: Flags, error: unknown): unknown {
   const isGate = flags.on("fail-on-match") || flags.on("fail-on-empty");

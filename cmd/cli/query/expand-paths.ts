@@ -1,7 +1,7 @@
 /** Expands file names, globs and folders into a list of files. */
 import { lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
 import fs from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { GlobScan } from "../../../adapters/disk/glob.ts";
 import { UsageError } from "../../terminal/flags.ts";
 
@@ -12,26 +12,44 @@ export interface ExpandedPaths {
   readonly errors: readonly string[];
   /** Files found by walking a folder. Unlike explicitly named files, these may be skipped. */
   readonly found: ReadonlySet<string>;
+  /** Hidden folder entries that may hold logs and were left out. */
+  readonly hidden: readonly string[];
 }
 
-/** Throws UsageError for a glob without matches. A missing file is reported when it is opened. */
-export async function expandPaths(patterns: readonly string[]): Promise<ExpandedPaths> {
+const NOT_LOGS = /^\.(?:git(?:ignore|keep|attributes)?|keep|DS_Store)$/;
+
+/**
+ * A glob without matches is a UsageError, which is thrown unless there is `onError`. A missing file
+ * is reported when it is opened.
+ */
+export async function expandPaths(
+  patterns: readonly string[],
+  onError?: (error: Error) => void,
+): Promise<ExpandedPaths> {
   const paths = new Set<string>();
   const found = new Set<string>();
   const errors: string[] = [];
+  const hidden: string[] = [];
+  const named = new Set<string>();
   for (const pattern of patterns) {
-    for (const path of await expandPattern(pattern)) {
+    for (const path of (await expandPattern(pattern).catch(onError)) ?? []) {
+      named.add(resolve(path));
       if (!isFolder(path)) {
         paths.add(path);
         continue;
       }
-      for (const file of walkFolder(path, errors)) {
+      for (const file of walkFolder(path, errors, hidden)) {
         paths.add(file);
         found.add(file);
       }
     }
   }
-  return { paths: deduplicate([...paths], found), errors, found };
+  return {
+    paths: deduplicate([...paths], found),
+    errors,
+    found,
+    hidden: hidden.filter((path) => !named.has(resolve(path))),
+  };
 }
 
 async function expandPattern(pattern: string): Promise<readonly string[]> {
@@ -51,7 +69,7 @@ async function matchGlob(pattern: string): Promise<string[]> {
  * Yields non-hidden files recursively. Links to folders are not followed, since they may form
  * cycles.
  */
-function* walkFolder(folder: string, errors: string[]): Generator<string> {
+function* walkFolder(folder: string, errors: string[], hidden: string[]): Generator<string> {
   let names: string[];
   try {
     names = readdirSync(folder).sort();
@@ -60,13 +78,16 @@ function* walkFolder(folder: string, errors: string[]): Generator<string> {
     return;
   }
   for (const name of names) {
-    if (name.startsWith(".")) continue;
     const path = join(folder, name);
+    if (name.startsWith(".")) {
+      if (!NOT_LOGS.test(name)) hidden.push(path);
+      continue;
+    }
     try {
       const isLink = lstatSync(path).isSymbolicLink();
       const stat = statSync(path);
       if (stat.isFile()) yield path;
-      else if (stat.isDirectory() && !isLink) yield* walkFolder(path, errors);
+      else if (stat.isDirectory() && !isLink) yield* walkFolder(path, errors, hidden);
     } catch (error) {
       errors.push(`${path}: ${describeFileError(error)}`);
     }

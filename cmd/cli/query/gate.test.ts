@@ -1,12 +1,12 @@
 /** `query` as a gate in CI, and on the logs of CI systems and containers. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { streamsJson, withFakeLoki } from "../../testing/fake-loki.ts";
 import { runCommands } from "../../testing/many-commands.ts";
-import { inFolder } from "../../testing/process.ts";
+import { inFolder, lokits } from "../../testing/process.ts";
 
 const POD =
   '[pod/web/app] 2024-05-14T09:30:07Z {"msg":"no user info","level":"error","id":12345678901234567891,"stack":"a\\nb\\u0007"}\n';
@@ -67,6 +67,7 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [["-c", '| json | line_format "{{.log}}" | json | status="502"', "docker.log"], 0, "1\n"],
   [["| json | status > 500", "indented.json", "-o", "jsonl", "-z", "UTC"], 0, /^.*09:38:22.*\n$/],
   [["ERROR", "mixed.log", GATE], 3, /mixes UTF-16/],
+  [["x", "month.log", GATE, "--since", "1h", "--allow-empty"], 0, ""],
   [["-iw", "ERROR", "colour.log", "-c"], 0, "1\n"],
   [["-E", "^error: c", "colour.log"], 0, FILES["colour.log"]!],
   [["error", "colour.log", "-o", "github"], 0, /^::error .*::error: could not compile\n$/],
@@ -94,6 +95,84 @@ test("a gate passes only when it has read the lines and understood the query", (
       const fits = typeof output === "string" ? text === output : output.test(text);
       return fits && result.code === code ? [] : [`${args.join(" ")}: ${result.code} ${text}`];
     });
+    assert.deepEqual(mismatches, []);
+  }));
+
+test("a gate warns when it could not have matched, and --fail-on-empty makes that exit code 3", () =>
+  inFolder(async (folder) => {
+    const app = `{"ts":1715679007,"rare":1}\n${'{"ts":1715679008,"level":"INFO","status":200}\n'.repeat(2000)}`;
+    const files = {
+      app,
+      steps: "##[group]Run tests\nfine\n",
+      colour: FILES["colour.log"]!,
+      docker: '{"log":"got \\u003cnil\\u003e\\n","stream":"stdout"}\n',
+      wide: "fine\n".repeat(500) + "ERROR\r\n".replace(/./gs, "$&\0"),
+      "hidden/a": "fine\n",
+      "hidden/.cache/b": "ERROR\n",
+      "binary/a": "fine\n",
+      "binary/b": "start\n\0\0\0\0\nERROR\n",
+      "clean/a": "fine\n",
+      "clean/.gitkeep": "",
+    };
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true });
+      writeFileSync(join(folder, name), text);
+    }
+    const store = ["--store", `file://${folder}/bucket`];
+    const cases: [query: string, input: string, message?: RegExp, code?: number][] = [
+      ["| json | stauts >= 500", "app", /no line has a label stauts/],
+      ["| logfmt | status >= 500", "app", /label status/],
+      ['| error != ""', "app", /label error/],
+      ['| json | __error__="" | status >= 500', "steps", /label status/],
+      ['| json | error != ""', "steps", /label error/],
+      ["| json | status = 200 and tok > 1", "app", /label tok/],
+      ["max_over_time({} | json | unwrap tok [1h]) > 1", "app", /label tok/],
+      ['| detected_level="warning"', "app", /detected_level is one of/],
+      ['{detected_level=~"ERROR|FATAL"}', "app", /detected_level is one of/],
+      ['| json | level="error"', "app", /"INFO"/],
+      ['{step="Tests"} |= "x"', "steps", /has no lines/, 3],
+      ['| step="Tests" |= "x"', "steps", /"Run tests"/],
+      ["ERROR", "app --since 1h", /no lines in the time range/],
+      ["ERROR.*x", "app", /add -E/],
+      ['|= "error: could"', "colour", /colour codes/],
+      ["<nil>", "docker", /JSON escapes/],
+      ["ERROR", "wide", /UTF-16/],
+      ["ERROR", "hidden", /hidden.*\.cache/],
+      ["ERROR", "binary", /binary files/, 3],
+      ['{app="a"} | json | stauts >= 500', "bucket", /label stauts/],
+      ['{app="a"} | json | status >= 500', "bucket"],
+      ["| json | status >= 500 or code >= 500", "app"],
+      ["| json | rare > 1", "app"],
+      ['| json | error != ""', "app"],
+      ['| json | __error__ != ""', "app"],
+      ['| json | level="ERROR" | cause="disk"', "app"],
+      ['{step="Run tests", detected_level="error"}', "steps"],
+      ['| detected_level="error"', "steps"],
+      ['{detected_level="error"}', "steps"],
+      ["ERROR", "clean"],
+    ];
+    const [, ...results] = await runCommands([
+      { args: ["ingest", join(folder, "app"), "--label", "app=a", ...store] },
+      ...cases.flatMap(([query, input]) => {
+        const [name, ...flags] = input.split(" ");
+        const source = name === "bucket" ? store : [join(folder, name!), ...flags];
+        const args = ["query", query, ...source, GATE, "-q"];
+        return [{ args }, { args: [...args, "--fail-on-empty"] }];
+      }),
+    ]);
+    const mismatches = cases.flatMap(([query, input, message, code = 0], index) =>
+      [code, message ? 3 : 0].flatMap((expected, offset) => {
+        const { code, stderr } = results[2 * index + offset]!;
+        return code === expected && (message ?? /^$/).test(stderr)
+          ? []
+          : `${query} ${input}: ${code} ${stderr}`;
+      }),
+    );
+    for (const [label, code] of Object.entries({ rare: 0, stauts: 3 })) {
+      const args = ["query", `| json | ${label} > 1`, GATE, "--fail-on-empty"];
+      const piped = await lokits(args, { stdin: app });
+      if (piped.code !== code) mismatches.push(`piped ${label}: ${piped.code} ${piped.stderr}`);
+    }
     assert.deepEqual(mismatches, []);
   }));
 

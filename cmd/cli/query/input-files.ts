@@ -1,5 +1,5 @@
 /** Opens the files named by `query FILE…`, or standard input. */
-import { logFilesAt, standardInput } from "../../../adapters/disk/log-file.ts";
+import { logFilesAt, recordPipe, standardInput } from "../../../adapters/disk/log-file.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
@@ -20,6 +20,8 @@ export interface InputFilesOptions {
   readonly isMultiline?: boolean;
   /** Whether to join the lines of each indented JSON object. */
   readonly joinsJson?: boolean;
+  /** How much of a pipe is kept, so that it can be read again. */
+  readonly recordsPipes?: "start" | "all" | undefined;
   /** True for a metric query, which runs on all cores. */
   readonly isCounted?: boolean;
   /** Bytes read at a time, if not the default. */
@@ -50,6 +52,10 @@ export interface InputFiles {
   readonly unread: number;
   /** Files in folders that could not be read. */
   readonly skipped: number;
+  /** Whether a file in a folder was skipped as binary, though it may be a damaged log. */
+  readonly hasSkippedBinaries?: boolean;
+  /** Hidden files and folders that were left out. */
+  readonly hidden?: readonly string[];
 }
 
 /** The buffer budget of all files together. */
@@ -61,6 +67,8 @@ const METRIC_READ_BYTES = 2 << 20;
 const READ_BYTES_MIN = 1 << 16;
 /** With up to this many files, each stays open after its first lines are sampled. */
 const OPEN_MAX = 32;
+/** Test runs save screenshots and videos beside their logs. */
+const MEDIA_FILE = /\.(?:png|jpe?g|gif|webp|ico|mp4|webm|pdf|woff2?|ttf)$/i;
 
 /**
  * Reads standard input if there are no patterns. Unreadable files are reported and skipped; the
@@ -72,21 +80,24 @@ export async function openFiles(
 ): Promise<InputFiles> {
   const { onTrouble } = options;
   const isStdin = patterns.length === 0;
-  const { paths, errors, found } = await expandPaths(isStdin ? ["-"] : patterns);
+  const { paths, errors, found, hidden } = await expandPaths(isStdin ? ["-"] : patterns);
   for (const message of errors) onTrouble(message);
   const logs: NamedLog[] = [];
   const failures: Failure[] = [];
   for (const path of paths) {
     try {
       const members = path === "-" ? await standardInput() : await logFilesAt(path);
-      logs.push(...members.map((file) => ({ file, path })));
+      for (const file of members) {
+        const extent = file.size === undefined ? options.recordsPipes : undefined;
+        logs.push({ file: extent === undefined ? file : recordPipe(file, extent), path });
+      }
     } catch (error) {
       failures.push({ name: path, path, error });
     }
   }
   const files = await openLogs(logs, { ...options, found, failures });
   const denied = errors.filter((message) => message.endsWith("permission denied"));
-  return { ...files, skipped: files.skipped + denied.length };
+  return { ...files, hidden, skipped: files.skipped + denied.length };
 }
 
 /** A log file and the path through which it was opened. */
@@ -120,7 +131,7 @@ export async function openLogs(
     );
   const reading = { zone, layout, field, pieceBytes, isMultiline, joinsJson: options.joinsJson };
   const inputs: InputFile[] = [];
-  let binaries = 0;
+  const binaries: string[] = [];
   for (const { file, path } of files) {
     const name: Label = path === "-" ? ["source", "logcli"] : ["filename", file.name];
     // Members of a piped archive, and a pipe among files, need a name too.
@@ -142,7 +153,7 @@ export async function openLogs(
         keepsOpen,
       });
       if (!input.isBinary || !found.has(path)) inputs.push(input);
-      else binaries++;
+      else binaries.push(file.name);
     } catch (error) {
       failures.push({ name: file.name, path, error });
     }
@@ -151,8 +162,17 @@ export async function openLogs(
   const unread = failures.filter(({ path }) => !found.has(path)).length;
   if (inputs.length === 0 && unread > 0) throw new Error(messages.join("\n"));
   for (const message of messages) onTrouble(message);
-  if (binaries > 0) onTrouble(`${binaries} binary files were skipped; name one to search it`);
-  return { inputs: inputs.sort(compareByAge), unread, skipped: failures.length - unread };
+  const suspect = binaries.find((name) => !MEDIA_FILE.test(name));
+  if (binaries.length > 0)
+    onTrouble(
+      `${binaries.length} binary files were skipped; name one to search it, such as ${suspect ?? binaries[0]}`,
+    );
+  return {
+    inputs: inputs.sort(compareByAge),
+    unread,
+    skipped: failures.length - unread,
+    hasSkippedBinaries: suspect !== undefined,
+  };
 }
 
 /** Sorts by first timestamp, then oldest rotation first: `app.log.2.gz`, `app.log.1`, `app.log`. */

@@ -115,7 +115,7 @@ export const QUERY_ARGS: ArgsDef = {
   "fail-on-empty": {
     type: "boolean",
     description:
-      "Exit code 1 when nothing was found, 3 when something failed. With --fail-on-match: 3 when there are no lines to check",
+      "Exit code 1 when nothing was found, 3 when something failed. With --fail-on-match: 3 when the query could not have matched",
   },
 };
 

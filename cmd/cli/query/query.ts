@@ -7,10 +7,10 @@ import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { closedPipe, print } from "../../terminal/output.ts";
-import { logToStderr, warn } from "../../terminal/stderr-log.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
 import { toAllStreamsQuery } from "./all-streams.ts";
-import { explainEmptyResult, requireSelectedLines } from "./empty-result.ts";
-import { getExitCode, withExitCode } from "./exit-code.ts";
+import { explainEmptyResult } from "./empty-result.ts";
+import { getExitCode, isStrictGate, withExitCode } from "./exit-code.ts";
 import { downloadParts, planParts } from "./parallel-download.ts";
 import { createOutput, Printer } from "./print.ts";
 import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
@@ -18,6 +18,7 @@ import { printerOptions } from "./query-flags.ts";
 import {
   getQueryHighlights,
   hasNoSelector,
+  misreadWarning,
   parseSearchFlags,
   searchToLogql,
 } from "./search-text.ts";
@@ -34,7 +35,7 @@ export const command = defineCommand({
 Examples:
   lokits query 'connection refused' /var/log/shop/*.log
   dmesg | lokits query -i oom -C 3
-  lokits query '|~ "(?i)fatal"' build/*.log --fail-on-match
+  lokits query '|~ "(?i)fatal"' build/*.log --fail-on-match --fail-on-empty
   lokits query 'sum by (detected_level) (count_over_time({}[1h]))' app.log*
   lokits query '{app="shop"} |= "error"' --since 2h
   lokits query '{app="shop"} | json | status >= 500' --store file:///srv/loki --limit 0 --output jsonl
@@ -75,7 +76,11 @@ async function runQuery(
   const logql = expandAngleSelectors(text);
   const isText = !flags.on("format") && searchesFiles(flags, logql, files);
   const search = isText ? undefined : toAllStreamsQuery(text, flags);
-  if (search) return await runQuery(search.flags, { text: search.text, files, instant });
+  if (search) {
+    const code = await runQuery(search.flags, { text: search.text, files, instant });
+    const isMisread = misreadWarning(text, parseSearchFlags(flags)) !== undefined;
+    return code === 0 && isMisread && isStrictGate(flags) ? 3 : code;
+  }
   const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
   const fullQuery = isText ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
   checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery) });
@@ -106,12 +111,14 @@ async function runQuery(
     if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
   }
   if (flags.on("stats")) printer.printStats();
-  if (found === 0 && flags.on("fail-on-match") && !flags.on("allow-empty") && !printer.warned)
-    await requireSelectedLines(userQuery, sample).catch((error: Error) => {
-      if (flags.on("fail-on-empty")) throw error;
-      // The selector may be the gate's condition, as in `{stream="stderr"}`.
-      warn(`${error.message} (--fail-on-empty fails on that, --allow-empty accepts it)`);
-    });
+  if (found === 0 && flags.on("fail-on-match") && !printer.warned) {
+    const { findBlindSpot, reportBlindSpot } = await import("./gate-check.ts");
+    const spot = await findBlindSpot(userQuery, sample).catch(({ message }: Error) => ({
+      kind: "empty" as const,
+      message: `cannot tell whether the query could have matched: ${message}`,
+    }));
+    reportBlindSpot(flags, spot);
+  }
   return getExitCode(flags, { found, isComplete: !printer.warned });
 }
 

@@ -11,7 +11,7 @@ import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { countEntries, countLiteral, printCounts } from "./counts.ts";
 import { explainEmptyResult } from "./empty-result.ts";
-import { getExitCode } from "./exit-code.ts";
+import { getExitCode, isStrictGate } from "./exit-code.ts";
 import { queryPlainFiles, readTails } from "./file-query.ts";
 import { followFiles } from "./follow-files.ts";
 import type { FileQueryOptions } from "./input-files.ts";
@@ -88,15 +88,18 @@ export async function searchFiles(
       adapt,
       printer: { ...options, mode },
     });
-  const files = await openFiles(patterns, readOptions);
-  const isCounted = flags.on("count") || flags.on("files-with-matches");
   const isPlain = isPlainSearch(request.text, search);
+  // A gate reads its input again to check an empty result. For a text search the start is enough.
+  const extent = isPlain && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
+  const recordsPipes = flags.on("fail-on-match") && !readOptions.isCounted ? extent : undefined;
+  const files = await openFiles(patterns, { ...readOptions, recordsPipes });
+  const isCounted = flags.on("count") || flags.on("files-with-matches");
   const counts =
     isCounted && isPlain && !NON_LITERAL_FLAGS.some(flags.given)
       ? await countLiteral(request.text, search.ignoresCase, files)
       : undefined;
   const adapted = adapt(files, isPlain && counts === undefined && (await anyMayHaveColours(files)));
-  const finish = (found: number, isComplete: boolean): number => {
+  const finish = async (found: number, isComplete: boolean): Promise<number> => {
     const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
     const showsTimes =
       !isCounted && found > 0 && (files.inputs.length > 1 || TIMED_MODES.includes(mode));
@@ -111,11 +114,17 @@ export async function searchFiles(
     }
     const misread = found === 0 ? misreadWarning(request.text, search) : undefined;
     if (misread !== undefined) warn(misread);
-    const uncheckedReason =
-      found === 0 && flags.on("fail-on-match")
-        ? findUncheckedReason(adapted, files, flags)
-        : undefined;
-    if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
+    if (found === 0 && flags.on("fail-on-match")) {
+      const uncheckedReason = findUncheckedReason(adapted, files, flags);
+      if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
+      const { findFileBlindSpot } = await import("./file-gate-check.ts");
+      const { reportBlindSpot } = await import("./gate-check.ts");
+      reportBlindSpot(
+        flags,
+        await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlain }),
+      );
+      if (files.hasSkippedBinaries || (misread !== undefined && isStrictGate(flags))) return 3;
+    }
     return getExitCode(flags, {
       found,
       isComplete: isComplete && wasFullyRead(files),
@@ -133,7 +142,7 @@ export async function searchFiles(
     const found = await printCounts(counts ?? (await countEntries(response.lines, files)), {
       onlyNames: flags.on("files-with-matches"),
     });
-    return finish(found, true);
+    return await finish(found, true);
   }
   const several = files.inputs.length > 1;
   // A script must learn the file of each line, also when all matches are in one of several.
@@ -154,7 +163,7 @@ export async function searchFiles(
   )
     await logEmptyReason(userQuery, files, zone);
   if (flags.on("stats")) printer.printStats();
-  return finish(found, !printer.warned);
+  return await finish(found, !printer.warned);
 }
 
 /** Flags with which a count is more than the lines that contain a literal. */

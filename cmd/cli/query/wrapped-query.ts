@@ -21,6 +21,8 @@ export function onUnwrappedText(stages: string, patterns: readonly string[]): st
   return onFormattedText(stages, stripTemplate(patterns));
 }
 
+export const STRIP_COLOURS_TEMPLATE = stripTemplate([ESCAPE_SEQUENCE]);
+
 function stripTemplate(patterns: readonly string[]): string {
   const stripped = patterns.reduce(
     (line, pattern) => `(regexReplaceAll ${JSON.stringify(pattern)} ${line} "")`,

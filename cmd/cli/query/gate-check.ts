@@ -1,0 +1,240 @@
+/**
+ * Checks whether a query that found nothing could have matched. It sends follow-up queries to the
+ * same source instead of inspecting a sample, so a label that a single line has counts as present.
+ */
+import { levelByName } from "../../../core/analysis/logfile/message-level.ts";
+import { labelValue } from "../../../core/lib/labels/labels.ts";
+import { compileMatcher, printMatchers } from "../../../core/lib/labels/matcher.ts";
+import { getLabelName } from "../../../core/logql/stages/parser-hints.ts";
+import { isExtensionStage } from "../../../core/logql/stages/reorder.ts";
+import type { LogRange } from "../../../core/logql/syntax/ast.ts";
+import type { LabelFilter, Stage } from "../../../core/logql/syntax/ast-stages.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { printStage } from "../../../core/logql/syntax/print.ts";
+import { collectRanges } from "../../../core/logql/syntax/visit.ts";
+import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../../core/model/levels.ts";
+import { LEVEL_LABELS } from "../../../core/model/line-level.ts";
+import type { Matcher } from "../../../core/model/matcher.ts";
+import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import { warn } from "../../terminal/stderr-log.ts";
+import { fetchNewest, getScannedRange, type LineSample } from "./empty-result.ts";
+import type { UserQuery } from "./user-query.ts";
+
+/** A reason why an empty result proves nothing. */
+export interface BlindSpot {
+  /** `selector`: it matches nothing in the files. `empty`: it has no lines in the time range. */
+  readonly kind: "selector" | "empty" | "filter" | "input";
+  readonly message: string;
+}
+
+/** Returns up to `limit` of the selected lines that pass the stages. */
+type Probe = (stages: readonly Stage[], limit?: number) => Promise<OutputEntry[]>;
+
+const SAMPLE_LINES = 100;
+const VALUES_MAX = 5;
+/** On files these labels select a part of the log, so a value that never occurs is a mistake. */
+const SECTION_LABELS = ["job", "step", "pod", "container", "filename"];
+
+export async function findBlindSpot(
+  userQuery: UserQuery,
+  sample: LineSample,
+): Promise<BlindSpot | undefined> {
+  const expr = parseQuery(userQuery.text);
+  const scans: readonly LogRange[] =
+    expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : collectRanges(expr);
+  const empty: BlindSpot[] = [];
+  for (const scan of scans) {
+    const spot = await checkScan(scan, userQuery, sample);
+    if (spot?.kind === "filter") return spot;
+    if (spot !== undefined) empty.push(spot);
+  }
+  // One side of a ratio may well have no lines.
+  return empty.length === scans.length ? empty[0] : undefined;
+}
+
+/** Warns, or throws if the gate must fail. */
+export function reportBlindSpot(flags: Flags, spot: BlindSpot | undefined): void {
+  if (spot === undefined || (spot.kind === "empty" && flags.on("allow-empty"))) return;
+  const message = escapeForTerminal(spot.message);
+  if (flags.on("fail-on-empty") || (spot.kind === "selector" && !flags.on("allow-empty")))
+    throw new Error(message);
+  warn(
+    `${message} (--fail-on-empty fails on that${spot.kind === "empty" ? ", --allow-empty accepts it" : ""})`,
+  );
+}
+
+async function checkScan(
+  scan: LogRange,
+  userQuery: UserQuery,
+  sample: LineSample,
+): Promise<BlindSpot | undefined> {
+  const { log, range, offset } = scan;
+  const { isText } = sample;
+  const allTime = { start: undefined, end: undefined };
+  const { start, end } =
+    isText && userQuery.at !== undefined && userQuery.isAtEnd
+      ? allTime
+      : getScannedRange(log, userQuery, sample);
+  const scanned = {
+    start: start === undefined ? undefined : start - range - offset,
+    end: end === undefined ? undefined : end - offset,
+  };
+  const createProbe =
+    (selector: string, window = scanned): Probe =>
+    (stages, limit = 1) => {
+      const streams = [selector, ...stages.map(printStage)].join(" ");
+      return fetchNewest({ streams, window, userQuery, sample }, window, limit);
+    };
+  const impossible = log.matchers.map((matcher) => checkLevel(matcher, isText)).find(Boolean);
+  const selector = printMatchers(log.matchers);
+  if (impossible) return { kind: "filter", message: `${selector} cannot match: ${impossible}` };
+  const widened = printMatchers(withoutConditions(log.matchers, isText));
+  if ((await createProbe(selector)([])).length > 0) {
+    const message = await checkFilters(scan, createProbe(selector), isText);
+    return message === undefined ? undefined : { kind: "filter", message };
+  }
+  if (widened !== selector && (await createProbe(widened)([])).length > 0) return undefined;
+  if (isText && (await createProbe(widened, allTime)([])).length === 0)
+    return { kind: "selector", message: `${selector} has no lines, so nothing was checked` };
+  const subject =
+    /^\{(?:filename=~"\.\+"|source="logcli")\}$/.test(selector) && isText ? "the input" : selector;
+  return {
+    kind: "empty",
+    message: `${subject} has no lines in the time range, so nothing was checked`,
+  };
+}
+
+/** In `{app="shop", level="error"}` the level is the gate's condition: a healthy service has no such stream. */
+function withoutConditions(matchers: readonly Matcher[], isText: boolean): Matcher[] {
+  return matchers.flatMap<Matcher>((matcher) => {
+    const { name } = matcher;
+    // The lines of a file need not have a level.
+    if (isText && name === DETECTED_LEVEL) return [];
+    return LEVEL_LABELS.includes(name) || (isText && name === "stream")
+      ? { name, op: "=~", value: ".+" }
+      : matcher;
+  });
+}
+
+async function checkFilters(
+  { log, unwrap }: LogRange,
+  probe: Probe,
+  isText: boolean,
+): Promise<string | undefined> {
+  const stages: Stage[] = log.stages.filter((stage) => !isExtensionStage(stage));
+  if (unwrap !== undefined)
+    stages.push({
+      kind: "label-filter",
+      filter: { kind: "number", name: unwrap.name, op: ">", value: 0 },
+    });
+  for (const [index, stage] of stages.entries()) {
+    if (stage.kind !== "label-filter") continue;
+    const earlier = stages.slice(0, index);
+    const reason = await checkFilter(stage.filter, earlier, probe, isText);
+    if (reason === undefined) continue;
+    const isUnwrap = unwrap !== undefined && index === stages.length - 1;
+    return `${isUnwrap ? `| unwrap ${unwrap.name}` : printStage(stage)} cannot match: ${reason}`;
+  }
+  return undefined;
+}
+
+async function checkFilter(
+  filter: LabelFilter,
+  earlier: readonly Stage[],
+  probe: Probe,
+  isText: boolean,
+): Promise<string | undefined> {
+  if ("left" in filter) {
+    const left = await checkFilter(filter.left, earlier, probe, isText);
+    if (filter.kind === "and")
+      return (
+        left ??
+        (await checkFilter(
+          filter.right,
+          [...earlier, { kind: "label-filter", filter: filter.left }],
+          probe,
+          isText,
+        ))
+      );
+    return left && (await checkFilter(filter.right, earlier, probe, isText));
+  }
+  const name = getLabelName(filter)!;
+  const matcher = filter.kind === "string" ? compileMatcher(filter.matcher) : undefined;
+  if (matcher?.matchesEmpty || name.startsWith("__error")) return undefined;
+  const parsers = earlier.filter(({ kind }) => kind !== "label-filter" && kind !== "line-filter");
+  if (matcher && name === DETECTED_LEVEL && !parsers.some(({ kind }) => kind === "label-format")) {
+    const reason = checkLevel(matcher, isText);
+    if (reason !== undefined || isText) return reason;
+  }
+  const lines = await probe(
+    [...parsers, toStage({ name, op: "!=", value: "" })],
+    matcher ? SAMPLE_LINES : 1,
+  );
+  if (lines.length === 0) {
+    // In `| json | error != ""` the presence of the label is the gate's condition.
+    const isPresenceTest = matcher?.value === "" || matcher?.value === ".+";
+    if (isPresenceTest && parsers.length > 0 && (await probe([...parsers, PARSED])).length > 0)
+      return undefined;
+    // The label may belong to lines that an earlier filter looks for, and that a clean log lacks.
+    const reached = await probe(
+      earlier.filter(
+        (stage) => stage.kind !== "label-filter" || getLabelName(stage.filter) !== "__error__",
+      ),
+    );
+    const hint = parsers.length === 0 ? "; a field needs a parser, such as | json or | logfmt" : "";
+    return reached.length > 0 ? `no line has a label ${name}${hint}` : undefined;
+  }
+  if (matcher === undefined || matcher.op.startsWith("!")) return undefined;
+  const values = [
+    ...new Set(
+      lines.map(
+        ({ labels, metadata = [] }) => labelValue(labels, name) || labelValue(metadata, name),
+      ),
+    ),
+  ];
+  const isSection = isText && parsers.length === 0 && SECTION_LABELS.includes(name);
+  if (!isSection && !isSpeltDifferently(matcher, values)) return undefined;
+  if ((await probe([...parsers, toStage(matcher)])).length > 0) return undefined;
+  return `${name} has values such as ${values
+    .slice(0, VALUES_MAX)
+    .map((value) => JSON.stringify(value))
+    .join(", ")}`;
+}
+
+/** A server keeps level names that it does not know, so there only other spellings are ruled out. */
+function checkLevel(matcher: Matcher, isText: boolean): string | undefined {
+  const { name, test } = compileMatcher(matcher);
+  if (name !== DETECTED_LEVEL || ["", ...LEVELS].some(test)) return undefined;
+  const isAlias = [...LEVEL_NAMES.keys()].flatMap(spellings).some(test);
+  return isText || isAlias ? `${name} is one of ${LEVELS.join(", ")}` : undefined;
+}
+
+/** Whether the filter has a value in the wrong case, or a level that the log writes in another way. */
+function isSpeltDifferently(matcher: Matcher, values: readonly string[]): boolean {
+  const { name, test } = compileMatcher(matcher);
+  if (values.flatMap(spellings).some(test)) return true;
+  const wanted = [...LEVEL_NAMES.keys()].flatMap(spellings).filter(test);
+  if (wanted.length === 0) return false;
+  const getCase = (word: string) => spellings(word).indexOf(word);
+  return (
+    values.some((value) => wanted.some((word) => levelByName(word) === levelByName(value))) ||
+    values.every((value) =>
+      levelByName(value) === undefined
+        ? LEVEL_LABELS.includes(name) && /^\d+$/.test(value) && !/\d/.test(matcher.value)
+        : wanted.every((word) => getCase(word) !== getCase(value)),
+    )
+  );
+}
+
+function spellings(word: string): string[] {
+  const lower = word.toLowerCase();
+  return [lower, word.toUpperCase(), lower.charAt(0).toUpperCase() + lower.slice(1)];
+}
+
+const PARSED = toStage({ name: "__error__", op: "=", value: "" });
+
+function toStage(matcher: Matcher): Stage {
+  return { kind: "label-filter", filter: { kind: "string", matcher } };
+}
