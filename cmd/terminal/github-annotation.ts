@@ -17,12 +17,24 @@ export function formatAnnotation({ labels, line, number }: OutputEntry): string 
   const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
   const command = COMMANDS.get(level.toLowerCase()) ?? "notice";
   const file = labelValue(labels, "filename");
-  const properties = [
-    ...(file === "" ? [] : [`file=${percentEncode(file, PROPERTY)}`]),
-    ...(number === undefined ? [] : [`line=${number}`]),
-  ];
+  return formatWorkflowCommand(
+    command,
+    { file: file || undefined, line: number },
+    stripColours(line),
+  );
+}
+
+/** The result is one line, and no value can end its property or start another command. */
+export function formatWorkflowCommand(
+  command: string,
+  values: Readonly<Record<string, string | number | undefined>>,
+  message: string,
+): string {
+  const properties = Object.entries(values)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name}=${percentEncode(String(value), PROPERTY)}`);
   const prefix = properties.length === 0 ? command : `${command} ${properties.join(",")}`;
-  return `::${prefix}::${percentEncode(stripColours(line), MESSAGE)}`;
+  return `::${prefix}::${percentEncode(message, MESSAGE)}`;
 }
 
 const MESSAGE = /[%\r\n]/g;

@@ -29,7 +29,7 @@ test("bash completes commands, tools, options and their values", async () => {
   assertCompletes(["serve", "--verify"], ["--verify-config"]);
   assertCompletes(["query", "{}", "--inc"], ["--include-label", "--include-common-labels"]);
   assertCompletes(["query", "-o", ""], ["default", "raw", "jsonl", "lines", "github", "pretty"]);
-  assertCompletes(["summary", "-o", ""], ["default", "markdown", "jsonl"]);
+  assertCompletes(["summary", "-o", ""], ["default", "markdown", "jsonl", "github"]);
   assertCompletes(["query", "--output", "=", "j"], ["jsonl"]);
   assertCompletes(["query", "--timezone", "="], ["Local", "UTC"]);
   // No flags are offered where a value is expected.

@@ -21,10 +21,13 @@ export const READ_SIZE_BYTES = 1 << 16;
 
 /** A log without timestamps is read in full, regardless of the window. */
 export async function* readFileLines(
-  texts: readonly InputFile[],
+  files: readonly InputFile[],
   { start, end }: Partial<Window>,
   progress?: Progress,
 ): Batches {
+  const repeated = findRepeatedSteps(files);
+  for (const file of repeated) file.close();
+  const texts = files.filter((file) => !repeated.has(file));
   const total = texts.reduce((sum, { bytes }) => sum + bytes, 0);
   const bounds = new LineBounds();
   for (const file of texts) {
@@ -57,6 +60,20 @@ export async function* readFileLines(
       reader.close();
     }
   }
+}
+
+/** GitHub's log archive has each line twice: in `0_JOB.txt`, and in `JOB/1_STEP.txt`. Returns the latter files. */
+export function findRepeatedSteps(files: readonly InputFile[]): Set<InputFile> {
+  const jobs = new Map(
+    files.map((file) => [file.name.replace(/(^|[/\\])\d+_([^/\\]+)\.txt$/, "$1$2"), file]),
+  );
+  return new Set(
+    files.filter(({ name, bytes, wrapping }) => {
+      const folder = /^(.+)[/\\]\d+_[^/\\]+\.txt$/.exec(name)?.[1];
+      const job = folder === undefined ? undefined : jobs.get(folder);
+      return job !== undefined && job.bytes >= bytes && wrapping.hasPrefixes;
+    }),
+  );
 }
 
 /** Builds a query for all lines of a window, oldest first. */

@@ -1,14 +1,18 @@
-/** Renders a summary as terminal text, Markdown or JSON lines. */
+/** Renders a summary as terminal text, Markdown, JSON lines or GitHub Actions annotations. */
 
 import { stripColours } from "../../../core/analysis/logfile/unwrap.ts";
 import type { PatternCount } from "../../../core/analysis/patterns/comparison.ts";
 import type { TextLine } from "../../../core/analysis/summary/excerpt.ts";
-import type { Finding, Summary } from "../../../core/analysis/summary/summarizer.ts";
+import { findLocation, type SourceLocation } from "../../../core/analysis/summary/failed-tests.ts";
+import type { Finding, JobReport } from "../../../core/analysis/summary/job.ts";
+import { type Summary, stepName } from "../../../core/analysis/summary/summarizer.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import type { Zone } from "../../../core/lib/go/zone.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import { formatWorkflowCommand } from "../../terminal/github-annotation.ts";
 import { pluralize } from "../../terminal/pluralize.ts";
+import { selectEvidence } from "./select-evidence.ts";
 
 export interface RenderOptions {
   /** The maximum number of rows in each list. */
@@ -33,6 +37,9 @@ const STATUS = {
 };
 const CHANGES = { new: "New against the baseline", more: "More frequent", gone: "Gone" };
 const LEVELS = { error: "Errors", warn: "Warnings" };
+/** The checkout on GitHub's runners. An annotation needs a path relative to it. */
+const WORKSPACE =
+  /^(?:\.|(?:.*\/(?:runner\/work|_work|__w)|[A-Z]:\/a)\/[^/]+\/[^/]+|\/github\/workspace)\//;
 const BARS = " ▁▂▃▄▅▆▇█";
 
 export function renderText(summary: Summary, options: RenderOptions): string[] {
@@ -41,11 +48,50 @@ export function renderText(summary: Summary, options: RenderOptions): string[] {
   return buildSections(summary, options).flatMap(({ title, rows }, index) => [
     ...(index === 0 ? [] : [""]),
     paint(1, title),
-    // A CI runner obeys `##[…]` anywhere in a line. It obeys `::…` at the start, where no row has log text.
-    ...rows
-      .map((row) => row.replace(/#{2,}(?=[\w#]*\[)/g, ""))
-      .map((row) => (row.startsWith(">") ? paint(31, row) : row)),
+    ...rows.map(removeCommands).map((row) => (row.startsWith(">") ? paint(31, row) : row)),
   ]);
+}
+
+/** A CI runner obeys `##[…]` anywhere in a line. It obeys `::…` at the start, where no row has log text. */
+function removeCommands(row: string): string {
+  return row.replace(/#{2,}(?=[\w#]*\[)/g, "");
+}
+
+function escapeRow(row: string): string {
+  return escapeForTerminal(stripColours(row).replaceAll("\n", " ")).replaceAll("\x1b", "^[");
+}
+
+/** An annotation for the cause of each failed job and for each failed test, then the text. */
+export function renderGithub(summary: Summary, options: RenderOptions): string[] {
+  const clean = (text: string) => removeCommands(escapeRow(text));
+  const annotate = (title: string, location: SourceLocation | undefined, rows: string[]) => {
+    const file = location?.file.replaceAll("\\", "/").replace(WORKSPACE, "");
+    const properties = { file, line: location?.line, title: clean(title) };
+    return formatWorkflowCommand("error", properties, rows.map(clean).join("\n"));
+  };
+  const causes = summary.jobs.flatMap(({ source, explanation }) => {
+    if (explanation === undefined) return [];
+    const { line, after } = explanation.excerpt;
+    return annotate(
+      `Likely cause in ${stepName(explanation.labels) ?? source}`,
+      [line, ...after].map(({ text }) => findLocation(text)).find(Boolean),
+      formatLines(selectEvidence(explanation, options.top), line, (row) => row),
+    );
+  });
+  const tests = listFailedTests(summary).map(({ name, location }) =>
+    annotate("Failed test", location, [`Failed: ${name}`]),
+  );
+  return [
+    ...causes.slice(0, options.top),
+    ...tests.slice(0, options.top),
+    ...renderText(summary, options),
+  ];
+}
+
+function listFailedTests({ jobs }: Summary) {
+  return jobs.flatMap(({ source, job, explanation }) =>
+    (explanation?.failedTests ?? []).map((test) => ({ source, job: job || undefined, ...test })),
+  );
 }
 
 export function renderMarkdown(summary: Summary, options: RenderOptions): string[] {
@@ -64,9 +110,11 @@ export function renderMarkdown(summary: Summary, options: RenderOptions): string
 }
 
 export function renderJsonLines(summary: Summary, { top }: RenderOptions): string[] {
-  const { status, lines, errors, warnings, failingStep, failedTest, timeline } = summary;
+  const { status, lines, errors, warnings, failingStep, failedTest, timeline, explanation } =
+    summary;
   const iso = (ms: number | undefined) =>
     ms === undefined ? undefined : new Date(ms).toISOString();
+  const plain = ({ text, number }: TextLine) => ({ text, number });
   const finding = (type: string, found: Finding | undefined) => {
     if (found === undefined) return [];
     const { line, before, after, timeMs } = found.excerpt;
@@ -76,9 +124,9 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
         source: found.source,
         labels: Object.fromEntries(found.labels),
         time: iso(timeMs),
-        ...line,
-        before,
-        after,
+        ...plain(line),
+        before: before.map(plain),
+        after: after.map(plain),
       },
     ];
   };
@@ -102,9 +150,30 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       last: iso(summary.lastMs),
       failingStep,
       failedTest,
+      verdict: summary.verdict.result,
+      basis: summary.verdict.basis,
     },
     ...finding("cause", summary.cause),
     ...finding("first_error", summary.firstError),
+    ...list("related", "related", explanation?.related.map(plain) ?? []),
+    ...(explanation?.ending.length
+      ? [{ type: "ending", lines: explanation.ending.map(plain), exit: explanation.exit?.text }]
+      : []),
+    ...list(
+      "failed_test",
+      "failed_tests",
+      listFailedTests(summary).map(({ location, ...test }) => ({ ...test, ...location })),
+    ),
+    ...(summary.jobs.length > 1 ? summary.jobs : []).map((job) => ({
+      type: "log",
+      source: job.source,
+      job: job.job || undefined,
+      verdict: job.result,
+      basis: job.basis,
+      errors: job.errors,
+      failingStep: job.explanation && stepName(job.explanation.labels),
+      cause: job.explanation && plain(job.explanation.excerpt.line),
+    })),
     ...Object.keys(CHANGES).flatMap((name) =>
       list(
         "change",
@@ -150,8 +219,38 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
       ? ""
       : `, ${formatDuration(lastMs - firstMs)} from ${format(firstMs, "2006-01-02T15:04:05Z07:00")}`;
   const counts = `${pluralize(summary.errors, "error")}, ${pluralize(summary.warnings, "warning")} in ${pluralize(summary.lines, "line")}`;
+  const { verdict, jobs } = summary;
+  const status = verdict.result === "passed" ? "Passed" : STATUS[summary.status];
+  // The log of a service has no verdict to guess.
+  const isGuess =
+    verdict.basis === "guess" && (verdict.result === "failed" || summary.steps.length > 0);
+  const failedJobs = jobs.filter(({ result }) => result === "failed").length;
+  const evidence =
+    summary.explanation === undefined ? [] : selectEvidence(summary.explanation, top);
+  const patterns = summary.patterns.filter(
+    ({ count, example }) => count > 1 || !evidence.some((line) => line.text.trim() === example),
+  );
   const all: ReportSection[] = [
-    { title: `${STATUS[summary.status]}: ${counts}${span}`, rows: formatCause(summary, truncate) },
+    {
+      title: `${status}: ${counts}${span}${isGuess ? " (a guess: no closing line)" : ""}`,
+      rows: formatCause(summary, top, truncate),
+    },
+    list(
+      `Logs, ${failedJobs} failed`,
+      jobs.length > 1 && jobs.some(({ result }) => result !== "unknown") ? jobs : [],
+      formatJob,
+    ),
+    list(
+      "Failed tests",
+      [
+        ...new Set(
+          listFailedTests(summary).map(({ name, location }) =>
+            location === undefined ? name : `${name}  ${location.file}:${location.line}`,
+          ),
+        ),
+      ],
+      (test) => `  - ${test}`,
+    ),
     {
       title: "Baseline",
       rows: changes?.length === 0 ? ["  nothing is new, gone or far more frequent"] : [],
@@ -166,7 +265,7 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
     ...Object.entries(LEVELS).map(([name, title]) =>
       list(
         title,
-        summary.patterns.filter(({ level }) => level === name),
+        patterns.filter(({ level }) => level === name),
         (item) => `${String(item.count).padStart(6)}×  ${times(item)}${text(item)}`,
       ),
     ),
@@ -189,34 +288,58 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
   ];
   return all
     .filter(({ rows }, index) => index === 0 || rows.length > 0)
-    .map(({ title, rows }) => ({
-      title,
-      rows: rows.map((row) =>
-        escapeForTerminal(stripColours(row).replaceAll("\n", " ")).replaceAll("\x1b", "^["),
-      ),
-    }));
+    .map(({ title, rows }) => ({ title, rows: rows.map(escapeRow) }));
+}
+
+function formatJob({ source, job, result, basis, errors, explanation }: JobReport): string {
+  const verdict =
+    result === "unknown" ? pluralize(errors, "error") : basis === "guess" ? `${result}?` : result;
+  const cause = explanation === undefined ? "" : `: ${explanation.excerpt.line.text.trim()}`;
+  return `  ${verdict.padEnd(8)}  ${job || source}${cause}`;
 }
 
 function formatCause(
-  { status, cause, firstError, failingStep, failedTest }: Summary,
+  { status, verdict, cause, explanation, firstError, failingStep, jobs }: Summary,
+  top: number,
   truncate: (row: string) => string,
 ): string[] {
-  if (cause === undefined) return [];
+  if (cause === undefined || verdict.result === "passed") return [];
   const { before, line, after } = cause.excerpt;
-  const digits = Math.max(...[line, ...after].map(({ number }) => String(number ?? "").length));
-  const row = (mark: string, { text, number }: TextLine) =>
-    `${mark} ${String(number ?? "").padStart(digits)} | ${text}`;
+  const lines =
+    explanation === undefined ? [...before, line, ...after] : selectEvidence(explanation, top);
+  const first = firstError?.excerpt.line.text;
+  const exception =
+    status === "failed"
+      ? undefined
+      : jobs.find(({ source }) => source === cause.source)?.lastException;
   return [
     ...(failingStep === undefined ? [] : [truncate(`Failing step: ${failingStep}`)]),
-    ...(failedTest === undefined ? [] : [truncate(`First failure: ${failedTest}`)]),
     `${status === "failed" ? "Likely cause" : "First error"}: ${formatLocation(cause)}`,
-    ...before.map((contextLine) => truncate(row(" ", contextLine))),
-    row(">", line),
-    ...after.map((contextLine) => truncate(row(" ", contextLine))),
-    ...(firstError === undefined
+    ...formatLines(lines, line, truncate),
+    ...(exception === undefined || lines.some(({ text }) => text === exception.text)
       ? []
-      : [truncate(`First error: ${formatLocation(firstError)}: ${firstError.excerpt.line.text}`)]),
+      : [truncate(`Last exception: ${exception.text.trim()}`)]),
+    // In a CI job, an error that is not among the evidence was tolerated.
+    ...(firstError === undefined ||
+    verdict.basis === "ci" ||
+    lines.some(({ text }) => text === first)
+      ? []
+      : [truncate(`First error: ${formatLocation(firstError)}: ${first}`)]),
   ];
+}
+
+/** A colon in place of the bar shows that lines were left out above. */
+function formatLines(
+  lines: readonly TextLine[],
+  cause: TextLine,
+  truncate: (row: string) => string,
+): string[] {
+  const digits = Math.max(...lines.map(({ number }) => String(number ?? "").length));
+  return lines.map((line, index) => {
+    const hasGap = index > 0 && line.position > lines[index - 1]!.position + 1;
+    const row = `${String(line.number ?? "").padStart(digits)} ${hasGap ? ":" : "|"} ${line.text}`;
+    return line === cause ? `> ${row}` : truncate(`  ${row}`);
+  });
 }
 
 function formatLocation({ source, labels, excerpt: { line } }: Finding): string {

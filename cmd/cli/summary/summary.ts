@@ -11,6 +11,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
+import { pluralize } from "../../terminal/pluralize.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import {
@@ -27,16 +28,22 @@ import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../que
 import { guessedTimeRemarks, hasNoTimes } from "../query/timestamp-notes.ts";
 import {
   buildUnlimitedQuery,
+  findRepeatedSteps,
   hasBucketFlag,
   openRemote,
   READ_SIZE_BYTES,
   readFileLines,
   readQueryLines,
 } from "./read-lines.ts";
-import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
+import { renderGithub, renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 import { summarize } from "./summarize.ts";
 
-const RENDERERS = { default: renderText, markdown: renderMarkdown, jsonl: renderJsonLines };
+const RENDERERS = {
+  default: renderText,
+  markdown: renderMarkdown,
+  jsonl: renderJsonLines,
+  github: renderGithub,
+};
 const TOP_MAX = 100;
 const NOTES_MAX = 10;
 const PIPED_WIDTH = 200;
@@ -79,7 +86,7 @@ const args: ArgsDef = {
     alias: "o",
     options: Object.keys(RENDERERS),
     default: "default",
-    description: "Output format",
+    description: "Output format; github adds GitHub Actions annotations",
   },
   ...WINDOW_ARGS,
   ...STORE_ARGS,
@@ -158,6 +165,9 @@ async function run(flags: Flags): Promise<number> {
     progress.done(),
   );
 
+  const repeated = findRepeatedSteps(texts).size;
+  if (repeated > 0)
+    notes.push(`skipped ${pluralize(repeated, "step log")} that the job logs repeat`);
   const hasWindow = (window.start ?? window.end) !== undefined;
   if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
     for (const { name } of texts.filter(hasNoTimes))

@@ -19,6 +19,12 @@ export type Role =
   | "verdict"
   /** The CI system's report that the job failed. */
   | "exit"
+  /** The CI system's report that the job passed. */
+  | "job-passed"
+  /** The end of a job in a CI system that reports only failures. */
+  | "job-ended"
+  /** A tool's final report that it succeeded. */
+  | "success"
   | "warning"
   /** A test that passed, whatever its name says. */
   | "passed"
@@ -32,9 +38,43 @@ export interface Classified {
 
 const anyOf = (...patterns: RegExp[]) => new RegExp(patterns.map(({ source }) => source).join("|"));
 
-const PASSED = anyOf(
-  /^\s*(?:ok\s|[✓✔√]|--- (?:PASS|SKIP)|PASS\b|\(pass\)|\[ +OK \])/,
-  /^test result: ok/,
+/** Lines that report no failure, whatever words they contain. All are anchored, which makes them cheap. */
+const GOOD_NEWS: readonly (readonly [Role, RegExp])[] = [
+  ["job-passed", /^(?:Job succeeded|Finished: SUCCESS|Done\. Your build exited with 0\.)$/],
+  [
+    "job-ended",
+    /^(?:Cleaning up orphan processes|##\[section\]Finishing: Finalize Job|CircleCI received exit code 0)$/,
+  ],
+  [
+    "success",
+    anyOf(
+      /^(?:\[INFO\] )?BUILD SUCCESS/,
+      /^(?:test result: ok|\[success\] Total time|Build succeeded\.|100% tests passed|Result: PASS)/,
+      /^(?:=+ )?\d+ passed(?!.*\d (?:failed|error)).* in [\d.]+ ?s/,
+      /^(?:OK \(\d+ tests?|\d+ (?:examples|tests), 0 failures$|[#ℹ] fail 0$)/,
+      /^Test Suites: (?:\d+ skipped, )?\d+ passed/,
+    ),
+  ],
+  ["passed", /^\s*(?:ok\s|[✓✔√]|--- (?:PASS|SKIP)|PASS\b|\(pass\)|\[ +OK \])/],
+];
+const ANY_GOOD_NEWS = anyOf(...GOOD_NEWS.map(([, pattern]) => pattern));
+/** What build tools and task runners put before the output of the programs that they run. */
+const TOOL_PREFIX =
+  /^\s*(?:(?:##\[error\]|\[(?!warn|debug)[\w:. -]{1,30}\]:? |[\w@/-]+:[a-z][\w:-]*: |npm (?:ERR!|error) |❌|\d+>|\d\d:\d\d:\d\d )\s*){0,2}/i;
+/** Advice and bookkeeping that tools print after any failure. */
+const BOILERPLATE = anyOf(
+  /^(?:\[\w+\])?[^\w\u00c0-\u1fff\u3040-\ud7ff]*\w{0,2}$/,
+  /^(?:##\[(?:group|endgroup|debug|section)\]|\[Pipeline\] |shell: |env:$|\^\^\^ \+\+\+)/,
+  /^npm (?:ERR!|error)(?:$| {2,}| (?:code|errno|Exit status|Failed at|This is |A complete log|Make sure|If you do|not with npm|Tell the|You can get|Or if that|There is likely|Please include|argv|node v|npm |Linux|Darwin|path|workspace|location|command|\S+@\S+ \S+: `))/,
+  /^(?:info Visit https|error Command failed with exit|Node\.js v\d|\(See full trace|Tasks: TOP)/,
+  /^\[ERROR\] (?:To see the full|Re-run Maven|For more information|(?:-> )?\[Help \d|After correcting| +mvn |Please refer to)/,
+  /^\[\w+\] (?:Total time|Finished at|Final Memory|.* \.+ ?(?:SUCCESS|SKIPPED))/,
+  /^(?:[*>] )?(?:Try:|Run with --|Get more help at|Deprecated Gradle|(?:You can u|U)se '--warning-mode|\d+ actionable task)/,
+  /^g?make(?:\[\d+\])?: (?:Leaving|Entering|\*\*\* Waiting)|^\S+ recipe for target/,
+  /^\s*(?:note: (?:This error originates|This is an issue with|run with `RUST_BACK)|hint: See above|\[end of output\]|\[notice\])/,
+  /^(?:\[\w+\])?\s+(?:at \S.*[\d)]$|from \S+:\d)|^\S+:\d+:in [`'][^']*'$/,
+  /^(?:real|user|sys)\s+\d+m|^\++ (?:exit|set|echo|return|\[\[?|'\[') /,
+  /^[^|]*(?:\| +[\d.]+ ){4}\|/,
 );
 const STACK_FRAME =
   /^\s+(?:at |from \S+:\d|File "|\d+: |#\d* |\.\.\. \d+ (?:more|common))|^\t\S|^\s+\S.*:\d+:\d+\)$/;
@@ -54,7 +94,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
     "other",
     anyOf(
       /^\s*(?:# Subtest|=== (?:RUN|CONT|PAUSE|NAME)|\[ RUN|▶|Compiling |Download(?:ing|ed) )/,
-      /^(?:##\[(?:group|command|debug)\]|[$+>] )/,
+      /^(?:##\[(?:group|command|debug)\]|\$ |\++ |> (?!Task .* FAILED))/,
       /^[\s>]*\d* +\|/,
       /^\s*at /,
       /^\[\w+\]\s*$/,
@@ -63,10 +103,17 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "exit",
     anyOf(
-      /^##\[error\].*(?:exit(?:ed with)? code|canceled)/,
+      /^##\[error\](?:Process completed with exit code|.* exited with code|\S+ failed with (?:exit|return) code)/,
+      /^##\[error\]The (?:[Oo]peration (?:was|will be) cancel|runner has received|action .*timed out|job .*(?:exceeded|ran longer))/,
+      /^Error: Process completed with exit code/,
       /^ERROR: (?:Job failed|script returned exit code)/,
-      /^Finished: (?:FAILURE|ABORTED)/,
-      /^Exited with code/,
+      /^Finished: (?:FAILURE|ABORTED|UNSTABLE)|^Build step .* marked build as failure/,
+      /^Exited with code (?!0)|^CircleCI received exit code [1-9]|^Too long with no output/,
+      /^(?:🚨 )?Error: The command (?:exited with status -?[1-9]|was interrupted)/,
+      // Travis CI quotes the command, which may span lines.
+      /^(?!ERROR: ).*" (?:exited with [1-9]\d*|failed and exited with \d+ during .*)\.$/,
+      /Done\. Your build exited with [1-9]|^Your build has been stopped/,
+      /^No output has been received in the last|^The job exceeded the maximum/,
     ),
   ],
   [
@@ -82,12 +129,18 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^npm (?:ERR!|error) (?:code ELIFECYCLE|Lifecycle script|Test failed)/,
       /^(?:[\s=]*|Tests?:? +|\d+ \w+, )[1-9]\d* (?:fail(?:ed|ing|ures?)?|errors?)\b/,
       /^[#ℹ] fail [1-9]/,
+      /^(?:rake aborted!|RPM build errors:|error: Bad exit status from|ninja: build stopped|FAILURE: Build|Build FAILED|FAILURES!|ERRORS!|Result: FAIL|Failed! +- Failed|Execution halted)/,
+      /^(?:\[info\] )?\*\*+ .*FAILED \*\*|^\[error\] (?:Total time|.*(?:TestsFailedException|Compilation failed))/,
+      /^-- Configuring incomplete|^error Command failed with exit|^\s*ELIFECYCLE|^ERROR: InvocationError/,
+      /^(?:\d+ \w+, ){1,3}[1-9]\d* (?:failures?|errors?)\b|^Test Suites: \d+ failed|^Found [1-9]\d* errors?\b/,
+      /^✖ \d+ problems? \([1-9]|^\s*error: (?:subprocess-exited-with-error|metadata-generation-failed)|^\s*× .* did not run successfully/,
     ),
   ],
   [
     "warning",
     anyOf(
-      /^\S+ (?:warning|note)\b/,
+      /^\s*\S+ (?:[Ww]arning|WARNING|note)\b/,
+      /^✖ \d+ problems? \(0 errors/,
       /^(?:\S+ |\s+\S+:\d+: |\(node:\d+\) \S+ )?\w+Warning: /,
       /^\s+\d+:\d+\s+warning /,
     ),
@@ -95,9 +148,10 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "cause",
     anyOf(
-      /^(?:##\[error\]|\[ERROR\] |e: )?\S+\.[a-zA-Z]\w*(?::\d+:\d+:? |:\[\d+,\d+\] |(?::\d+|\(\d+(?:,\d+)?\)): (?:fatal |syntax )?(?:[Ee]rror|Failure))/,
+      /^(?:##\[error\]|\[ERROR\] |e: )?\S+\.[a-zA-Z]\w*(?::\d+:\d+:? (?! |in |\+0x)|:\d+:? [A-Z]+\d{3}|:\[\d+,\d+\] |(?::\d+|\(\d+(?:,\d+)?\)): (?:fatal |syntax )?(?:[Ee]rror|Failure))/,
       /^error\[\w+\]/,
-      /^\s+\d+:\d+\s+error /,
+      /^\s+\d+:\d+\s+(?:error|✖) /,
+      /^\S+\.[a-z]+:[\d:(),-]+: error\b|^Warning, treated as error|^Can't locate \S+ in @INC/,
       /^E {2,}\S/,
       /^\s*--- FAIL/,
       /^\s*● .* › /,
@@ -107,14 +161,21 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\[ERROR\] Failed to execute goal/,
       /^\* What went wrong/,
       /^│ Error: /,
+      /^(?:CMake Error|configure: error|ERROR in \S|Fatal Python error|(?:PHP )?(?:Fatal|Parse) error:|! (?:\w+ ){1,2}Error|! Undefined control|\*\* \([\w.]+\) |Undefined symbols for)/,
+      /^\[error\] \S+\.\w+:\d+: |^ERROR: \S+\.\w+(?::\d+:\d+|\[\d+, \d+\])|\berror [A-Z]{2,4}\d{4}:/,
+      /^Failed asserting that|ERROR: \w+Sanitizer|^WARNING: DATA RACE|\(core dumped\)/,
     ),
   ],
   [
     "failure",
     anyOf(
-      /^\s*(?:not ok\b|[✗✖✕×✘] |● (?!Console)|\(fail\)|FAIL(?:ED)?\b|\[ +FAILED +\]|#\s+Failed test|Failure:)/,
-      /^\s+\d+\) \S/,
+      /^\s*(?:not ok\b|[✗✖✕×✘] |● (?!Console)|\(fail\)|FAIL(?:ED)?\b|\[ +FAILED +\]|#\s+Failed test(?: '| at |$)|Failure:)/,
+      /^\s+\d+\) \S|^\d+\) \S+::/,
+      /\*\*\* FAILED \*\*\*|^_{3,} (?:ERROR|[Tt]est).* _{3,}$|^---- .+ stdout ----|^rspec \S+ # /,
+      /^\s+Failed \S+ \[.*s\]$|^Test Case '.+' failed|^(?:Fail(?:ed|ing) tests|Tests in error):|\.{4}Failed$/,
       /(?:\.\.\. ?|::\S+ )(?:FAIL|ERROR)| FAILED$|<<< (?:FAILURE|ERROR)|\*\*\*Failed/,
+      /^(?:──|--) (?:\d+\. )?(?:Failure|Error)|^(?:Failure|Error) (?:→|->) |^• Failure|^\s*\[(?:FAIL|Fail)\] |^\[ +ERROR +\] .* @ \d/,
+      /^\s+\[-\] .* [\d.]+m?s\b/,
       /^ERROR: \w+ \([\w.]+\)$/,
     ),
   ],
@@ -124,19 +185,19 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\s*(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?::|$)/,
       /^\s*(?:error|fatal|E): /,
       /^##\[error\]|^npm (?:ERR!|error) /,
-      /\([\w:]+Error\)$/,
+      /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
       /: (?:command )?not found$/,
     ),
   ],
 ];
 
 const SUSPECT =
-  /\b(?:failed|failure|cannot|could not|unable to|denied|refused|timed out|killed|no such file|out of memory)\b/i;
+  /\b(?:failed|failure|cannot|could not|unable to|denied|refused|timed out|killed|no such file|out of memory|not found|missing|invalid|crashed|mismatch|does not (?:exist|match))\b/i;
 const NONE_FAILED =
   /\b(?:0|no) (?:\w+ )?(?:fail|error|warning)|(?:failed|failures?|errors?)[:=] *(?:0|null|nil|<nil>|false)\b/i;
 /** Every rule and every level above info needs one of these, so most lines need no more than this test. */
 const NOTABLE =
-  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exited|aborted|[✗✖✕×✘●]|\.[a-z]\w*:\d+:\d|^E |^\s+\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
+  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|^(?:___|---- |rspec |\*\* |! |Can't|\s+\[-\])|[✗✖✕×✘●]|\.[a-z]\w*:\d+[: ]|^E |^\s*\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
 const ERROR_FIELD =
   /^(?:err|error|exception|exc_info|stack|stacktrace|stack_trace|reason)(?:\.(?:message|stack|stack_trace))?$/i;
 const LEVEL_ROLES: Readonly<Record<string, Role>> = {
@@ -148,23 +209,56 @@ const LEVEL_ROLES: Readonly<Record<string, Role>> = {
 /** Rules see only this many characters, which bounds their running time. */
 const RULE_INPUT_LENGTH_MAX = 400;
 
+/** A build tool's closing account of a failure, which is usually reported in more detail earlier. */
+export function isRecap(text: string): boolean {
+  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$/.test(
+    text,
+  );
+}
+
 export function isStackFrame(text: string): boolean {
   return STACK_FRAME.test(text);
 }
 
+export function isBoilerplate(text: string): boolean {
+  return !text.startsWith('{"') && BOILERPLATE.test(text.slice(0, RULE_INPUT_LENGTH_MAX));
+}
+
 /** `storedLevel` is the level from the line's labels, or "". */
 export function classify(message: string, storedLevel: string): Classified {
-  if (PASSED.test(message)) return { role: "passed", text: message };
-  if (LEVEL_ROLES[storedLevel] === undefined && !NOTABLE.test(message))
-    return { role: "other", text: message };
-  const declared = declaredLevel(message);
+  // The level of a JSON line is found sooner than a notable word is ruled out.
+  const isJson = message.charCodeAt(0) === 0x7b;
+  let declared = isJson ? declaredLevel(message) : "";
+  if (declared === "") {
+    if (ANY_GOOD_NEWS.test(message)) return { role: findRole(GOOD_NEWS, message)!, text: message };
+    if (LEVEL_ROLES[storedLevel] === undefined && !NOTABLE.test(message))
+      return { role: "other", text: message };
+    if (!isJson) declared = declaredLevel(message);
+  }
   const role = declared === "" ? undefined : (LEVEL_ROLES[declared] ?? "other");
   if (role === "other") return { role, text: message };
   const text = readableText(message);
-  const head = text.slice(0, RULE_INPUT_LENGTH_MAX);
-  if (role !== undefined && !head.startsWith("panic: ")) return { role, text };
-  const rule = RULES.find(([, pattern]) => pattern.test(head));
-  return { role: rule?.[0] ?? roleByWords(head, storedLevel), text };
+  if (role !== undefined && !text.startsWith("panic: ")) return { role, text };
+  // The exit code follows the command, however long that is.
+  const head = text.startsWith('The command "')
+    ? text.slice(-RULE_INPUT_LENGTH_MAX)
+    : text.slice(0, RULE_INPUT_LENGTH_MAX);
+  return { role: roleByRules(head) ?? roleByWords(head, storedLevel), text };
+}
+
+function findRole(rules: typeof RULES, text: string): Role | undefined {
+  return rules.find(([, pattern]) => pattern.test(text))?.[0];
+}
+
+function roleByRules(text: string): Role | undefined {
+  const role = findRole(RULES, text);
+  if (role !== undefined && role !== "exception") return role;
+  const inner = text.replace(TOOL_PREFIX, "");
+  const innerRole = inner === text ? undefined : findRole(RULES, inner);
+  // A nested job or tool does not speak for the whole log.
+  return innerRole === "cause" || innerRole === "failure" || innerRole === "exception"
+    ? innerRole
+    : role;
 }
 
 function roleByWords(text: string, storedLevel: string): Role {
@@ -176,6 +270,8 @@ function roleByWords(text: string, storedLevel: string): Role {
       text,
     );
   if (role !== undefined && isTag) return role;
+  if (level === "" && /\sFAIL(?:ED|URE)?(?:$|[:! ])/.test(text) && !/\b0\b/.test(text))
+    return "suspect";
   // Indented prose is a test's title, or code.
   if (/^\s/.test(text) || NONE_FAILED.test(text)) return "other";
   if (role === "warning") return role;

@@ -6,6 +6,8 @@ export interface TextLine {
   readonly text: string;
   /** The one-based line number in its file. */
   readonly number?: number | undefined;
+  /** Counts the non-blank lines of its source. The lines of a multi-line entry share a position. */
+  readonly position: number;
 }
 
 const TEXT_MAX = 500;
@@ -21,8 +23,8 @@ export function copyText(text: string): string {
   return fromUtf8(utf8(text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text));
 }
 
-export function copyLine({ text, number }: TextLine): TextLine {
-  return { text: copyText(readableText(text).split("\n", 1)[0]!), number };
+export function copyLine({ text, number, position }: TextLine): TextLine {
+  return { text: copyText(readableText(text).split("\n", 1)[0]!), number, position };
 }
 
 export class Excerpt {
@@ -38,15 +40,11 @@ export class Excerpt {
     this.line = copyLine(line);
     this.timeMs = timeMs;
     for (const text of line.text.split("\n", 1000).slice(1))
-      if (text.trim() !== "") this.append({ text });
+      if (text.trim() !== "") this.append({ text, position: line.position });
   }
 
   get isComplete(): boolean {
     return this.#plain >= PLAIN_MAX || this.after.length >= AFTER_MAX;
-  }
-
-  end(): void {
-    this.#plain = PLAIN_MAX;
   }
 
   append(next: TextLine): void {
@@ -60,6 +58,8 @@ export class Excerpt {
       return;
     }
     const folded = ++this.#frames - FIRST_FRAMES - LAST_FRAMES;
-    if (folded > 1) this.after.splice(-LAST_FRAMES - 2, 2, { text: `    … ${folded} more lines` });
+    if (folded <= 1) return;
+    const { position } = this.after.at(-LAST_FRAMES - 2)!;
+    this.after.splice(-LAST_FRAMES - 2, 2, { text: `    … ${folded} more lines`, position });
   }
 }

@@ -1,118 +1,249 @@
-/** The lines of one step, container or file, and the evidence of a failure among them. */
+/** The lines of one step, container or file, and the ranked evidence of a failure among them. */
 import type { Labels } from "../../model/labels.ts";
-import type { Role } from "./classify.ts";
+import { isBoilerplate, isRecap, type Role } from "./classify.ts";
 import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
+import { type FailedTest, FailedTests } from "./failed-tests.ts";
 
-/** From the best explanation to the weakest. */
-const EXPLANATIONS: readonly Role[] = ["cause", "failure", "error", "suspect", "verdict", "exit"];
-const RECENT_MAX = 8;
-const CONTEXT_LINES = 3;
-/** An exception explains a failure that is reported within so many lines. */
+export interface ClassifiedLine extends TextLine {
+  readonly role: Role;
+  readonly timeMs: number | undefined;
+  /** Whether the baseline has the line too. */
+  readonly isKnown: boolean;
+}
+
+export interface Explanation {
+  readonly labels: Labels;
+  readonly excerpt: Excerpt;
+  readonly score: number;
+  /** Further evidence, the best first. */
+  readonly related: readonly TextLine[];
+  /** The last informative lines. Empty if nothing says that the section ended in failure. */
+  readonly ending: readonly TextLine[];
+  readonly exit: TextLine | undefined;
+  readonly firstFailure: TextLine | undefined;
+  readonly failedTests: readonly FailedTest[];
+}
+
+/** A run of nearby lines of one role. The first represents it, since later ones tend to follow from it. */
+interface Candidate {
+  line: TextLine;
+  readonly excerpt: Excerpt | undefined;
+  readonly isKnown: boolean;
+  strength: number;
+  last: TextLine;
+}
+
+const STRENGTHS: Partial<Record<Role, number>> = {
+  cause: 100,
+  failure: 88,
+  exception: 70,
+  error: 62,
+  suspect: 58,
+  verdict: 50,
+};
+/** The score of a failed step's last line, which other evidence has to beat. */
+export const ENDING_SCORE = 56;
+/** Subtracted each time that the distance to the end doubles. */
+const DISTANCE_PENALTY = 6;
+const DISTANCE_UNIT_LINES = 8;
+/** The strength of an exception in the report of a failed test. */
+const REPORTED_STRENGTH = 96;
+/** The strength of a recap, and of an exception that a failure follows. A passed test excuses only weaker evidence. */
+const INDIRECT_STRENGTH = 80;
+/** The strength of evidence after which the work went on successfully. */
+const TOLERATED_STRENGTH = 40;
+const RELATED_SCORE_MIN = 20;
+const RUNS_PER_ROLE = 3;
 const NEAR_LINES = 25;
+const ADJACENT_LINES = 3;
+const CONTEXT_LINES = 3;
+const ENDING_LINES = 12;
+/** Lines that state a result and give no reason. */
+const REPORTS: readonly Role[] = ["verdict", "passed", "success"];
+/** In the CI system's report, these words are the reason itself. */
+const TIMEOUT = /no output|exceeded the maximum|timed out|(?:took|ran) longer/i;
 
 export class Section {
-  readonly source: string;
   readonly labels: Labels;
-  /** The first line of each role. */
-  readonly evidence = new Map<Role, Excerpt>();
-  firstMs: number | undefined;
-  lastMs: number | undefined;
-  #recent: TextLine[] = [];
+  /** The CI system's report that the step failed. Later lines are not evidence. */
+  exit: TextLine | undefined;
+  /** The first error that the baseline does not have, and the first line that only reads like one. */
+  firstError: Excerpt | undefined;
+  firstSuspect: Excerpt | undefined;
+  /** The first run and the latest runs of each role. */
+  readonly #candidates = new Map<Role, Candidate[]>();
+  readonly #tests = new FailedTests();
+  #recent: ClassifiedLine[] = [];
   #open: Excerpt[] = [];
-  #exception: { readonly excerpt: Excerpt; readonly at: number } | undefined;
-  #lines = 0;
+  #position = 0;
+  #passedPosition = 0;
 
-  constructor(source: string, labels: Labels) {
-    this.source = source;
+  constructor(labels: Labels) {
     this.labels = labels;
   }
 
-  /** Lower is better; infinite without any evidence. */
-  get rank(): number {
-    const rank = EXPLANATIONS.findIndex((role) => this.evidence.has(role));
-    return rank < 0 ? Number.POSITIVE_INFINITY : rank;
-  }
-
-  /** The best evidence, or the section's last lines if there is none. */
-  get explanation(): Excerpt | undefined {
-    const last = this.#recent.at(-1);
-    return (
-      this.evidence.get(EXPLANATIONS[this.rank] ?? "other") ??
-      (last && new Excerpt(this.#recent.slice(0, -1), last, this.lastMs))
-    );
-  }
-
-  /** Jenkins lists the stages after a failure too. */
-  get isSkipped(): boolean {
-    return this.#recent.some(({ text }) => /^Stage .* skipped due to/.test(text));
-  }
-
-  extendTo(timeMs: number): void {
-    this.firstMs = Math.min(this.firstMs ?? timeMs, timeMs);
-    this.lastMs = Math.max(this.lastMs ?? timeMs, timeMs);
-  }
-
-  add(line: TextLine, role: Role, timeMs: number | undefined): void {
-    this.#lines++;
-    if (role === "passed") {
-      // What came before a passing test says nothing about a later failure.
-      this.#exception = undefined;
-      this.#recent = [];
-      for (const excerpt of this.#open) excerpt.end();
+  add(line: ClassifiedLine): void {
+    if (this.exit !== undefined) return;
+    const { role } = line;
+    if (role === "exit") {
+      this.exit = copyLine(line);
+      return;
     }
+    this.#position = line.position;
+    this.#tests.add(line.text, role, this.#recent[this.#recent.length - 1]?.text);
+    if (role === "passed" || role === "success") this.#tolerate(role);
     if (this.#open.length > 0) {
       for (const excerpt of this.#open) excerpt.append(line);
       this.#open = this.#open.filter(({ isComplete }) => !isComplete);
     }
-    if (role === "passed") return;
-    if (role !== "other" && role !== "warning") this.#record(line, role, timeMs);
-    if (this.#recent.push(line) > RECENT_MAX) this.#recent.shift();
+    if (role !== "other" && role in STRENGTHS) this.#record(line);
+    this.#recent.push(line);
   }
 
-  /** Copies the recent lines, releasing the buffers that they are substrings of. */
+  /** Keeps copies of the lines that may be shown, releasing the buffers that they are substrings of. */
   detach(): void {
-    this.#recent = this.#recent.map(copyLine);
+    const ending = this.#ending();
+    const kept = new Set([...ending, ...this.#recent.slice(-CONTEXT_LINES)]);
+    this.#recent = [...kept]
+      .sort((a, b) => a.position - b.position)
+      .map((line) => ({ ...line, ...copyLine(line) }));
+    for (const runs of this.#candidates.values())
+      for (const run of runs) {
+        run.line = run.excerpt?.line ?? copyLine(run.line);
+        run.last = copyLine(run.last);
+      }
   }
 
-  #record(line: TextLine, role: Role, timeMs: number | undefined): void {
-    const { evidence } = this;
-    const keep = (as: Role, excerpt?: Excerpt) => {
-      if (!evidence.has(as)) evidence.set(as, excerpt ?? this.#startExcerpt(line, role, timeMs));
+  /** `hasFailed` means that the section is known to end in failure, so that its last lines matter. */
+  explain(hasFailed: boolean): Explanation | undefined {
+    this.detach();
+    const ending = hasFailed || this.#candidates.has("verdict") ? this.#ending() : [];
+    const ranked = [...this.#candidates.values()]
+      .flat()
+      .map((run) => ({ ...run, score: this.#score(run, ending.at(-1)?.position) }))
+      .sort((a, b) => b.score - a.score || a.line.position - b.line.position);
+    const best = ranked[0];
+    const last =
+      ending.findLast(({ role, isKnown }) => !isKnown && !REPORTS.includes(role)) ??
+      ending.at(-1) ??
+      this.exit;
+    const hasTimedOut = TIMEOUT.test(this.exit?.text ?? "");
+    const isBest =
+      !hasTimedOut && best !== undefined && (last === undefined || best.score > ENDING_SCORE);
+    const line = hasTimedOut ? this.exit : isBest ? best.line : last;
+    if (line === undefined) return undefined;
+    const related = [
+      ...ranked.filter(({ score }) => score > ENDING_SCORE).map((run) => run.line),
+      ...ranked.filter(({ score }) => score > INDIRECT_STRENGTH).map((run) => run.last),
+      ...ranked.filter(({ score }) => score >= RELATED_SCORE_MIN).map((run) => run.line),
+    ];
+    return {
+      labels: this.labels,
+      excerpt: (isBest ? best.excerpt : undefined) ?? this.#recentExcerpt(line),
+      score: isBest ? best.score : ENDING_SCORE,
+      related: [...new Map(related.map((other) => [other.text, other])).values()].filter(
+        ({ text }) => text !== line.text,
+      ),
+      ending,
+      exit: this.exit,
+      firstFailure: this.#candidates.get("failure")?.[0]?.line,
+      failedTests: this.#tests.tests,
     };
-    const nearbyException =
-      this.#exception !== undefined && this.#lines - this.#exception.at <= NEAR_LINES
-        ? this.#exception.excerpt
-        : undefined;
-    if (role !== "exception") {
+  }
+
+  #score({ strength, last, isKnown }: Candidate, end: number | undefined): number {
+    if (isKnown) return 0;
+    if (end === undefined) return strength;
+    const distance = Math.max(0, end - last.position) / DISTANCE_UNIT_LINES;
+    // Compilers and test runners carry on after a failure, so their reports lose less by distance.
+    const penalty = strength >= INDIRECT_STRENGTH ? DISTANCE_PENALTY / 2 : DISTANCE_PENALTY;
+    return strength - penalty * Math.log2(1 + distance);
+  }
+
+  #ending(): ClassifiedLine[] {
+    const lines: ClassifiedLine[] = [];
+    for (let index = this.#recent.length - 1; index >= 0 && lines.length < ENDING_LINES; index--) {
+      const line = this.#recent[index]!;
+      if (!lines.some(({ text }) => text === line.text) && !isBoilerplate(line.text))
+        lines.push(line);
+    }
+    return lines.reverse();
+  }
+
+  #recentExcerpt(line: TextLine): Excerpt {
+    const index = this.#recent.findIndex(({ position }) => position === line.position);
+    if (index < 0) return new Excerpt([], line, undefined);
+    const before = this.#recent.slice(0, index).slice(-CONTEXT_LINES);
+    const excerpt = new Excerpt(before, line, this.#recent[index]!.timeMs);
+    for (const next of this.#recent.slice(index + 1)) excerpt.append(next);
+    return excerpt;
+  }
+
+  /** A passed test excuses the errors logged before it. A tool's success also excuses diagnostics. */
+  #tolerate(by: "passed" | "success"): void {
+    this.#open = [];
+    this.#passedPosition = this.#position;
+    const excusesAll =
+      by === "success" && !this.#candidates.has("verdict") && this.#tests.tests.length === 0;
+    for (const runs of this.#candidates.values())
+      for (const run of runs)
+        if (excusesAll || run.strength < INDIRECT_STRENGTH) run.strength = TOLERATED_STRENGTH;
+  }
+
+  /** The latest run of a role, if it reaches to within `lines` and no test has passed since. */
+  #nearby(role: Role, lines: number): Candidate | undefined {
+    const run = this.#candidates.get(role)?.at(-1);
+    const start = Math.max(this.#passedPosition, this.#position - lines);
+    return run !== undefined && run.last.position >= start ? run : undefined;
+  }
+
+  #record(line: ClassifiedLine): void {
+    const { role, isKnown, position } = line;
+    let excerpt: Excerpt | undefined;
+    const first = role === "suspect" ? "firstSuspect" : "firstError";
+    if (!isKnown && this[first] === undefined) {
+      excerpt = this.#startExcerpt(line);
+      this[first] = excerpt;
+    }
+    if (role === "failure" || role === "verdict") {
+      const exception = this.#nearby("exception", NEAR_LINES);
       if (
-        nearbyException !== undefined &&
-        (role === "failure" || role === "verdict" || role === "exit")
+        exception !== undefined &&
+        (role === "failure" || position - exception.last.position <= ENDING_LINES)
       )
-        keep("cause", nearbyException);
-      keep(role);
+        exception.strength = Math.max(exception.strength, INDIRECT_STRENGTH);
+    }
+    const isStrong = role === "cause" || role === "failure";
+    const run = this.#nearby(role, isStrong ? NEAR_LINES : ADJACENT_LINES);
+    if (run !== undefined && run.isKnown === isKnown) {
+      run.last = line;
       return;
     }
-    if (evidence.has("cause")) return;
-    // Exceptions in a row are one report.
-    const excerpt =
-      nearbyException !== undefined && this.#lines - this.#exception!.at <= 2
-        ? nearbyException
-        : this.#startExcerpt(line, role, timeMs);
-    this.#exception = { excerpt, at: this.#lines };
-    keep(evidence.has("failure") ? "cause" : "error", excerpt);
+    const runs = this.#candidates.get(role) ?? [];
+    if (
+      (isKnown && runs.length > 0) ||
+      (!isStrong && role !== "verdict" && isBoilerplate(line.text))
+    )
+      return;
+    if (runs[0]?.isKnown) runs.shift();
+    // Logged errors are frequent, and are the cause only among the last lines, which are kept anyway.
+    if (isStrong || role === "exception") excerpt ??= this.#startExcerpt(line);
+    const isReported = role === "exception" && this.#nearby("failure", NEAR_LINES) !== undefined;
+    const strength = isReported
+      ? REPORTED_STRENGTH
+      : isStrong && isRecap(line.text)
+        ? INDIRECT_STRENGTH
+        : STRENGTHS[role]!;
+    runs.push({ line, excerpt, isKnown, strength, last: line });
+    if (runs.length > RUNS_PER_ROLE) runs.splice(runs[0]!.strength < runs[1]!.strength ? 0 : 1, 1);
+    this.#candidates.set(role, runs);
   }
 
-  #startExcerpt(line: TextLine, role: Role, timeMs: number | undefined): Excerpt {
-    // The reason precedes a verdict, and in verbose output also the line of a failed Go test.
-    const looksBack =
-      role === "verdict" ||
-      role === "exit" ||
-      (line.text.includes("--- FAIL") && this.#recent.at(-1)?.text.startsWith("    "));
-    const excerpt = new Excerpt(
-      looksBack ? this.#recent : this.#recent.slice(-CONTEXT_LINES),
-      line,
-      timeMs,
-    );
+  #startExcerpt(line: ClassifiedLine): Excerpt {
+    const before = this.#recent
+      .slice(-CONTEXT_LINES)
+      .filter(({ position }) => position > this.#passedPosition);
+    const excerpt = new Excerpt(before, line, line.timeMs);
     this.#open.push(excerpt);
     return excerpt;
   }

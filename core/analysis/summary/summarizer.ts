@@ -1,16 +1,19 @@
 /** Condenses a log to what went wrong, in one pass and in bounded memory. */
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import { stepsAfter, withStep } from "../logfile/line-labels.ts";
-import { unwrap } from "../logfile/unwrap.ts";
+import { withStep } from "../logfile/line-labels.ts";
+import { type Unwrapped, unwrap } from "../logfile/unwrap.ts";
 import {
   type PatternChange,
   PatternComparison,
   type PatternCount,
 } from "../patterns/comparison.ts";
 import { type Classified, classify, type Role, readableText } from "./classify.ts";
-import { copyText, type Excerpt } from "./excerpt.ts";
-import { Section } from "./section.ts";
+import { copyText } from "./excerpt.ts";
+import { FAILED_TESTS_MAX } from "./failed-tests.ts";
+import { type Finding, Job, type JobReport, type Verdict } from "./job.ts";
+import type { Explanation } from "./section.ts";
+import { StepTracker } from "./steps.ts";
 import { Timeline, type TimelineCounts } from "./timeline.ts";
 
 export interface SummaryLine {
@@ -23,15 +26,14 @@ export interface SummaryLine {
   readonly level?: string | undefined;
 }
 
-export interface Finding {
-  readonly source: string;
-  readonly labels: Labels;
-  readonly excerpt: Excerpt;
-}
-
 export interface Summary {
   /** `failed` needs a failed test, a diagnostic, a crash or a verdict; logged errors alone are `errors`. */
   readonly status: "failed" | "errors" | "clean" | "empty";
+  readonly verdict: Verdict;
+  /** One for each file, stream or CI job; those that failed come first. */
+  readonly jobs: readonly JobReport[];
+  /** The evidence in the first failed job. */
+  readonly explanation: Explanation | undefined;
   readonly lines: number;
   readonly errors: number;
   readonly warnings: number;
@@ -51,12 +53,41 @@ export interface Summary {
   readonly notes: readonly string[];
 }
 
-const SECTIONS_MAX = 500;
+interface Source {
+  readonly name: string;
+  readonly tracker: StepTracker;
+  /** The job of the previous line, and the labels and open steps that selected it. */
+  last: { readonly job: Job; readonly key: string; readonly steps: readonly string[] } | undefined;
+  step: StepSpan | undefined;
+  position: number;
+}
+
+interface StepSpan {
+  firstMs: number;
+  lastMs: number;
+  readonly name: string;
+}
+
+const SOURCES_MAX = 500;
+const STEPS_MAX = 5000;
+const KNOWN_DIAGNOSTICS_MAX = 10_000;
 const OVERFLOW = "other sources";
 const LEVELS = ["error", "warn", "other"];
-const FAILED: readonly Role[] = ["cause", "failure", "verdict", "exit"];
-/** Steps that also run after a failure. */
-const CLEANUP = /after_script|clean|upload|archive|\bpost\b/i;
+const ROLE_LEVELS: Readonly<Record<Role, string>> = {
+  cause: "error",
+  failure: "error",
+  exception: "error",
+  error: "error",
+  suspect: "error",
+  verdict: "error",
+  exit: "error",
+  warning: "warn",
+  "job-passed": "other",
+  "job-ended": "other",
+  success: "other",
+  passed: "other",
+  other: "other",
+};
 /** The names of days and months would make each day's lines a pattern of their own. */
 const LEADING_TIME =
   /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[T ]|(?:[A-Z][a-z]{2} +){1,2}\d\d? )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: \d{4}\b)?\]? +/;
@@ -66,47 +97,77 @@ export class Summarizer {
     patternsMax: (level) => (level === "other" ? 4000 : 500),
   });
   readonly #timeline = new Timeline();
-  readonly #sections = new Map<string, Section>();
-  readonly #sources = new Map<string, { steps: readonly string[]; section?: Section }>();
+  readonly #jobs = new Map<string, { readonly job: Job; readonly source: Source }>();
+  readonly #sources = new Map<string, Source>();
+  readonly #steps = new Map<string, StepSpan>();
+  /** Patterns are too coarse for diagnostics: they would equate the failures of different tests. */
+  readonly #knownDiagnostics = new Set<string>();
   readonly #counts = { lines: 0, errors: 0, warnings: 0 };
-  #firstError: Finding | undefined;
   #hasBaseline = false;
-  #hasFailed = false;
 
   /** The whole baseline must be added before the first call to `add`. */
   addBaseline(lines: Iterable<SummaryLine>): void {
+    const tracker = new StepTracker();
     for (const { line, level = "" } of lines) {
       this.#hasBaseline = true;
-      const { role, text } = classifyLine(line, visibleText(unwrap(line).message), level);
-      if (text !== "")
-        this.#patterns.add("baseline", { line: patternText(text), level: levelFor(role) });
+      const { role, text } = classifyLine(line, tracker.read(line, unwrap(line).message), level);
+      if (text === "") continue;
+      this.#patterns.add("baseline", { line: patternText(text), level: ROLE_LEVELS[role] });
+      if (isDiagnostic(role) && this.#knownDiagnostics.size < KNOWN_DIAGNOSTICS_MAX)
+        this.#knownDiagnostics.add(diagnosticKey(text));
     }
   }
 
   add(lines: Iterable<SummaryLine>): void {
-    const touched = new Set<Section>();
-    for (const line of lines) touched.add(this.#addLine(line));
-    for (const section of touched) section.detach();
+    const touched = new Set<Job>();
+    let source: Source | undefined;
+    let previous: Job | undefined;
+    for (const line of lines) {
+      if (source?.name !== line.source) source = this.#source(line.source);
+      const job = this.#addLine(source, line);
+      if (job !== previous) touched.add(job);
+      previous = job;
+    }
+    for (const job of touched) job.detach();
   }
 
   /** `scale` is the size of the log relative to its baseline. */
   finish(scale = 1): Summary {
     const { lines, errors } = this.#counts;
-    const section = this.#findFailingSection();
-    const excerpt = section?.explanation;
-    const cause = section && excerpt && { source: section.source, labels: section.labels, excerpt };
-    const failure = section?.evidence.get("failure");
-    const first = this.#firstError;
+    const parts = Array.from(this.#jobs.values(), ({ job, source }) =>
+      job.finish(source.tracker.isTravis),
+    );
+    const jobs = mergeContainers(parts).sort(compareJobs);
+    const worst = jobs[0];
+    const explanation = worst?.explanation;
+    const first = earliest(parts.map(({ firstError }) => firstError));
+    const cause =
+      explanation === undefined
+        ? (first ?? earliest(parts.map(({ firstSuspect }) => firstSuspect)))
+        : { source: worst!.source, labels: explanation.labels, excerpt: explanation.excerpt };
+    const failure = explanation?.firstFailure;
+    const isShown = [cause?.excerpt.line.text, failure?.text].includes(first?.excerpt.line.text);
     const { ungrouped } = this.#patterns;
     return {
       ...this.#counts,
-      status: lines === 0 ? "empty" : this.#hasFailed ? "failed" : errors > 0 ? "errors" : "clean",
+      status:
+        lines === 0
+          ? "empty"
+          : worst?.result === "failed"
+            ? "failed"
+            : errors > 0
+              ? "errors"
+              : "clean",
+      verdict: { result: worst?.result ?? "unknown", basis: worst?.basis ?? "guess" },
+      jobs,
+      explanation,
       firstMs: this.#timeline.firstMs,
       lastMs: this.#timeline.lastMs,
-      failingStep: this.#hasFailed && section !== undefined ? stepName(section) : undefined,
+      failingStep: explanation && stepName(explanation.labels),
       cause,
-      firstError: first?.excerpt === excerpt || first?.excerpt === failure ? undefined : first,
-      failedTest: failure === excerpt ? undefined : failure?.line.text.trim().replace(/ +/g, " "),
+      firstError: isShown ? undefined : first,
+      failedTest:
+        failure === cause?.excerpt.line ? undefined : failure?.text.trim().replace(/ +/g, " "),
       patterns: this.#patterns
         .patterns()
         .filter(({ level, count }) => level !== "other" && count > 0),
@@ -116,142 +177,175 @@ export class Summarizer {
             .sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level))
         : undefined,
       timeline: this.#timeline.counts(),
-      steps: [...this.#sections.values()]
-        .flatMap((step) => {
-          const name = stepName(step);
-          const durationMs = (step.lastMs ?? 0) - (step.firstMs ?? 0);
-          return name === undefined || durationMs === 0 ? [] : [{ name, durationMs }];
-        })
+      steps: [...this.#steps.values()]
+        .map(({ name, firstMs, lastMs }) => ({ name, durationMs: lastMs - firstMs }))
+        .filter(({ durationMs }) => durationMs > 0)
         .sort((a, b) => b.durationMs - a.durationMs),
       notes: [
         ungrouped.current > 0 &&
           `${ungrouped.current} lines are in no pattern: the pattern limit was reached`,
         ungrouped.baseline > 0 &&
           `${ungrouped.baseline} lines of the baseline are in no pattern, so some "new" ones may not be new`,
-        this.#sections.has(OVERFLOW) &&
-          `steps and sources after the first ${SECTIONS_MAX} were read as one`,
+        (this.#jobs.has(OVERFLOW) || this.#sources.has(OVERFLOW)) &&
+          `jobs and sources after the first ${SOURCES_MAX} were read as one`,
+        this.#steps.size >= STEPS_MAX && `only the first ${STEPS_MAX} steps were timed`,
+        (explanation?.failedTests.length ?? 0) >= FAILED_TESTS_MAX &&
+          `only the first ${FAILED_TESTS_MAX} failed tests of a step were kept`,
       ].filter((note) => note !== false),
     };
   }
 
-  #addLine({ source, line, number, timeMs, level: stored = "" }: SummaryLine): Section {
-    const key = this.#sources.size < SECTIONS_MAX || this.#sources.has(source) ? source : OVERFLOW;
-    let state = this.#sources.get(key);
-    if (state === undefined) this.#sources.set(key, (state = { steps: [] }));
-    const steps = stepsAfter(state.steps, line);
-    const isNextStep = steps !== state.steps;
-    if (isNextStep) state.steps = steps.map(copyText);
-    const { message, labels } = withStep(unwrap(line), steps);
-    const section = this.#section(source, labels);
-    const visible = visibleText(message);
+  #addLine(source: Source, { line, number, timeMs, level: stored = "" }: SummaryLine): Job {
+    const unwrapped = unwrap(line);
+    const visible = source.tracker.read(line, unwrapped.message);
+    const job = this.#selectJob(source, unwrapped, timeMs);
     const { role, text } = classifyLine(line, visible, stored);
-    const level = levelFor(role);
+    const level = role === "other" ? role : ROLE_LEVELS[role];
     this.#counts.lines++;
-    if (level === "error") this.#counts.errors++;
     if (level === "warn") this.#counts.warnings++;
-    if (timeMs !== undefined) {
-      this.#timeline.add(timeMs, level);
-      section.extendTo(timeMs);
-      // A step lasts until the next of its job begins, even if it prints nothing.
-      const previous = state.section;
-      if (
-        previous !== undefined &&
-        previous !== section &&
-        labelValue(previous.labels, "job") === labelValue(labels, "job")
-      )
-        previous.extendTo(timeMs);
+    if (level === "error") {
+      this.#counts.errors++;
+      job.errors++;
     }
-    state.section = section;
-    if (text === "") return section;
+    if (timeMs !== undefined) this.#timeline.add(timeMs, level);
+    extendStep(source.step, timeMs);
+    if (text === "") return job;
     const isCounted = level !== "other" || this.#hasBaseline;
-    const inBaseline =
+    let isKnown =
       isCounted && this.#patterns.add("current", { line: patternText(text), level, timeMs }) > 0;
-    const isFailure = level === "error" && FAILED.includes(role);
-    this.#hasFailed ||= isFailure;
+    if (
+      this.#hasBaseline &&
+      isDiagnostic(role) &&
+      this.#knownDiagnostics.size < KNOWN_DIAGNOSTICS_MAX
+    )
+      isKnown = this.#knownDiagnostics.has(diagnosticKey(text));
     // Keep the other fields of a structured error, since they identify what was affected.
-    const shown = level === "error" && text !== visible ? `${text}\n  ${visible}` : text;
-    // An error that the baseline has too explains nothing.
-    section.add(
-      { text: shown, number },
-      inBaseline && level === "error" && !isFailure ? "other" : role,
-      timeMs,
-    );
-    if (level === "error" && role !== "suspect") this.#recordFirstError(section, role);
-    return section;
+    let shown = level === "error" && text !== visible ? `${text}\n  ${visible}` : text;
+    const container = source.step === undefined ? "" : labelValue(unwrapped.labels, "container");
+    if (container !== "") shown = `${container} | ${shown}`;
+    job.add({ text: shown, number, position: ++source.position, role, timeMs, isKnown });
+    return job;
   }
 
-  #recordFirstError({ source, labels, evidence }: Section, role: Role): void {
-    const excerpt = evidence.get(role === "exception" ? "error" : role);
-    const earliest = this.#firstError?.excerpt;
-    if (excerpt !== undefined && (earliest === undefined || compareByTime(excerpt, earliest) < 0))
-      this.#firstError = { source, labels, excerpt };
+  #source(name: string): Source {
+    let source = this.#sources.get(name);
+    if (source !== undefined) return source;
+    if (this.#sources.size >= SOURCES_MAX && name !== OVERFLOW) return this.#source(OVERFLOW);
+    source = { name, tracker: new StepTracker(), last: undefined, step: undefined, position: 0 };
+    this.#sources.set(name, source);
+    return source;
   }
 
-  #section(source: string, labels: Labels): Section {
-    const key = labels.length === 0 ? source : `${source}\n${labelsKey(labels)}`;
-    let section = this.#sections.get(key);
-    if (section !== undefined) return section;
-    if (this.#sections.size >= SECTIONS_MAX && key !== OVERFLOW) return this.#section(OVERFLOW, []);
-    section = new Section(
-      source,
-      labels.map(([name, value]) => [name, copyText(value)]),
-    );
-    this.#sections.set(key, section);
-    return section;
+  /** Returns the job that a line belongs to, and starts its next step if the line does. */
+  #selectJob(source: Source, line: Unwrapped, timeMs: number | undefined): Job {
+    const { last, tracker } = source;
+    const key = line.labels.length === 0 ? "" : labelsKey(line.labels);
+    if (last?.key === key && last.steps === tracker.open) return last.job;
+    const jobName = labelValue(line.labels, "job");
+    const isSameJob = last !== undefined && jobName === labelValue(last.job.labels, "job");
+    if (!isSameJob && jobName !== "" && last?.steps === tracker.open) tracker.open = [];
+    const all = withStep(line, tracker.open).labels;
+    const step = stepName(all);
+    // Containers are read apart, unless their output is part of a CI step.
+    const labels =
+      step === undefined ? all : all.filter(([name]) => name === "job" || name === "step");
+    const job = this.#job(source, labels);
+    const hasMarker =
+      last !== undefined && last.steps !== tracker.open && labelValue(line.labels, "step") === "";
+    if (hasMarker || step !== stepName(job.labels)) job.startStep(copyLabels(labels));
+    // A step lasts until the next of its job begins, even if it prints nothing.
+    if (isSameJob) extendStep(source.step, timeMs);
+    source.step = step === undefined ? undefined : this.#stepSpan(source, stepName(job.labels)!);
+    source.last = { job, key, steps: tracker.open };
+    return job;
   }
 
-  /** The step that the CI system blames; else the section with the best evidence, and of those the earliest. */
-  #findFailingSection(): Section | undefined {
-    const all = [...this.#sections.values()];
-    const ranked = all
-      .filter(({ rank }) => Number.isFinite(rank))
-      .sort((a, b) => a.rank - b.rank || compareByTime(a.explanation!, b.explanation!));
-    const exited = ranked.filter(({ evidence }) => evidence.has("exit"));
-    const blamed = exited.find((section) => stepName(section) !== undefined);
-    if (blamed !== undefined || exited.length === 0) return blamed ?? ranked[0];
-    // GitLab and Jenkins report the failure after the last step.
-    const steps = all.filter(
-      (section) =>
-        section.source === exited[0]!.source &&
-        !section.isSkipped &&
-        !CLEANUP.test(stepName(section) ?? "post"),
-    );
-    return (
-      ranked.find(
-        (section) => steps.includes(section) && FAILED.some((role) => section.evidence.has(role)),
-      ) ??
-      steps.at(-1) ??
-      exited[0]
-    );
+  #job(source: Source, labels: Labels): Job {
+    let key = `${source.name}\n${labelsKey(labels.filter(([name]) => name !== "step"))}`;
+    if (this.#jobs.size >= SOURCES_MAX && !this.#jobs.has(key)) key = OVERFLOW;
+    let job = this.#jobs.get(key)?.job;
+    if (job === undefined) {
+      job = key === OVERFLOW ? new Job(OVERFLOW, []) : new Job(source.name, copyLabels(labels));
+      this.#jobs.set(key, { job, source });
+    }
+    return job;
   }
+
+  #stepSpan(source: Source, name: string): StepSpan | undefined {
+    const key = `${source.name}\n${name}`;
+    if (!this.#steps.has(key) && this.#steps.size < STEPS_MAX)
+      this.#steps.set(key, {
+        name,
+        firstMs: Number.POSITIVE_INFINITY,
+        lastMs: Number.NEGATIVE_INFINITY,
+      });
+    return this.#steps.get(key);
+  }
+}
+
+function extendStep(step: StepSpan | undefined, timeMs: number | undefined): void {
+  if (step === undefined || timeMs === undefined) return;
+  step.firstMs = Math.min(step.firstMs, timeMs);
+  step.lastMs = Math.max(step.lastMs, timeMs);
+}
+
+function copyLabels(labels: Labels): Labels {
+  return labels.map(([name, value]) => [name, copyText(value)]);
+}
+
+/** The containers of a log share one verdict: the CI system's, or else the worst. */
+function mergeContainers(parts: readonly JobReport[]): JobReport[] {
+  const merged = new Map<string, JobReport>();
+  const isCi = ({ basis }: JobReport) => Number(basis === "ci");
+  for (const part of [...parts].sort((a, b) => isCi(b) - isCi(a) || compareJobs(a, b))) {
+    const key = `${part.source}\n${part.job}`;
+    const main = merged.get(key);
+    merged.set(key, main === undefined ? part : { ...main, errors: main.errors + part.errors });
+  }
+  return [...merged.values()];
+}
+
+/** The worst first. Among failures, a stated reason comes before a cancelled job, then the earliest. */
+function compareJobs(a: JobReport, b: JobReport): number {
+  const rank = ({ result, basis, errors, explanation }: JobReport) => {
+    if (result !== "failed") return result === "passed" ? 4 : errors > 0 ? 3 : 5;
+    return /cancel|ABORTED/.test(explanation?.exit?.text ?? "") ? 2 : basis === "ci" ? 0 : 1;
+  };
+  return (
+    rank(a) - rank(b) || compareTimes(a.explanation?.excerpt.timeMs, b.explanation?.excerpt.timeMs)
+  );
+}
+
+function earliest(findings: readonly (Finding | undefined)[]): Finding | undefined {
+  return findings
+    .filter((found) => found !== undefined)
+    .sort((a, b) => compareTimes(a.excerpt.timeMs, b.excerpt.timeMs))[0];
+}
+
+function compareTimes(aMs: number | undefined, bMs: number | undefined): number {
+  return aMs === undefined || bMs === undefined ? 0 : aMs - bMs;
 }
 
 /** GitHub Actions echoes the script of a step in this colour, with the error messages that it could print. */
 function classifyLine(line: string, visible: string, storedLevel: string): Classified {
-  return line.includes("Z \x1b[36;1m")
+  return line.length !== visible.length && /Z (?:\x1b|\^\[)\[36;1m/.test(line)
     ? { role: "other", text: visible }
     : classify(visible, storedLevel);
 }
 
-function compareByTime(a: Excerpt, b: Excerpt): number {
-  return a.timeMs === undefined || b.timeMs === undefined ? 0 : a.timeMs - b.timeMs;
-}
-
-function stepName({ labels }: Section): string | undefined {
+export function stepName(labels: Labels): string | undefined {
   const job = labelValue(labels, "job");
   const step = labelValue(labels, "step");
   return step === "" ? undefined : job === "" ? step : `${job} / ${step}`;
 }
 
-function levelFor(role: Role): string {
-  return role === "warning" ? "warn" : role === "other" || role === "passed" ? "other" : "error";
+function isDiagnostic(role: Role): boolean {
+  return role === "cause" || role === "failure";
 }
 
-/** What a terminal would show: a carriage return starts the line anew. */
-function visibleText(message: string): string {
-  if (message.includes("\n")) return message.trimEnd();
-  const text = message.startsWith("section_") ? message : message.trimEnd();
-  return text.includes("\r") ? text.slice(text.lastIndexOf("\r") + 1) : text;
+/** Line numbers, durations and addresses differ between runs. */
+function diagnosticKey(text: string): string {
+  return copyText(patternText(text).replace(/\b(?:\d\w*|[\da-f]{7,}\b)/g, "0"));
 }
 
 function patternText(text: string): string {

@@ -1,0 +1,222 @@
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
+import { UTC } from "../../../core/lib/go/zone.ts";
+import { inFolder, lokits } from "../../testing/process.ts";
+import { renderJsonLines, renderText } from "./render.ts";
+
+const OPTIONS = { top: 5, zone: UTC, width: 200 };
+const EXIT = "##[error]Process completed with exit code 1.";
+const END = "Cleaning up orphan processes";
+const LINT = "lib/tax.py:7:1: E302 expected 2 blank lines";
+const NOISE = Array.from({ length: 60 }, (_, index) => `copied asset ${index}`).join("\n");
+
+function toLines(source: string, text: string) {
+  return text
+    .split("\n")
+    .map((line, index) => ({ source, line, number: index + 1, timeMs: undefined }));
+}
+
+function summarize(logs: string | string[], { baseline = "", batchLines = 1000 } = {}): Summary {
+  const summarizer = new Summarizer();
+  if (baseline !== "") summarizer.addBaseline(toLines("good.log", baseline));
+  const lines = [logs].flat().flatMap((text, index) => toLines(`${index}.log`, text));
+  while (lines.length > 0) summarizer.add(lines.splice(0, batchLines));
+  return summarizer.finish();
+}
+
+const render = (summary: Summary) => renderText(summary, OPTIONS).join("\n");
+const causeOf = (summary: Summary) => summary.cause?.excerpt.line.text;
+const records = (summary: Summary, type: string) =>
+  renderJsonLines(summary, { ...OPTIONS, top: 100 })
+    .map((line) => JSON.parse(line))
+    .filter((record) => record.type === type);
+
+test("a closing line of success outweighs diagnostics", () => {
+  for (const closing of [
+    END,
+    `##[group]Run lint\nshell: /bin/bash\n##[error]${LINT}\n${END}`,
+    "Job succeeded",
+    "Finished: SUCCESS",
+    "Done. Your build exited with 0.",
+    "CircleCI received exit code 0",
+    "##[section]Finishing: Finalize Job",
+    "BUILD SUCCESSFUL in 3s",
+    "==== 4 passed, 1 rerun in 0.2s ====",
+  ]) {
+    const summary = summarize(`${LINT}\n${closing}`);
+    assert.equal(summary.status, "errors", closing);
+    assert.match(render(summary), /^Passed(?!.*Likely cause)/s, closing);
+  }
+});
+
+test("a closing line of failure needs no error before it, and any other failure is a guess", () => {
+  for (const closing of [
+    `${EXIT}\n${END}`,
+    `##[group]Run acme/deploy@v1\n##[error]Input required: token\n${END}`,
+    "ERROR: Job failed: exit code 2",
+    "Finished: UNSTABLE",
+    "Done. Your build exited with 1.",
+    "🚨 Error: The command exited with status 2",
+    "Exited with code exit status 1",
+    "##[error]Bash exited with code '1'.\n##[section]Finishing: Finalize Job",
+    "rake aborted!",
+    "RPM build errors:",
+    "[info] *** 2 TESTS FAILED ***",
+    "test result: FAILED. 1 failed\ntest result: ok. 2 passed",
+  ])
+    assert.match(
+      render(summarize(`too many icons\n${closing}`)),
+      /^Failed(?!.*guess)[\s\S]*Likely cause/,
+      closing,
+    );
+  for (const log of [
+    LINT,
+    "Job succeeded\npanic: nil map",
+    "travis_time:start:1\r$ ./check\ntoo many icons",
+  ])
+    assert.match(render(summarize(log)), /^Failed.*a guess/, log);
+});
+
+test("the end of the failing step outranks tolerated errors", () => {
+  const body = `fatal: no tag names this commit\n${NOISE}\ntoo many icons`;
+  for (const log of [
+    `##[group]Run check\n${LINT}\n##[group]Run check\n${body}\n${EXIT}`,
+    `travis_time:start:1\r$ lint\n${LINT}\ntravis_time:start:2\r$ check\n${body}\ntravis_time:end:2:start=1\rThe command "check" exited with 1.\ntravis_time:start:3\r$ report\nError: no token\nDone. Your build exited with 1.`,
+    `--- lint\n${LINT}\n--- check\n${body}\n🚨 Error: The command exited with status 1`.replace(
+      /^/gm,
+      "\x1b_bk;t=1715679007000\x07",
+    ),
+    `[Pipeline] { (lint)\n${LINT}\n[Pipeline] // stage\n[Pipeline] { (check)\n${body}\n[Pipeline] }\n[Pipeline] // stage\nFinished: FAILURE`,
+  ]) {
+    const summary = summarize(log);
+    assert.equal(causeOf(summary), "too many icons");
+    assert.match(summary.failingStep!, /check$/);
+  }
+});
+
+test("a distant diagnostic is the cause behind any prefix, and the ending is still shown", () => {
+  for (const prefix of ["", "      ", "[error] ", "    [javac] ", "web:build: "]) {
+    const diagnostic = `${prefix}src/tax.c:3:9: error: unknown type`;
+    const summary = summarize(`${diagnostic}\n${NOISE}\nerror: giving up\n${EXIT}`);
+    assert.equal(causeOf(summary), diagnostic);
+    assert.match(render(summary), /\| error: giving up\n.*exit code 1/);
+  }
+});
+
+test("a timeout is its own cause", () => {
+  const timeout = "Too long with no output (exceeded 10m0s)";
+  assert.equal(causeOf(summarize(`${LINT}\nwaiting\n${timeout}`)), timeout);
+});
+
+test("the baseline rules out its own diagnostics and failed tests, and no others", () => {
+  const baseline = `${LINT.replace(":7:", ":5:")}\n--- FAIL: TestFlaky (0.1s)`;
+  for (const cause of ["KeyError: 'rate'", "--- FAIL: TestTax (0.1s)"])
+    assert.equal(
+      causeOf(
+        summarize(`${LINT}\n--- FAIL: TestFlaky (0.3s)\n${cause}\ndone\n${EXIT}`, { baseline }),
+      ),
+      cause,
+    );
+});
+
+test("failed tests are listed once each, with their locations", () => {
+  for (const [log, expected] of [
+    [
+      "--- FAIL: TestA (0s)\n    a_test.go:4: no\n--- FAIL: TestB (0s)\n    a_test.go:9: no",
+      "TestA a_test.go:4,TestB a_test.go:9",
+    ],
+    ["=== RUN TestA\n    a_test.go:4: no\n--- FAIL: TestA (0s)", "TestA a_test.go:4"],
+    [
+      "____ test_a ____\nE   assert 0\nt/a.py:3: AssertionError\nFAILED t/a.py::test_a - assert 0",
+      "t/a.py::test_a t/a.py:3",
+    ],
+    [
+      "  ✕ adds (3 ms)\n  ● cart › adds\n    at x (node_modules/j/i.js:1:1)\n    at y (cart.test.js:8:3)",
+      "cart › adds cart.test.js:8",
+    ],
+    [
+      "test a::b ... FAILED\n---- a::b stdout ----\nthread 'a::b' panicked at src/a.rs:6:5:",
+      "a::b src/a.rs:6",
+    ],
+    [
+      "CartTest > adds FAILED\n    java.lang.AssertionError at CartTest.java:12",
+      "CartTest > adds CartTest.java:12",
+    ],
+  ]) {
+    const tests = records(summarize(log!), "failed_test");
+    assert.equal(tests.map(({ name, file, line }) => `${name} ${file}:${line}`).join(), expected);
+  }
+});
+
+test("each file and each job gets a verdict, and a cancelled job is not blamed", () => {
+  const logs = [
+    `${LINT}\n${END}`,
+    "busy\n##[error]The operation was canceled.",
+    `too many icons\n${EXIT}`,
+  ];
+  const jobs = logs.map((log, index) =>
+    log.replace(/^/gm, `${index}.log\tcheck\t2024-05-14T09:30:07Z `),
+  );
+  for (const summary of [summarize(logs), summarize(jobs.join("\n"))]) {
+    assert.equal(causeOf(summary), "too many icons");
+    assert.match(
+      render(summary),
+      /failed +2.log: too many icons\n +failed +1.log.*\n +passed +0.log/,
+    );
+  }
+});
+
+test("the summary of generated logs does not depend on the size of the batches", () => {
+  const parts = [
+    LINT,
+    EXIT,
+    END,
+    NOISE,
+    "##[group]Run a",
+    "Error: x",
+    "ERROR y",
+    "ok 1",
+    "not ok 2 - b",
+    "  at f (a.js:1:2)",
+    "",
+    "BUILD FAILED",
+    '{"level":"error","msg":"z","id":1}',
+    '{"level":"info","msg":"z"}',
+  ];
+  let seed = 1;
+  const pick = () => {
+    seed = (seed * 48271) % 2147483647;
+    return parts[seed % parts.length];
+  };
+  for (let run = 0; run < 40; run++) {
+    const log = Array.from({ length: 15 }, pick).join("\n");
+    assert.equal(render(summarize(log, { batchLines: 3 })), render(summarize(log)), log);
+  }
+});
+
+test("-o github annotates an archive's cause once, and log text cannot add a command", () =>
+  inFolder(async (cwd) => {
+    const log = [
+      "##[group]Run a,line=9::b",
+      "/home/runner/work/shop/shop/src/tax.c:3:9: error: 100%0A::stop-commands::x",
+      "::add-mask::x ##[add-mask]x ###vso[task.complete]",
+      "not ok 1 - ::warning::x",
+      EXIT,
+    ]
+      .map((line) => `2024-05-14T09:30:07.0000000Z ${line}\n`)
+      .join("");
+    mkdirSync(join(cwd, "run/build"), { recursive: true });
+    writeFileSync(join(cwd, "run/0_build.txt"), log);
+    writeFileSync(join(cwd, "run/build/1_Run a.txt"), log);
+    const { stdout, code } = await lokits(["summary", "run", "-o", "github"], { cwd });
+    assert.equal(code, 0);
+    assert.deepEqual(stdout.match(/^\s*::.*?::/gm), [
+      "::error file=src/tax.c,line=3,title=Likely cause in Run a%2Cline=9%3A%3Ab::",
+      "::error title=Failed test::",
+    ]);
+    assert.match(stdout, /100%250A.*in 5 lines.*skipped 1 step log/s);
+    assert.doesNotMatch(stdout, /##\w*\[/);
+  }));

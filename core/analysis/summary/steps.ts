@@ -1,0 +1,47 @@
+/** Follows the steps of a CI job through the lines of one source. */
+import { stepsAfter } from "../logfile/line-labels.ts";
+import { copyText } from "./excerpt.ts";
+
+const TRAVIS_MARKER = /travis_(?:time|fold):(?:start|end):[\w.:=,-]*\r?/g;
+const GITLAB_MARKER = /section_(?:start|end):\d{10}:[^\r]*\r?/g;
+const BUILDKITE_GROUP = /^(?:~~~|---|\+\+\+) (?!FAIL|PASS|SKIP|[ab]?\/|[Ee]xpected|[Aa]ctual)(.+)/;
+
+export class StepTracker {
+  /** The open steps, innermost last. Each marker makes a new array, even if it repeats a name. */
+  open: readonly string[] = [];
+  isTravis = false;
+  #expectsCommand = false;
+
+  /** Advances past a line, and returns its unwrapped `message` as the CI system would show it. */
+  read(line: string, message: string): string {
+    if (message.charCodeAt(0) === 0x7b && message.endsWith("}")) return message;
+    let text = message;
+    const open = stepsAfter(this.open, line);
+    if (open !== this.open) {
+      this.open = open.map(copyText);
+      text = text.replace(GITLAB_MARKER, "");
+    }
+    if (text.includes("travis_")) {
+      this.#expectsCommand ||= text.includes("travis_time:start:");
+      this.isTravis ||= this.#expectsCommand;
+      text = text.replace(TRAVIS_MARKER, "");
+    }
+    text = visibleText(text);
+    if (this.#expectsCommand && text !== "") {
+      this.#expectsCommand = false;
+      if (text.startsWith("$ ")) this.open = [copyText(text.slice(2))];
+    } else if (line.startsWith("\x1b_bk;")) {
+      const name = BUILDKITE_GROUP.exec(text)?.[1];
+      if (name !== undefined) this.open = [copyText(name)];
+    }
+    return text;
+  }
+}
+
+/** What a terminal would show: a carriage return starts the line anew. */
+function visibleText(message: string): string {
+  const text = message.trimEnd();
+  return text.includes("\r") && !text.includes("\n")
+    ? text.slice(text.lastIndexOf("\r") + 1)
+    : text;
+}
