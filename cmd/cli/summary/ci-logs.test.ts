@@ -2,9 +2,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readableText } from "../../../core/analysis/summary/classify.ts";
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
+import { nsToMs } from "../../../core/model/time.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
+import { lanesToMs } from "./read-lines.ts";
 import { renderJsonLines, renderText } from "./render.ts";
 
 const OPTIONS = { top: 5, zone: UTC, width: 200 };
@@ -25,6 +28,14 @@ function summarize(logs: string | string[], { baseline = "", batchLines = 1000 }
   const lines = [logs].flat().flatMap((text, index) => toLines(`${index}.log`, text));
   while (lines.length > 0) summarizer.add(lines.splice(0, batchLines));
   return summarizer.finish();
+}
+
+function createPicker() {
+  let seed = 1;
+  return <T>(items: readonly T[]): T => {
+    seed = (seed * 48271) % 2147483647;
+    return items[seed % items.length]!;
+  };
 }
 
 const render = (summary: Summary) => renderText(summary, OPTIONS).join("\n");
@@ -106,6 +117,12 @@ test("a distant diagnostic is the cause behind any prefix, and the ending is sti
   }
 });
 
+test("a program's line that resembles a closing line does not decide", () => {
+  assert.match(render(summarize("Job succeeded\nERROR queue is full")), /^Errors logged/);
+  assert.match(render(summarize(`Job succeeded${`\n${NOISE}`.repeat(4)}`)), /^No errors/);
+  assert.match(render(summarize(`child "probe" exited with 1.\n${END}`)), /^Passed/);
+});
+
 test("a timeout is its own cause", () => {
   const timeout = "Too long with no output (exceeded 10m0s)";
   assert.equal(causeOf(summarize(`${LINT}\nwaiting\n${timeout}`)), timeout);
@@ -128,6 +145,11 @@ test("failed tests are listed once each, with their locations", () => {
       "--- FAIL: TestA (0s)\n    a_test.go:4: no\n--- FAIL: TestB (0s)\n    a_test.go:9: no",
       "TestA a_test.go:4,TestB a_test.go:9",
     ],
+    [
+      "    1) adds\n  1 failing\n  1) cart\n       adds:\n     at f (test/cart.js:5:1)",
+      "adds test/cart.js:5",
+    ],
+    ["Pending:\n  1) waits\nFailures:\n  1) adds\n     # ./a_spec.rb:7", "adds ./a_spec.rb:7"],
     ["=== RUN TestA\n    a_test.go:4: no\n--- FAIL: TestA (0s)", "TestA a_test.go:4"],
     [
       "____ test_a ____\nE   assert 0\nt/a.py:3: AssertionError\nFAILED t/a.py::test_a - assert 0",
@@ -186,15 +208,36 @@ test("the summary of generated logs does not depend on the size of the batches",
     '{"level":"error","msg":"z","id":1}',
     '{"level":"info","msg":"z"}',
   ];
-  let seed = 1;
-  const pick = () => {
-    seed = (seed * 48271) % 2147483647;
-    return parts[seed % parts.length];
-  };
+  const pick = createPicker();
   for (let run = 0; run < 40; run++) {
-    const log = Array.from({ length: 15 }, pick).join("\n");
+    const log = Array.from({ length: 15 }, () => pick(parts)).join("\n");
     assert.equal(render(summarize(log, { batchLines: 3 })), render(summarize(log)), log);
   }
+});
+
+test("the fast paths for JSON lines agree with the parser", () => {
+  const pick = createPicker();
+  const levels = ['"info"', '"DEBUG"', '"warn"', '"error"', "30", "50"];
+  const names = ["msg", "message", "event", "Error", "stack", "reason", "id", "status"];
+  const values = ['"failed "', '""', '"a\\nb"', "1.5", "null", '{"msg":"inner"}', '"done"'];
+  const field = () => `"${pick(names)}":${pick(values)}`;
+  for (let run = 0; run < 50; run++) {
+    const lines = Array.from(
+      { length: 20 },
+      () => `{${field()},"level":${pick(levels)},${field()}}`,
+    );
+    // A leading space or colour code turns a fast path off.
+    for (const line of lines)
+      assert.equal(readableText(line), readableText(line.replace("{", "{ ")).replace("{ ", "{"));
+    const log = lines.join("\n");
+    assert.deepEqual(summarize(log), summarize(log.replace(/^/gm, "\x1b[0m")));
+  }
+});
+
+test("lanesToMs agrees with nsToMs at the edges of milliseconds", () => {
+  for (let ms = 1n; ms < 9e12 && ms > -9e12; ms *= -3n)
+    for (const ns of [ms * 1_000_000n - 1n, ms * 1_000_000n])
+      assert.equal(lanesToMs(Number(ns & 0xffffffffn), Number(ns >> 32n)), nsToMs(ns));
 });
 
 test("-o github annotates an archive's cause once, and log text cannot add a command", () =>

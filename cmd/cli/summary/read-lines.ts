@@ -3,6 +3,7 @@
 import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-splitter.ts";
 import { levelByName } from "../../../core/analysis/logfile/message-level.ts";
 import type { SummaryLine } from "../../../core/analysis/summary/summarizer.ts";
+import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import { nsToMs } from "../../../core/model/time.ts";
@@ -29,6 +30,7 @@ export async function* readFileLines(
   for (const file of repeated) file.close();
   const texts = files.filter((file) => !repeated.has(file));
   const total = texts.reduce((sum, { bytes }) => sum + bytes, 0);
+  const isInWindow = (time: bigint) => time >= (start ?? time) && (end === undefined || time < end);
   const bounds = new LineBounds();
   for (const file of texts) {
     const reader = await file.open();
@@ -39,27 +41,39 @@ export async function* readFileLines(
         const times = new BigInt64Array(bounds.count);
         reader.clock.fill(text, bounds, times);
         const { isKnown } = reader.clock;
-        const lineAt = rowTexts(text, bounds);
-        const lines: SummaryLine[] = [];
-        for (let row = 0; row < bounds.count; row++) {
-          const time = times[row]!;
-          number++;
-          if (isKnown && (time < (start ?? time) || (end !== undefined && time >= end))) continue;
-          lines.push({
-            source: file.name,
-            line: lineAt(row),
-            number,
-            timeMs: isKnown ? nsToMs(time) : undefined,
-          });
-        }
+        const lines = toLines(file.name, rowTexts(text, bounds), times, { number, isKnown });
+        number += bounds.count;
         progress?.add({ bytes: text.length, lines: bounds.count, total });
-        yield lines;
+        yield isKnown && (start ?? end) !== undefined
+          ? lines.filter((_, row) => isInWindow(times[row]!))
+          : lines;
       }
       file.done(reader);
     } finally {
       reader.close();
     }
   }
+}
+
+/** `number` is that of the preceding line. */
+function toLines(
+  source: string,
+  lineAt: (row: number) => string,
+  times: BigInt64Array,
+  { number, isKnown }: { number: number; isKnown: boolean },
+): SummaryLine[] {
+  const lanes = toLanes(times);
+  const lines: SummaryLine[] = [];
+  for (let row = 0; row < times.length; row++) {
+    const timeMs = isKnown ? lanesToMs(lanes[2 * row]!, lanes[2 * row + 1]! | 0) : undefined;
+    lines.push({ source, line: lineAt(row), number: number + row + 1, timeMs });
+  }
+  return lines;
+}
+
+/** `nsToMs` without a bigint. 2³² ns are 4,294 ms and 967,296 ns, which keeps each product exact. */
+export function lanesToMs(low: number, high: number): number {
+  return high * 4294 + Math.floor((high * 967_296 + low) / 1e6);
 }
 
 /** GitHub's log archive has each line twice: in `0_JOB.txt`, and in `JOB/1_STEP.txt`. Returns the latter files. */

@@ -110,8 +110,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^Finished: (?:FAILURE|ABORTED|UNSTABLE)|^Build step .* marked build as failure/,
       /^Exited with code (?!0)|^CircleCI received exit code [1-9]|^Too long with no output/,
       /^(?:🚨 )?Error: The command (?:exited with status -?[1-9]|was interrupted)/,
-      // Travis CI quotes the command, which may span lines.
-      /^(?!ERROR: ).*" (?:exited with [1-9]\d*|failed and exited with \d+ during .*)\.$/,
+      /The command ".*" (?:exited with [1-9]\d*|failed and exited with \d+ during .*)\.$/,
       /Done\. Your build exited with [1-9]|^Your build has been stopped/,
       /^No output has been received in the last|^The job exceeded the maximum/,
     ),
@@ -206,14 +205,27 @@ const LEVEL_ROLES: Readonly<Record<string, Role>> = {
   critical: "error",
   fatal: "error",
 };
+const JSON_SCALAR = String.raw`(?:"[^"\\\x00-\x1f]*"|-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null)`;
+/** A field that is neither a message nor an error. */
+const PLAIN_FIELD = String.raw`"(?!msg"|message"|[Ee][RrXx][RrCc]|[Ss][Tt][Aa][Cc]|[Rr][Ee][Aa])[\w@.-]+": ?${JSON_SCALAR}`;
+const PLAIN_JSON = new RegExp(
+  String.raw`^\{(?:${PLAIN_FIELD}, ?){0,24}"(?:msg|message)": ?"([^"\\\x00-\x1f]+)"(?:, ?${PLAIN_FIELD}){0,24}\}$`,
+);
+const ROUTINE_JSON =
+  /^\{(?!"log")(?:"(?!level")[\w@.]+": ?(?:"[^"\\]*"|[\w.]+), ?){0,24}"level": ?(?:"(?:info|debug|trace|INFO|DEBUG|TRACE)"|[123]0,)/;
 /** Rules see only this many characters, which bounds their running time. */
 const RULE_INPUT_LENGTH_MAX = 400;
 
 /** A build tool's closing account of a failure, which is usually reported in more detail earlier. */
 export function isRecap(text: string): boolean {
-  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$/.test(
+  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task/.test(
     text,
   );
+}
+
+/** Fast path: a JSON line below level warn has no wrapper, and has the role `other`. */
+export function isRoutineJson(line: string): boolean {
+  return ROUTINE_JSON.test(line);
 }
 
 export function isStackFrame(text: string): boolean {
@@ -221,7 +233,8 @@ export function isStackFrame(text: string): boolean {
 }
 
 export function isBoilerplate(text: string): boolean {
-  return !text.startsWith('{"') && BOILERPLATE.test(text.slice(0, RULE_INPUT_LENGTH_MAX));
+  const isJson = text.endsWith("}") && text.includes('{"');
+  return !isJson && BOILERPLATE.test(text.slice(0, RULE_INPUT_LENGTH_MAX));
 }
 
 /** `storedLevel` is the level from the line's labels, or "". */
@@ -241,7 +254,7 @@ export function classify(message: string, storedLevel: string): Classified {
   if (role !== undefined && !text.startsWith("panic: ")) return { role, text };
   // The exit code follows the command, however long that is.
   const head = text.startsWith('The command "')
-    ? text.slice(-RULE_INPUT_LENGTH_MAX)
+    ? `The command "${text.slice(-RULE_INPUT_LENGTH_MAX)}`
     : text.slice(0, RULE_INPUT_LENGTH_MAX);
   return { role: roleByRules(head) ?? roleByWords(head, storedLevel), text };
 }
@@ -280,6 +293,10 @@ function roleByWords(text: string, storedLevel: string): Role {
 
 /** The message and error fields of a structured line; any other line as it is. */
 export function readableText(message: string): string {
+  if (message.charCodeAt(0) !== 0x7b && !message.includes("=")) return message;
+  // Fast path: a flat object without escapes and error fields need not be parsed.
+  const plain = PLAIN_JSON.exec(message);
+  if (plain !== null) return plain[1]!.trimEnd();
   const parsed = parseStructured(message);
   if (parsed === undefined || parsed.message === "") return message;
   const errors = parsed.fields.filter(

@@ -47,6 +47,8 @@ const NOT_PROJECT_SOURCE =
 
 export class FailedTests {
   readonly tests: FailedTest[] = [];
+  /** Mocha numbers a failure in its tree of tests, and reports it under that number at the end. */
+  readonly #numbered = new Map<number, FailedTest>();
   #current: FailedTest | undefined;
   #linesLeft = 0;
 
@@ -61,17 +63,21 @@ export class FailedTests {
   #readName(text: string, previous: string): void {
     const head = text.slice(0, INPUT_LENGTH_MAX).replace(/^\s*(?:\[[a-zA-Z]+\] +)?/, "");
     const name = NAMES.find((form) => form.test(head))
-      ?.exec(head)![1]!
-      .replace(DURATION, "");
+      ?.exec(head)?.[1]
+      ?.replace(DURATION, "");
     if (name === undefined) return;
     this.#linesLeft = 0;
-    let test = this.tests.find((known) => isSameTest(known.name, name));
+    const [, indent = "", ordinal] = /^( +)(\d{1,2})\) /.exec(text) ?? [];
+    let test = indent.length === 2 ? this.#numbered.get(Number(ordinal)) : undefined;
+    test ??= this.tests.find((known) => isSameTest(known.name, name));
     if (test === undefined) {
       if (this.tests.length >= FAILED_TESTS_MAX) return;
       test = { name: "", location: undefined };
       this.tests.push(test);
     }
-    if (name.length > test.name.length) test.name = copyText(name);
+    if (indent.length > 2) this.#numbered.set(Number(ordinal), test);
+    if (name.endsWith(test.name) || (name.length > test.name.length && ordinal === undefined))
+      test.name = copyText(name);
     // `go test -v` prints the messages of a test before its name.
     const isClaimed = this.#current?.location?.line === findLocation(previous)?.line;
     if (head.startsWith("--- FAIL") && previous.startsWith("    ") && !isClaimed)

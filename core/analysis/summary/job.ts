@@ -31,10 +31,15 @@ export interface JobReport extends Verdict {
 const FAILED_STEPS_MAX = 3;
 /** A tool's report of success closes a log only among its last lines. */
 const CLOSING_LINES = 10;
+/** A runner may list the processes that it ends after its closing line. */
+const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
 const CLEANUP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
 /** These end a whole job, and say nothing about the step that happens to be open. */
 const JOB_EXIT = /Done\. Your build|^Your build has been|^Finished: |^ERROR: Job failed/;
+/** RSpec and PHPUnit number their skipped tests just as they do their failures. */
+const LIST_HEADING =
+  /^(?:Pending:|Failures:|Finished in |OK, but|FAILURES!|There (?:was|were) \d+ [a-z ]+:$)/;
 
 export class Job {
   errors = 0;
@@ -51,6 +56,8 @@ export class Job {
   #lastException: TextLine | undefined;
   #exit: TextLine | undefined;
   #closing: "job-passed" | "job-ended" | undefined;
+  #isListingSkipped = false;
+  #linesSinceClosing = 0;
   #hasToolFailed = false;
   #hasEvidence = false;
   #linesSinceSuccess = Number.POSITIVE_INFINITY;
@@ -73,15 +80,30 @@ export class Job {
   add(line: ClassifiedLine): void {
     const { role, text } = line;
     this.#linesSinceSuccess++;
+    this.#linesSinceClosing++;
     if (text.charCodeAt(0) !== 0x7b) {
       this.#step.isScript ||= text.startsWith("shell: ");
       this.#step.hasAnnotation ||= text.startsWith("##[error]");
+      if (LIST_HEADING.test(text))
+        this.#isListingSkipped = !/fail|error|^Finished|^OK/i.test(text.replace(/\(.*/, ""));
       // Jenkins lists the stages after a failure too.
       this.#step.isSkipped ||= text.startsWith('Stage "') && text.includes(" skipped due to");
     }
+    if (this.#isListingSkipped && role === "failure" && /^\s*\d+\) /.test(text)) return;
     if (role === "exception" && !line.isKnown) this.#lastException = copyLine(line);
     if (role !== "other") this.#updateVerdict(line);
     if (role !== "exit" || !JOB_EXIT.test(text)) this.#section.add(line);
+  }
+
+  /** Like `add`, for a line that cannot bear on the verdict. */
+  addRoutine(line: ClassifiedLine): void {
+    this.#linesSinceSuccess++;
+    this.#linesSinceClosing++;
+    this.#section.add(line);
+  }
+
+  trim(): void {
+    this.#section.trim();
   }
 
   detach(): void {
@@ -106,10 +128,13 @@ export class Job {
 
   #updateVerdict(line: ClassifiedLine): void {
     const { role } = line;
-    if (role === "job-passed" || role === "job-ended") this.#closing = role;
-    else if (role === "success") this.#linesSinceSuccess = 0;
+    if (role === "job-passed" || role === "job-ended") {
+      this.#closing = role;
+      this.#linesSinceClosing = 0;
+    } else if (role === "success") this.#linesSinceSuccess = 0;
     else if (role !== "passed" && role !== "warning")
       this.#linesSinceSuccess = Number.POSITIVE_INFINITY;
+    if (role === "error") this.#closing = undefined;
     if (role !== "exit" && role !== "verdict" && role !== "cause" && role !== "failure") return;
     // A closing line that a failure follows was not the end.
     this.#closing = undefined;
@@ -119,9 +144,10 @@ export class Job {
   }
 
   #verdict(needsClosing: boolean): Verdict {
-    if (this.#closing === "job-passed") return { result: "passed", basis: "ci" };
+    const closing = this.#linesSinceClosing <= CI_CLOSING_LINES ? this.#closing : undefined;
+    if (closing === "job-passed") return { result: "passed", basis: "ci" };
     if ((this.#exit ?? this.#annotatedStep) !== undefined) return { result: "failed", basis: "ci" };
-    if (this.#closing === "job-ended") return { result: "passed", basis: "ci" };
+    if (closing === "job-ended") return { result: "passed", basis: "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
     if (this.#linesSinceSuccess <= CLOSING_LINES) return { result: "passed", basis: "tool" };
     return { result: this.#hasEvidence || needsClosing ? "failed" : "unknown", basis: "guess" };

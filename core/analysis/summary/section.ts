@@ -46,6 +46,7 @@ export const ENDING_SCORE = 56;
 /** Subtracted each time that the distance to the end doubles. */
 const DISTANCE_PENALTY = 6;
 const DISTANCE_UNIT_LINES = 8;
+const REPORT_DISTANCE_UNIT_LINES = 500;
 /** The strength of an exception in the report of a failed test. */
 const REPORTED_STRENGTH = 96;
 /** The strength of a recap, and of an exception that a failure follows. A passed test excuses only weaker evidence. */
@@ -100,13 +101,16 @@ export class Section {
     this.#recent.push(line);
   }
 
+  /** Drops the lines that can no longer be shown. */
+  trim(): void {
+    const kept = new Set([...this.#ending(), ...this.#recent.slice(-CONTEXT_LINES)]);
+    this.#recent = [...kept].sort((a, b) => a.position - b.position);
+  }
+
   /** Keeps copies of the lines that may be shown, releasing the buffers that they are substrings of. */
   detach(): void {
-    const ending = this.#ending();
-    const kept = new Set([...ending, ...this.#recent.slice(-CONTEXT_LINES)]);
-    this.#recent = [...kept]
-      .sort((a, b) => a.position - b.position)
-      .map((line) => ({ ...line, ...copyLine(line) }));
+    this.trim();
+    this.#recent = this.#recent.map((line) => ({ ...line, text: copyLine(line).text }));
     for (const runs of this.#candidates.values())
       for (const run of runs) {
         run.line = run.excerpt?.line ?? copyLine(run.line);
@@ -154,10 +158,13 @@ export class Section {
   #score({ strength, last, isKnown }: Candidate, end: number | undefined): number {
     if (isKnown) return 0;
     if (end === undefined) return strength;
-    const distance = Math.max(0, end - last.position) / DISTANCE_UNIT_LINES;
-    // Compilers and test runners carry on after a failure, so their reports lose less by distance.
-    const penalty = strength >= INDIRECT_STRENGTH ? DISTANCE_PENALTY / 2 : DISTANCE_PENALTY;
-    return strength - penalty * Math.log2(1 + distance);
+    const distance = Math.max(0, end - last.position);
+    // Compilers and test runners carry on after a failure, so the first of their reports wins unless it is far away.
+    const doublings =
+      strength > INDIRECT_STRENGTH
+        ? Math.floor(Math.log2(1 + distance / REPORT_DISTANCE_UNIT_LINES))
+        : Math.log2(1 + distance / DISTANCE_UNIT_LINES) / (strength === INDIRECT_STRENGTH ? 2 : 1);
+    return strength - DISTANCE_PENALTY * doublings;
   }
 
   #ending(): ClassifiedLine[] {
@@ -228,12 +235,9 @@ export class Section {
     if (runs[0]?.isKnown) runs.shift();
     // Logged errors are frequent, and are the cause only among the last lines, which are kept anyway.
     if (isStrong || role === "exception") excerpt ??= this.#startExcerpt(line);
-    const isReported = role === "exception" && this.#nearby("failure", NEAR_LINES) !== undefined;
-    const strength = isReported
-      ? REPORTED_STRENGTH
-      : isStrong && isRecap(line.text)
-        ? INDIRECT_STRENGTH
-        : STRENGTHS[role]!;
+    const report = role === "exception" ? this.#nearby("failure", NEAR_LINES) : undefined;
+    let strength = report?.strength === STRENGTHS.failure ? REPORTED_STRENGTH : STRENGTHS[role]!;
+    if (strength > INDIRECT_STRENGTH && isRecap(line.text)) strength = INDIRECT_STRENGTH;
     runs.push({ line, excerpt, isKnown, strength, last: line });
     if (runs.length > RUNS_PER_ROLE) runs.splice(runs[0]!.strength < runs[1]!.strength ? 0 : 1, 1);
     this.#candidates.set(role, runs);

@@ -3,6 +3,8 @@ import { stepsAfter } from "../logfile/line-labels.ts";
 import { copyText } from "./excerpt.ts";
 
 const TRAVIS_MARKER = /travis_(?:time|fold):(?:start|end):[\w.:=,-]*\r?/g;
+const TRAVIS_EXIT_END =
+  /^(?!.*(?:The command|ERROR:) ").*" (?:failed and )?exited with [1-9]\d*(?: during .{0,30})?\.$/;
 const GITLAB_MARKER = /section_(?:start|end):\d{10}:[^\r]*\r?/g;
 const BUILDKITE_GROUP = /^(?:~~~|---|\+\+\+) (?!FAIL|PASS|SKIP|[ab]?\/|[Ee]xpected|[Aa]ctual)(.+)/;
 
@@ -34,6 +36,8 @@ export class StepTracker {
       const name = BUILDKITE_GROUP.exec(text)?.[1];
       if (name !== undefined) this.open = [copyText(name)];
     }
+    // Travis CI quotes a failed command, which may span lines.
+    if (this.isTravis && TRAVIS_EXIT_END.test(text)) return `The command "… ${text}`;
     return text;
   }
 }

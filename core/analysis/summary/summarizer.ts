@@ -8,7 +8,7 @@ import {
   PatternComparison,
   type PatternCount,
 } from "../patterns/comparison.ts";
-import { type Classified, classify, type Role, readableText } from "./classify.ts";
+import { type Classified, classify, isRoutineJson, type Role, readableText } from "./classify.ts";
 import { copyText } from "./excerpt.ts";
 import { FAILED_TESTS_MAX } from "./failed-tests.ts";
 import { type Finding, Job, type JobReport, type Verdict } from "./job.ts";
@@ -69,6 +69,7 @@ interface StepSpan {
 }
 
 const SOURCES_MAX = 500;
+const ATTACHED_BATCHES_MAX = 16;
 const STEPS_MAX = 5000;
 const KNOWN_DIAGNOSTICS_MAX = 10_000;
 const OVERFLOW = "other sources";
@@ -103,6 +104,9 @@ export class Summarizer {
   /** Patterns are too coarse for diagnostics: they would equate the failures of different tests. */
   readonly #knownDiagnostics = new Set<string>();
   readonly #counts = { lines: 0, errors: 0, warnings: 0 };
+  /** The one job that may still refer to the buffers of earlier batches. */
+  #attached: Job | undefined;
+  #batches = 0;
   #hasBaseline = false;
 
   /** The whole baseline must be added before the first call to `add`. */
@@ -124,11 +128,17 @@ export class Summarizer {
     let previous: Job | undefined;
     for (const line of lines) {
       if (source?.name !== line.source) source = this.#source(line.source);
-      const job = this.#addLine(source, line);
+      const job = this.#addRoutineLine(source, line) ?? this.#addLine(source, line);
       if (job !== previous) touched.add(job);
       previous = job;
     }
-    for (const job of touched) job.detach();
+    // Copying is deferred while one job is being read, since its next batch replaces most of these lines.
+    if (this.#attached !== undefined) touched.add(this.#attached);
+    this.#attached = ++this.#batches % ATTACHED_BATCHES_MAX === 0 ? undefined : previous;
+    for (const job of touched) {
+      if (job === this.#attached) job.trim();
+      else job.detach();
+    }
   }
 
   /** `scale` is the size of the log relative to its baseline. */
@@ -193,6 +203,29 @@ export class Summarizer {
           `only the first ${FAILED_TESTS_MAX} failed tests of a step were kept`,
       ].filter((note) => note !== false),
     };
+  }
+
+  /** The fast path of `#addLine`. Returns undefined if it does not apply. */
+  #addRoutineLine(source: Source, { line, number, timeMs }: SummaryLine): Job | undefined {
+    if (
+      this.#hasBaseline ||
+      source.last?.key !== "" ||
+      source.step !== undefined ||
+      !isRoutineJson(line)
+    )
+      return undefined;
+    const { job } = source.last;
+    this.#counts.lines++;
+    if (timeMs !== undefined) this.#timeline.add(timeMs, "other");
+    job.addRoutine({
+      text: line,
+      number,
+      position: ++source.position,
+      role: "other",
+      timeMs,
+      isKnown: false,
+    });
+    return job;
   }
 
   #addLine(source: Source, { line, number, timeMs, level: stored = "" }: SummaryLine): Job {
@@ -349,5 +382,7 @@ function diagnosticKey(text: string): string {
 }
 
 function patternText(text: string): string {
-  return readableText(text).split("\n", 1)[0]!.replace(LEADING_TIME, "").trim();
+  const readable = readableText(text);
+  const newline = readable.indexOf("\n");
+  return (newline < 0 ? readable : readable.slice(0, newline)).replace(LEADING_TIME, "").trim();
 }

@@ -18,6 +18,7 @@ export class Timeline {
   lastMs: number | undefined;
   #stepMs = 1000;
   #buckets = new Map<number, Bucket>();
+  #latest: { readonly startMs: number; readonly bucket: Bucket } | undefined;
 
   add(timeMs: number, level: string): void {
     this.firstMs = Math.min(this.firstMs ?? timeMs, timeMs);
@@ -46,10 +47,14 @@ export class Timeline {
   }
 
   #bucket(timeMs: number): Bucket {
+    const latest = this.#latest;
+    if (latest !== undefined && timeMs >= latest.startMs && timeMs < latest.startMs + this.#stepMs)
+      return latest.bucket;
     const index = Math.floor(timeMs / this.#stepMs);
     let bucket = this.#buckets.get(index);
     if (bucket === undefined)
       this.#buckets.set(index, (bucket = { lines: 0, errors: 0, warnings: 0 }));
+    this.#latest = { startMs: index * this.#stepMs, bucket };
     return bucket;
   }
 
@@ -59,6 +64,7 @@ export class Timeline {
     this.#stepMs =
       STEP_SECONDS.map((seconds) => 1000 * seconds).find((ms) => ms > narrowMs) ?? 2 * narrowMs;
     this.#buckets = new Map();
+    this.#latest = undefined;
     for (const [index, { lines, errors, warnings }] of narrow) {
       const bucket = this.#bucket(index * narrowMs);
       bucket.lines += lines;
