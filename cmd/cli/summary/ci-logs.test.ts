@@ -123,6 +123,14 @@ test("a program's line that resembles a closing line does not decide", () => {
   assert.match(render(summarize(`child "probe" exited with 1.\n${END}`)), /^Passed/);
 });
 
+test("a Travis step lasts as long as its marker says", () => {
+  const timed = (text: string) =>
+    `travis_time:start:1\r${text}\ntravis_time:end:1:start=1,finish=2,duration=2500000000\r\n`;
+  assert.deepEqual(summarize(timed("$ make") + timed("storing the cache")).steps, [
+    { name: "make", durationMs: 2500 },
+  ]);
+});
+
 test("a timeout is its own cause", () => {
   const timeout = "Too long with no output (exceeded 10m0s)";
   assert.equal(causeOf(summarize(`${LINT}\nwaiting\n${timeout}`)), timeout);

@@ -13,9 +13,13 @@ export class StepTracker {
   open: readonly string[] = [];
   isTravis = false;
   #expectsCommand = false;
+  /** The duration that Travis CI reported in the latest line for the step that was open before it. */
+  reportedMs: number | undefined;
+  #expectsDuration = false;
 
   /** Advances past a line, and returns its unwrapped `message` as the CI system would show it. */
   read(line: string, message: string): string {
+    this.reportedMs = undefined;
     if (message.charCodeAt(0) === 0x7b && message.endsWith("}")) return message;
     let text = message;
     const open = stepsAfter(this.open, line);
@@ -24,6 +28,11 @@ export class StepTracker {
       text = text.replace(GITLAB_MARKER, "");
     }
     if (text.includes("travis_")) {
+      const duration = this.#expectsDuration ? /,duration=(\d{1,18})/.exec(text) : null;
+      if (duration !== null) {
+        this.reportedMs = Math.floor(Number(duration[1]) / 1e6);
+        this.#expectsDuration = false;
+      }
       this.#expectsCommand ||= text.includes("travis_time:start:");
       this.isTravis ||= this.#expectsCommand;
       text = text.replace(TRAVIS_MARKER, "");
@@ -31,7 +40,8 @@ export class StepTracker {
     text = visibleText(text);
     if (this.#expectsCommand && text !== "") {
       this.#expectsCommand = false;
-      if (text.startsWith("$ ")) this.open = [copyText(text.slice(2))];
+      this.#expectsDuration = text.startsWith("$ ");
+      if (this.#expectsDuration) this.open = [copyText(text.slice(2))];
     } else if (line.startsWith("\x1b_bk;")) {
       const name = BUILDKITE_GROUP.exec(text)?.[1];
       if (name !== undefined) this.open = [copyText(name)];

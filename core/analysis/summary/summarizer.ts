@@ -231,7 +231,14 @@ export class Summarizer {
   #addLine(source: Source, { line, number, timeMs, level: stored = "" }: SummaryLine): Job {
     const unwrapped = unwrap(line);
     const visible = source.tracker.read(line, unwrapped.message);
-    const job = this.#selectJob(source, unwrapped, timeMs);
+    const { isTravis, reportedMs } = source.tracker;
+    if (reportedMs !== undefined) {
+      extendStep(source.step, 0);
+      extendStep(source.step, reportedMs);
+    }
+    // Travis CI adds no timestamps, so any in its logs are only dates that a program printed.
+    const stepTimeMs = isTravis ? undefined : timeMs;
+    const job = this.#selectJob(source, unwrapped, stepTimeMs);
     const { role, text } = classifyLine(line, visible, stored);
     const level = role === "other" ? role : ROLE_LEVELS[role];
     this.#counts.lines++;
@@ -241,7 +248,7 @@ export class Summarizer {
       job.errors++;
     }
     if (timeMs !== undefined) this.#timeline.add(timeMs, level);
-    extendStep(source.step, timeMs);
+    extendStep(source.step, stepTimeMs);
     if (text === "") return job;
     const isCounted = level !== "other" || this.#hasBaseline;
     let isKnown =
