@@ -96,6 +96,8 @@ export class DateParser extends TimeOfDayParser {
     const text = this.text;
     if (!isColon(text[at + 13]) || !isColon(text[at + 16]) || !isDigit(text[at + 11]!)) return;
     if (this.hasAmPm(at + 10)) return;
+    // A leap second belongs to the next minute.
+    if (this.readTwoDigits(at + MINUTE_SIZE) === 60) return;
     this.#minute = text.slice(at, at + MINUTE_SIZE);
     this.#minuteWall = wall - (((wall % 60) + 60) % 60);
   }
