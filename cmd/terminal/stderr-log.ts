@@ -1,12 +1,13 @@
 /** Writes log messages and warnings to stderr. */
+
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { formatTime } from "../../core/lib/go/time-layout.ts";
-import { runtime } from "../platform/runtime.ts";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
 import { localZone } from "./timezone.ts";
 
 /** Adds a timestamp prefix, in the format of logcli and Go's log package. */
 export function logToStderr(text: string): void {
-  console.error(`${formatTime(runtime.clock.now(), "2006/01/02 15:04:05", localZone())} ${text}`);
+  console.error(`${formatTime(systemClock.now(), "2006/01/02 15:04:05", localZone())} ${text}`);
 }
 
 /** Printed in spite of --quiet. The text may hold file names, which must not control the terminal. */

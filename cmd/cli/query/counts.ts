@@ -3,7 +3,13 @@
  */
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { createLineCounter } from "../../../core/analysis/logfile/line-counter.ts";
+import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { labelValue } from "../../../core/lib/labels/labels.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import type { StreamId } from "../../../core/model/block.ts";
+import { selectFiles } from "../../../core/query/engine/files/file-reader.ts";
+import { LineSelector } from "../../../core/query/engine/files/line-selector.ts";
+import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
 import { Output, type OutputEntry } from "../../terminal/output.ts";
 import { hasColours } from "./input-file.ts";
 import type { InputFiles } from "./input-files.ts";
@@ -25,17 +31,34 @@ export async function countEntries(
   return counts;
 }
 
+/** Counts the matches among whole lines. Undefined if the full query must do the counting. */
+type TextCounter = (text: Uint8Array, stream: StreamId) => number | undefined;
+
+export function literalCounter(literal: string, ignoresCase: boolean): TextCounter | undefined {
+  return createLineCounter(literal, ignoresCase, bunSearch);
+}
+
+/** Undefined unless the query selects every file, and needs only the text of a line. */
+export function queryCounter(query: string, { inputs }: InputFiles): TextCounter | undefined {
+  const expr = parseQuery(query);
+  if (expr.kind !== "log" || selectFiles(inputs, expr.matchers).length < inputs.length)
+    return undefined;
+  const selector = new LineSelector(planLogScan(expr), bunSearch);
+  const bounds = new LineBounds();
+  return selector.isExact ? (text, stream) => selector.count(text, bounds, stream) : undefined;
+}
+
 /**
- * A fast path for files that can be reread. Returns undefined if the full query must do the
- * counting.
+ * A fast path for files that can be reread, without timestamps, labels or strings. Returns
+ * undefined if the full query must do the counting.
  */
-export async function countLiteral(
-  literal: string,
-  ignoresCase: boolean,
+export async function countInText(
+  count: TextCounter | undefined,
   { inputs }: InputFiles,
+  { ignoresColours }: { ignoresColours: boolean },
 ): Promise<Counts | undefined> {
-  const count = createLineCounter(literal, ignoresCase, bunSearch);
-  if (count === undefined || inputs.some(({ isPipe }) => isPipe)) return undefined;
+  if (count === undefined || inputs.some(({ isPipe, isMultiline }) => isPipe || isMultiline))
+    return undefined;
   const counts = new Map(inputs.map(({ name }) => [name, 0]));
   for (const file of inputs) {
     const reader = await file.open();
@@ -45,7 +68,7 @@ export async function countLiteral(
         text !== undefined;
         text = await reader.nextUntimed()
       ) {
-        const lines = hasColours(text) ? undefined : count(text);
+        const lines = ignoresColours && hasColours(text) ? undefined : count(text, file.stream);
         if (lines === undefined) return undefined;
         counts.set(file.name, counts.get(file.name)! + lines);
       }

@@ -5,9 +5,12 @@ import { nsToSeconds } from "../../../core/lib/go/civil-time.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
 import { loadZone, UTC, type Zone } from "../../../core/lib/go/zone.ts";
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
-import { collectRanges } from "../../../core/logql/syntax/visit.ts";
+import { collectRanges, collectSelectors } from "../../../core/logql/syntax/visit.ts";
+import { BadRequest, LimitExceeded } from "../../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
+import type { TextResult } from "../../../core/query/engine/exchange/tasks.ts";
+import { selectFiles } from "../../../core/query/engine/files/file-reader.ts";
 import { fileScanner } from "../../../core/query/engine/files/file-scanner.ts";
 import { fileSource } from "../../../core/query/engine/files/file-source.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
@@ -29,15 +32,9 @@ export async function queryFileMetrics(
   files: InputFiles,
   options: FileQueryOptions,
 ): Promise<QueryResponse> {
-  const times = { lines: 0, untimed: 0 };
-  const querier = createFileQuerier(files, (lines, untimed) => {
-    times.lines += lines;
-    times.untimed += untimed;
-  });
-  const request = await buildRequest(expr, userQuery, files, options);
-  const { result, stats, warnings } = await querier
-    .prepare([SINGLE_TENANT], request)
-    .run(userQuery.signal ?? NEVER_ABORTED);
+  const { request, times, result, stats, warnings } =
+    (await runOnEstimatedSpan(expr, userQuery, files, options)) ??
+    (await runRequest(await buildRequest(expr, userQuery, files, options), userQuery, files));
   if (result.kind === "streams") throw new Error("a metric query returned log lines");
   if (times.untimed > 0) options.onRemark(describeUntimedLines(times));
   const gaps =
@@ -49,6 +46,63 @@ export async function queryFileMetrics(
     result,
     diagnostics: createDiagnostics([...warnings, ...gaps], () => stats),
   };
+}
+
+async function runRequest(
+  request: RangeRequest | InstantRequest,
+  { signal = NEVER_ABORTED }: UserQuery,
+  files: InputFiles,
+) {
+  const times = { lines: 0, untimed: 0, spans: [] as (TimeSpan | undefined)[] };
+  const querier = createFileQuerier(files, ({ lines, untimed, span }) => {
+    times.lines += lines;
+    times.untimed += untimed;
+    times.spans.push(span);
+  });
+  return { ...(await querier.prepare([SINGLE_TENANT], request).run(signal)), request, times };
+}
+
+/**
+ * Fast path: saves the pass that finds the time span of large files. The query runs on an estimate,
+ * and again only if the timestamps that it read give other steps.
+ */
+async function runOnEstimatedSpan(
+  expr: Expr,
+  userQuery: UserQuery,
+  files: InputFiles,
+  { zone }: FileQueryOptions,
+) {
+  const { inputs } = files;
+  const readsAll = collectSelectors(expr).some(
+    (matchers) => selectFiles(inputs, matchers).length === inputs.length,
+  );
+  if (!readsAll || (userQuery.at ?? userQuery.end) !== undefined) return undefined;
+  const starts = inputs.map(({ first }) => ({ first, last: first }));
+  const requestFor = (spans: readonly TimeSpan[]) =>
+    buildRangeRequest(expr, userQuery, unionSpans([...starts, ...spans]), zone);
+  const samples: TimeSpan[] = [];
+  for (const file of inputs) {
+    const spans = await file.sampleSpans();
+    if (spans.length === 0) return undefined;
+    samples.push(...spans);
+  }
+  const estimate = requestFor(samples);
+  const run = await runRequest(estimate, userQuery, files).catch((error) => {
+    // These depend on the steps, so the run on the exact span decides.
+    if (error instanceof BadRequest || error instanceof LimitExceeded) return undefined;
+    throw error;
+  });
+  if (run === undefined) return undefined;
+  const spans = run.times.spans.filter((span) => span !== undefined);
+  // The full scan also records what the notes on missing and ambiguous timestamps need.
+  if (spans.length === 0 || spans.length < run.times.spans.length)
+    for (const file of inputs) spans.push(await file.span());
+  const exact = requestFor(spans);
+  const isSame =
+    exact.start === estimate.start &&
+    exact.end === estimate.end &&
+    exact.stepMs === estimate.stepMs;
+  return isSame ? run : await runRequest(exact, userQuery, files);
 }
 
 function describeUntimedLines({ lines, untimed }: { lines: number; untimed: number }): string {
@@ -75,7 +129,7 @@ export async function explain(
 
 function createFileQuerier(
   { inputs }: InputFiles,
-  onUntimed: (lines: number, untimed: number) => void = () => {},
+  onResult: (result: TextResult) => void = () => {},
 ): Querier {
   const { workers } = runtime;
   const { maxQueryMemoryBytes: memoryBytesMax } = COMMAND_LIMITS.of(SINGLE_TENANT);
@@ -83,7 +137,7 @@ function createFileQuerier(
     sources: [fileSource(inputs)],
     limits: COMMAND_LIMITS,
     ...runtime,
-    scanner: fileScanner(inputs, { workers, memoryBytesMax, onUntimed, isMeasured: true }),
+    scanner: fileScanner(inputs, { workers, memoryBytesMax, onResult, isMeasured: true }),
   });
 }
 
@@ -114,6 +168,16 @@ async function buildRequest(
   }
   const span = unionSpans(spans);
   if (at !== undefined) return { kind: "instant", query, time: span.last, limit: 0, direction };
+  return buildRangeRequest(expr, userQuery, span, zone);
+}
+
+function buildRangeRequest(
+  expr: Expr,
+  userQuery: UserQuery,
+  span: TimeSpan,
+  zone: string,
+): RangeRequest {
+  const { text: query, direction } = userQuery;
   const { start, end, step } = chooseSteps(expr, userQuery, { span, zone: loadZone(zone) ?? UTC });
   const stepMs = Math.max(1, Number(step / 1_000_000n));
   return { kind: "range", query, start, end, stepMs, interval: 0n, limit: 0, direction };

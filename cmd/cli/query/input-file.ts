@@ -12,7 +12,11 @@ import {
   type ReaderOptions,
   readBatches,
 } from "../../../core/analysis/logfile/log-reader.ts";
-import { scanTimeSpan, type TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
+import {
+  sampleTimeSpans,
+  scanTimeSpan,
+  type TimeSpan,
+} from "../../../core/analysis/logfile/time-span.ts";
 import { COLOUR_STARTS } from "../../../core/analysis/logfile/unwrap.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { StreamId } from "../../../core/model/block.ts";
@@ -154,6 +158,11 @@ export class InputFile implements FileStream {
     if (this.#file.openAt === undefined) return !this.isEmpty;
     for await (const text of readBatches(this.#file)) if (hasColours(text)) return true;
     return false;
+  }
+
+  /** Estimates of `span`, or none if the file cannot be sampled. */
+  async sampleSpans(): Promise<TimeSpan[]> {
+    return this.isMultiline ? [] : await sampleTimeSpans(this.#file, this.clocks[0]!.state);
   }
 
   async span(): Promise<TimeSpan> {

@@ -9,7 +9,7 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { countEntries, countLiteral, printCounts } from "./counts.ts";
+import { countEntries, countInText, literalCounter, printCounts, queryCounter } from "./counts.ts";
 import { explainEmptyResult } from "./empty-result.ts";
 import { getExitCode, isStrictGate } from "./exit-code.ts";
 import { queryPlainFiles, readTails } from "./file-query.ts";
@@ -94,10 +94,13 @@ export async function searchFiles(
   const recordsPipes = flags.on("fail-on-match") && !readOptions.isCounted ? extent : undefined;
   const files = await openFiles(patterns, { ...readOptions, recordsPipes });
   const isCounted = flags.on("count") || flags.on("files-with-matches");
-  const counts =
-    isCounted && isPlain && !NON_LITERAL_FLAGS.some(flags.given)
-      ? await countLiteral(request.text, search.ignoresCase, files)
+  const isLiteral = isPlain && !(search.isRegex || search.wholeWords || search.isInverted);
+  const counter =
+    isCounted && userQuery.explain === undefined && !FULL_COUNT_FLAGS.some(flags.given)
+      ? ((isLiteral ? literalCounter(request.text, search.ignoresCase) : undefined) ??
+        queryCounter(adapt(files, false).text, files))
       : undefined;
+  const counts = await countInText(counter, files, { ignoresColours: isPlain });
   const adapted = adapt(files, isPlain && counts === undefined && (await anyMayHaveColours(files)));
   const finish = async (found: number, isComplete: boolean): Promise<number> => {
     const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
@@ -166,18 +169,16 @@ export async function searchFiles(
   return await finish(found, !printer.warned);
 }
 
-/** Flags with which a count is more than the lines that contain a literal. */
-const NON_LITERAL_FLAGS = [
-  "extended-regexp",
-  "word-regexp",
-  "invert-match",
+/** Flags with which a count, or a remark on it, depends on more than the text of each line. */
+const FULL_COUNT_FLAGS = [
   "from",
   "to",
   "since",
   "limit",
   "interval",
-  "multiline",
   "label",
+  "time-format",
+  "timestamp-field",
 ];
 
 /** Output modes that print times. */

@@ -6,10 +6,12 @@
  */
 
 import { isDigit } from "../../lib/bytes/ascii.ts";
+import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions, type DateShape } from "./date-parser.ts";
 import { TIME_FORMATS } from "./formats.ts";
+import type { Rows } from "./line-splitter.ts";
 import {
   type CsvColumn,
   findCsvCell,
@@ -17,6 +19,7 @@ import {
   findInJson,
   findInLogfmt,
   isIndentedJson,
+  TIME_FIELDS,
   type TimestampTest,
 } from "./time-fields.ts";
 import { isColon, type TimeGuess } from "./time-of-day-parser.ts";
@@ -47,6 +50,8 @@ export interface DetectedTimeFormat {
   readonly position?: TimePosition | undefined;
   readonly isIndentedJson?: boolean;
 }
+
+const FIELD_TABLE = encodeWordTable([...TIME_FIELDS].map((name) => [name, 0]));
 
 const UNDETECTED = { settled: undefined, csv: undefined, isDayFirst: undefined };
 
@@ -140,6 +145,14 @@ export class TimestampDetector {
     const [location, shape] = winner[0].split(" ") as [TimeLocation, DateShape];
     this.#settled = { location, shape, firstSeconds };
     return timed;
+  }
+
+  /** Fast path: the lanes of the RFC 3339 timestamps that `find` would read, as `scanRows` gives them. */
+  findAll(text: Uint8Array, rows: Rows): Int32Array | undefined {
+    if (this.#settled?.shape !== "year-first") return undefined;
+    const { location } = this.#settled;
+    if (location !== "json" && location !== "start") return undefined;
+    return scanRows(location === "json" ? "jsonTime" : "leadingTime", FIELD_TABLE, text, rows);
   }
 
   /** True when the line has a time. */

@@ -1,11 +1,12 @@
 /** Derives labels from the lines of a log file: level, job, step, container. */
+import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { MetadataColumn } from "../../model/block.ts";
-import { DETECTED_LEVEL } from "../../model/levels.ts";
+import { DETECTED_LEVEL, LEVELS } from "../../model/levels.ts";
 import { MetadataBuilder } from "../../model/metadata-builder.ts";
 import { STEP_MARKERS, WRAPPERS } from "./formats.ts";
 import { type Rows, rowTexts } from "./line-splitter.ts";
-import { createJsonLevelReader, messageLevel } from "./message-level.ts";
+import { createJsonLevelReader, messageLevel, scanJsonLevels } from "./message-level.ts";
 import { DOCKER_START, JSON_PREFIX, stripColours, type Unwrapped, unwrap } from "./unwrap.ts";
 
 export const LINE_LABELS: readonly string[] = [
@@ -88,8 +89,11 @@ export class LineLabels {
       return column.build();
     }
     // Fast path: a JSON line has no wrapper, and need not be decoded.
+    const codes = scanJsonLevels(text, rows)?.subarray(0, 2 * count);
+    if (codes !== undefined && !codes.includes(UNDECIDED)) return levelColumn(codes);
     for (let row = 0; row < count; row++) {
-      const level = readLevel(starts[row]!, ends[row]!);
+      const code = codes?.[2 * row] ?? UNDECIDED;
+      const level = code === UNDECIDED ? readLevel(starts[row]!, ends[row]!) : LEVEL_SYMBOLS[code];
       if (level === undefined) {
         addRow(unwrap(fromUtf8(text, starts[row]!, ends[row]!)));
       } else {
@@ -99,6 +103,20 @@ export class LineLabels {
     }
     return column.build();
   }
+}
+
+const LEVEL_SYMBOLS = [DETECTED_LEVEL, ...LEVELS];
+/** 0, 1, 2 and so on, shared by all columns with one pair for each row. */
+let sequence = new Uint32Array(0);
+
+/** The metadata of rows that all have a level and nothing else. */
+function levelColumn(codes: Int32Array): MetadataColumn {
+  const rows = codes.length / 2;
+  if (sequence.length <= rows) sequence = new Uint32Array(2 * rows).map((_, row) => row);
+  const pairs = new Uint32Array(codes.length);
+  // Each code is followed by a 0, which is the symbol of the name.
+  pairs.set(codes.subarray(0, -1), 1);
+  return { symbols: LEVEL_SYMBOLS, firsts: sequence.subarray(0, rows + 1), pairs };
 }
 
 /** A step that the line's prefix names wins over markers. */

@@ -1,6 +1,7 @@
 /** Splits a byte stream into batches of whole lines, reusing one buffer. */
 
 import { growArray } from "../../lib/bytes/copy.ts";
+import { splitWindow } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { ByteStream } from "../../ports/log-file.ts";
 
@@ -97,7 +98,14 @@ export class LineBounds {
   /** Finds up to `limit` lines. */
   split(text: Uint8Array, limit = Number.POSITIVE_INFINITY): void {
     this.count = 0;
+    const usesKernel = text.length >= KERNEL_BYTES_MIN && !Number.isFinite(limit);
     for (let at = 0; at < text.length && this.count < limit; ) {
+      const lines = usesKernel ? splitWindow(text, at) : undefined;
+      if (lines !== undefined) {
+        this.#addAll(lines);
+        at = text.indexOf(NEWLINE, this.ends[this.count - 1]) + 1;
+        continue;
+      }
       const newline = text.indexOf(NEWLINE, at);
       const stop = newline < 0 ? text.length : newline;
       this.add(text, at, stop);
@@ -107,15 +115,37 @@ export class LineBounds {
 
   /** Appends a line; `stop` is the offset of its newline. */
   add(text: Uint8Array, start: number, stop: number): void {
-    if (this.count === this.starts.length) {
-      this.starts = growArray(this.starts);
-      this.ends = growArray(this.ends);
-    }
+    this.#reserve(1);
     this.starts[this.count] = start;
     this.ends[this.count++] = stop > start && text[stop - 1] === RETURN ? stop - 1 : stop;
   }
+
+  /** Keeps the lines with these ascending indexes. */
+  keep(rows: Uint32Array): void {
+    for (let index = 0; index < rows.length; index++) {
+      this.starts[index] = this.starts[rows[index]!]!;
+      this.ends[index] = this.ends[rows[index]!]!;
+    }
+    this.count = rows.length;
+  }
+
+  #addAll({ starts, ends, count }: Rows): void {
+    this.#reserve(count);
+    this.starts.set(starts, this.count);
+    this.ends.set(ends, this.count);
+    this.count += count;
+  }
+
+  #reserve(lines: number): void {
+    while (this.count + lines > this.starts.length) {
+      this.starts = growArray(this.starts);
+      this.ends = growArray(this.ends);
+    }
+  }
 }
 
+/** Less text is split faster than the kernel starts. */
+const KERNEL_BYTES_MIN = 1 << 14;
 const RETURN = 13;
 
 /** The offsets of selected lines in a buffer. Other lines may lie between them. */

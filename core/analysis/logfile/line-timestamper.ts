@@ -3,6 +3,7 @@
  * so each line of a stack trace has the timestamp of its first, even if a filter skips that.
  */
 
+import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
 import { DAY_SECONDS } from "./calendar.ts";
@@ -107,6 +108,11 @@ export class LineTimestamper {
     return this.#finder.guesses;
   }
 
+  /** Whether no timestamp so far was missing or needed an assumption. */
+  get isCertain(): boolean {
+    return this.#isKnown && this.untimed === 0 && this.guesses.size === 0;
+  }
+
   /** Whether any line has had a time. */
   get isKnown(): boolean {
     return this.#isKnown;
@@ -169,6 +175,15 @@ export class LineTimestamper {
     const column = new TimeColumn(times);
     column.set(this.#before);
     this.#cursor = undefined;
+    const found =
+      this.#isKnown && this.#finder instanceof TimestampDetector
+        ? this.#finder.findAll(text, { starts, ends, count })?.subarray(0, 2 * count)
+        : undefined;
+    if (found !== undefined && !found.includes(UNDECIDED)) {
+      toLanes(times).set(found);
+      own?.fill(1, 0, count);
+      return;
+    }
     /** The end of the previous row. The current timestamp accounts for all text up to there. */
     let scannedTo = 0;
     for (let row = 0; row < count; row++) {
@@ -177,7 +192,10 @@ export class LineTimestamper {
         column.put(row);
         continue;
       }
-      if (this.#finder.find(text, start, ends[row]!)) {
+      if (found !== undefined && found[2 * row + 1] !== UNDECIDED) {
+        column.setLanes(found[2 * row]!, found[2 * row + 1]!);
+        if (own !== undefined) own[row] = 1;
+      } else if (this.#finder.find(text, start, ends[row]!)) {
         column.set(this.#resolveByOrder(text, start));
         if (own !== undefined) own[row] = 1;
       } else {
@@ -292,6 +310,11 @@ class TimeColumn {
     const carry = low >= TWO_32 ? 1 : 0;
     this.#low = low - carry * TWO_32;
     this.#high = this.#secondHigh + carry;
+  }
+
+  setLanes(low: number, high: number): void {
+    this.#low = low;
+    this.#high = high;
   }
 
   put(row: number): void {

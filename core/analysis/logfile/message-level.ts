@@ -1,8 +1,10 @@
 /** The level of an unwrapped line: a level field decides, then the code of a known format, then a level word. */
 import { isLetter } from "../../lib/bytes/ascii.ts";
-import { LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
+import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
+import { LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS, LEVELS } from "../../model/levels.ts";
 import { fieldLevel, type LevelNames } from "./field-level.ts";
 import { JSON_HEADER, LEVEL_FORMATS } from "./formats.ts";
+import type { Rows } from "./line-splitter.ts";
 import { findInJson } from "./time-fields.ts";
 
 export const FILE_LEVEL_FIELDS = [
@@ -103,6 +105,15 @@ function isLevelName(text: Uint8Array, start: number, end: number): boolean {
   if (end - start !== 5) return false;
   for (let at = 0; at < 5; at++) if (text[start + at] !== "level".charCodeAt(at)) return false;
   return true;
+}
+
+const LEVEL_TABLE = encodeWordTable(
+  [...FIELD_VALUES].map(([name, level]) => [name, 1 + LEVELS.indexOf(level)]),
+);
+
+/** Fast path: `leadingLevel` of plain JSON lines, as 1-based positions in `LEVELS`, in the form of `scanRows`. */
+export function scanJsonLevels(text: Uint8Array, rows: Rows): Int32Array | undefined {
+  return scanRows("jsonLevel", LEVEL_TABLE, text, rows);
 }
 
 function parsedLevel(message: string, fallback: string): string {

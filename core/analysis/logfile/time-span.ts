@@ -1,6 +1,8 @@
 /** The first and the last time in a log. All of it is read: logs that were concatenated are not in time order. */
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
-import { LineBounds } from "./line-splitter.ts";
+import type { LogFile } from "../../ports/log-file.ts";
+import { LineBounds, LineSplitter } from "./line-splitter.ts";
+import { LineTimestamper, type TimestamperState } from "./line-timestamper.ts";
 import type { LogReader } from "./log-reader.ts";
 
 export interface TimeSpan {
@@ -15,9 +17,11 @@ export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
   let first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
   let last = first;
   const bounds = new LineBounds();
+  let buffer = new BigInt64Array(0);
   for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
     bounds.split(text);
-    const times = new BigInt64Array(bounds.count);
+    if (buffer.length < bounds.count) buffer = new BigInt64Array(2 * bounds.count);
+    const times = buffer.subarray(0, bounds.count);
     reader.clock.fill(text, bounds, times);
     for (const time of findMinMax(times)) {
       if (time < first) first = time;
@@ -25,6 +29,35 @@ export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
     }
   }
   return { first, last };
+}
+
+const SAMPLES = 16;
+const SAMPLE_BYTES = 1 << 14;
+
+/** Estimates from a few places of a seekable file, including its end. A small file gives none. */
+export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: TimestamperState) {
+  const spans: TimeSpan[] = [];
+  if (openAt === undefined || size < 4 * SAMPLES * SAMPLE_BYTES) return spans;
+  const bounds = new LineBounds();
+  for (let sample = 1; sample <= SAMPLES; sample++) {
+    const stream = await openAt(Math.floor((size * sample) / SAMPLES) - SAMPLE_BYTES);
+    try {
+      const piece = await new LineSplitter(stream, SAMPLE_BYTES).next();
+      // The first line is incomplete.
+      const text = piece?.subarray(piece.indexOf(0x0a) + 1) ?? new Uint8Array(0);
+      bounds.split(text);
+      const times = new BigInt64Array(bounds.count);
+      const clock = new LineTimestamper(state);
+      clock.fill(text, bounds, times);
+      // Such a file needs a full scan in any case.
+      if (bounds.count === 0 || !clock.isCertain) return [];
+      const [first, last] = findMinMax(times);
+      spans.push({ first: first!, last: last! });
+    } finally {
+      stream.close();
+    }
+  }
+  return spans;
 }
 
 /** Compares 32-bit halves, which needs no BigInt for each line. */

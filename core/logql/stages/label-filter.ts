@@ -134,7 +134,7 @@ export function threshold(filter: QuantityFilter): number {
   return Number(filter.value / NS_PER_SECOND) + Number(filter.value % NS_PER_SECOND) / 1e9;
 }
 
-function compare(value: number, op: CompareOp, operand: number): boolean {
+export function compare(value: number, op: CompareOp, operand: number): boolean {
   switch (op) {
     case ">":
       return value > operand;

@@ -25,6 +25,14 @@ export function markEach(test: LineTest, block: Block, rows: Uint32Array, marks:
 /** Block search covers rows about sixteen times faster than line-by-line search. */
 const SPARSE_RATIO = 16;
 
+/** Compares bytes, because a block of a file may have other lines between its rows. */
+function isSparse({ starts, ends }: Block, rows: Uint32Array): boolean {
+  let remaining = ends[rows[rows.length - 1]!]! - starts[rows[0]!]!;
+  for (let index = 0; index < rows.length && remaining > 0; index++)
+    remaining -= SPARSE_RATIO * (ends[rows[index]!]! - starts[rows[index]!]!);
+  return remaining > 0;
+}
+
 /** Matches lines that contain the needle. */
 export class ContainsTest implements LineTest {
   readonly #search: ByteSearch;
@@ -41,8 +49,7 @@ export class ContainsTest implements LineTest {
 
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
     if (rows.length === 0) return;
-    const span = rows[rows.length - 1]! - rows[0]!;
-    if (block.scattered || rows.length * SPARSE_RATIO < span) {
+    if (block.scattered || isSparse(block, rows)) {
       markEach(this, block, rows, marks);
       return;
     }

@@ -11,6 +11,8 @@ const NO_LABEL = -2;
 const IS_ERROR = -3;
 const IS_DETAILS = -4;
 
+const GROUPS_MAX = 255;
+
 export class MetadataReader {
   #symbols: readonly string[] = [];
   #generation = 0;
@@ -45,6 +47,40 @@ export class MetadataReader {
       if (!this.#isRenamed(pairs[2 * pair]!, labels))
         this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
     }
+  }
+
+  /**
+   * Groups the rows to which `read` adds the same label, or none. Returns the group of each row and
+   * the first row of each group, or undefined if the rows have several names or many values.
+   */
+  group({ symbols, firsts, pairs }: MetadataColumn, rows: Uint32Array, labels: LabelBuilder) {
+    if (symbols !== this.#symbols || labels.names.generation !== this.#generation)
+      this.#start(symbols, labels.names.generation);
+    const groups = new Uint8Array(rows.length);
+    const firstRows: number[] = [];
+    // One more than the group of each value. The last element is for rows without the label.
+    const byValue = new Uint8Array(symbols.length + 1);
+    let onlyName = -1;
+    for (let index = 0; index < rows.length; index++) {
+      const row = rows[index]!;
+      let value = symbols.length;
+      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+        const name = pairs[2 * pair]!;
+        if (name !== onlyName) {
+          if (this.#resolveId(name, labels) === NO_LABEL) continue;
+          if (onlyName >= 0) return undefined;
+          onlyName = name;
+        }
+        if (value < symbols.length || pairs[2 * pair + 1]! >= symbols.length) return undefined;
+        value = pairs[2 * pair + 1]!;
+      }
+      if (byValue[value] === 0) {
+        if (firstRows.length === GROUPS_MAX) return undefined;
+        byValue[value] = firstRows.push(row);
+      }
+      groups[index] = byValue[value]! - 1;
+    }
+    return { groups, firstRows };
   }
 
   #isRenamed(name: number, labels: LabelBuilder): boolean {

@@ -11,11 +11,12 @@ import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import type { BaseLabels } from "./base-labels.ts";
+import { createJsonFieldTests } from "./json-prefilter.ts";
 import { ContainsTest, type LineTest } from "./line-predicates.ts";
 import { anyOf } from "./multi-literal.ts";
 import { bareName, type NameTable } from "./name-table.ts";
 import type { LokiStage } from "./reorder.ts";
-import type { Selection } from "./selection.ts";
+import type { BlockTest, Selection } from "./selection.ts";
 import { TRAITS } from "./traits.ts";
 
 /** The number of rows after which the prefilter's selectivity is judged. */
@@ -26,13 +27,13 @@ const PASS_RATIO_MAX = 0.7;
 export class Prefilter {
   readonly #isName: (symbol: string) => boolean;
   readonly #id: number;
-  readonly #test: LineTest;
+  readonly #test: BlockTest;
   #symbols: readonly string[] | undefined;
   #isInMetadata = false;
   #seen = 0;
   #kept = 0;
 
-  constructor(name: string, id: number, test: LineTest) {
+  constructor(name: string, id: number, test: BlockTest) {
     this.#isName = storedNameTest(new Set([name, bareName(name)]));
     this.#id = id;
     this.#test = test;
@@ -77,6 +78,8 @@ export function createPrefilters(
       if (test !== undefined) prefilters.push(new Prefilter(name, names.id(name), test));
     }
   }
+  for (const test of createJsonFieldTests(stages))
+    prefilters.push(new Prefilter(test.name, names.id(test.name), test));
   return prefilters;
 }
 

@@ -164,8 +164,34 @@ export class StreamExtractor {
     if (selection.count === 0) return NO_SAMPLES;
     const value = this.#value;
     const isUniform = this.#runner.labelsOnly && !this.#metadata.isRelevant(block.metadata);
-    if (isUniform && typeof value === "string") return this.#runOnce(block, selection, value);
-    return this.#runEach(block, selection, value);
+    if (typeof value !== "string") return this.#runEach(block, selection, value);
+    if (isUniform) return this.#runOnce(block, selection, value);
+    return this.#runDistinct(block, selection, value) ?? this.#runEach(block, selection, value);
+  }
+
+  /**
+   * Processes one row for each value of the metadata, as in a count by level. Returns undefined if
+   * anything else can affect a row, or if there are many values.
+   */
+  #runDistinct(block: Block, selection: Selection, value: "one" | "bytes"): Samples | undefined {
+    const { metadata } = block;
+    const reader = this.#projected;
+    if (!this.#runner.labelsOnly || metadata === undefined || reader === undefined)
+      return undefined;
+    const builder = this.#runner.row.labels;
+    const grouped = reader.group(metadata, selection.view(), builder);
+    if (grouped === undefined) return undefined;
+    const sets: (LabelSet | undefined)[] = [];
+    for (const index of grouped.firstRows) {
+      const passes = this.#runner.process(block, index, this.#state.base, reader);
+      if (builder.error !== "") return undefined;
+      sets.push(passes ? this.#state.sets.resolve(builder) : undefined);
+    }
+    const kept = selection.copy();
+    const labels = keepLabelled(kept, grouped.groups, sets);
+    const count = labels.length;
+    const rows = truncateArray(kept, count);
+    return { count, rows, labels, values: value === "one" ? ones(count) : lineSizes(block, rows) };
   }
 
   /** Rows without their own labels all get the same result, so only one is processed. */
@@ -215,6 +241,24 @@ export class StreamExtractor {
       values: truncateArray(values, count),
     };
   }
+}
+
+/** Moves the rows whose group has a label set to the front, and returns their sets. */
+function keepLabelled(
+  rows: Uint32Array,
+  groups: Uint8Array,
+  sets: readonly (LabelSet | undefined)[],
+): LabelSet[] {
+  const labels = new Array<LabelSet>(rows.length);
+  let count = 0;
+  for (let index = 0; index < rows.length; index++) {
+    const set = sets[groups[index]!];
+    if (set === undefined) continue;
+    rows[count] = rows[index]!;
+    labels[count++] = set;
+  }
+  labels.length = count;
+  return labels;
 }
 
 /** Whether a stage failed with a row whose error the query does not ask for. */

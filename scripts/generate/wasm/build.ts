@@ -3,8 +3,9 @@
  * kernels.gen.ts. Run it with `npm run wasm`. The output is committed, so that installing needs no
  * assembler.
  */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { compileString } from "assemblyscript/asc";
 import loadWabt from "wabt";
 import { CRC32C_FUNCTION } from "./crc32c.ts";
 import { FOLD_FUNCTION, FOLD_REACH } from "./crc32c-fold.ts";
@@ -29,7 +30,21 @@ export async function generateKernels(): Promise<string> {
     assemble("CRC32C_WASM", CRC32C_FUNCTION, FOLD_FUNCTION),
     assemble("SNAPPY_WASM", CRC32C_FUNCTION, DECODE, ENCODE),
     assemble("LINE_COUNT_WASM", LINE_COUNT),
+    `export const SCAN_WASM: string = "${await compile("scan.as")}";\n`,
   ].join("");
+}
+
+/** Compiles AssemblyScript that allocates nothing, and returns the module in base64. */
+async function compile(file: string): Promise<string> {
+  const source = readFileSync(join(import.meta.dirname, file), "utf8");
+  const { binary, stderr } = await compileString(source, {
+    optimizeLevel: 3,
+    runtime: "stub",
+    enable: ["simd"],
+    initialMemory: 3,
+  });
+  if (!binary) throw new Error(`${file} does not compile: ${stderr}`);
+  return Buffer.from(binary).toString("base64");
 }
 
 if (import.meta.main) writeFileSync(KERNELS_FILE, await generateKernels());

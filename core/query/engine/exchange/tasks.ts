@@ -1,6 +1,7 @@
 /** Tasks: parts of a scan as plain data, which run on this thread or on another. */
 
 import type { TimestamperState } from "../../../analysis/logfile/line-timestamper.ts";
+import type { TimeSpan } from "../../../analysis/logfile/time-span.ts";
 import type { MemoryClaim } from "../../../lib/concurrency/memory-pool.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
@@ -82,4 +83,6 @@ export interface TextResult extends MetricResult {
   readonly lines: number;
   /** Lines without a timestamp, not counting continuation lines. */
   readonly untimed: number;
+  /** Undefined if a timestamp was missing or needed an assumption. */
+  readonly span: TimeSpan | undefined;
 }

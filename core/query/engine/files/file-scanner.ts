@@ -14,7 +14,7 @@ import type { MetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { ScanContext, Scanner, ScanRequest, SequenceBlock } from "../runtime/context.ts";
 import { type FileStream, parseBlock, readTexts, selectFiles } from "./file-reader.ts";
-import { compilePrefilter, type Prefilter } from "./prefilter.ts";
+import { LineSelector } from "./line-selector.ts";
 
 /** What a log query needs to know about lines, besides their text and time. */
 export interface LineOptions {
@@ -28,8 +28,8 @@ export interface LineOptions {
 interface FileScannerOptions extends LineOptions {
   readonly workers?: TaskWorkers;
   readonly memoryBytesMax?: number;
-  /** Called for each task with its number of lines, and of those without a timestamp. */
-  readonly onUntimed?: (lines: number, untimed: number) => void;
+  /** Called for each task of a metric query. */
+  readonly onResult?: (result: TextResult) => void;
 }
 
 /** Scanning fewer bytes takes less time than starting a thread. */
@@ -39,10 +39,10 @@ const WAITING_MAX = 16;
 
 export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
   const sequences = ({ matchers, consumer }: ScanRequest, context: ScanContext) => {
-    const prefilter = consumer && compilePrefilter(consumer.searches, context.search);
+    const selector = consumer && new LineSelector(consumer, context.search);
     return selectFiles(files, matchers).map((file) => ({
       first: file.first,
-      blocks: readBlocks(file, prefilter, options, context),
+      blocks: readBlocks(file, selector, options, context),
     }));
   };
   return {
@@ -55,7 +55,7 @@ export function fileScanner(files: readonly FileStream[], options: FileScannerOp
     async aggregate(plan, leaves, context) {
       const selected = selectFiles(files, plan.scan.matchers);
       for await (const result of runTextTasks(selected, plan, context, options)) {
-        options.onUntimed?.(result.lines, result.untimed);
+        options.onResult?.(result);
         await mergeResult(result, leaves, context);
       }
     },
@@ -64,7 +64,7 @@ export function fileScanner(files: readonly FileStream[], options: FileScannerOp
 
 async function* readBlocks(
   file: FileStream,
-  prefilter: Prefilter | undefined,
+  selector: LineSelector | undefined,
   { numbered, isMeasured, skipsLineLabels }: LineOptions,
   { stats, clock, signal }: ScanContext,
 ): AsyncGenerator<SequenceBlock> {
@@ -75,15 +75,16 @@ async function* readBlocks(
   stats.streams++;
   for await (const input of readTexts(file)) {
     await pacer.step();
-    if (needsAllLines || prefilter === undefined) bounds.split(input.text);
-    else prefilter(input.text, bounds);
+    if (needsAllLines || selector === undefined) bounds.split(input.text);
+    else selector.findCandidates(input.text, bounds);
     stats.headBytes += input.text.length;
     stats.headLines += bounds.count;
-    if (bounds.count === 0) continue;
     const firstNumber = lineCount + 1;
     lineCount += bounds.count;
+    const kept = file.isMultiline ? undefined : selector?.narrow(input.text, bounds, file.stream);
+    if (bounds.count === 0) continue;
     const { block, firstLines } = parseBlock(input, bounds, !skipsLineLabels);
-    const lineNumber = (row: number) => firstNumber + (firstLines?.[row] ?? row);
+    const lineNumber = (row: number) => firstNumber + ((firstLines ?? kept)?.[row] ?? row);
     yield { stream: file.stream, block, lineNumber: numbered ? lineNumber : undefined };
   }
 }
@@ -131,8 +132,14 @@ export async function runTextTask(task: TextTask, context: PipelineContext): Pro
   bounds.split(text);
   const { block } = parseBlock({ text, clock, isMultiline }, bounds, needsLineLabels);
   const stats = { ...newScanStats(), headLines: block.rows, headBytes: text.length };
-  const blocks = [{ stream, block: sortedByTime(block) }];
+  const sorted = sortedByTime(block);
+  const blocks = [{ stream, block: sorted }];
   const budget = new Budget(task.memoryBytesMax);
   const result = await aggregateBlocks(blocks, plan, budget, { ...context, stats });
-  return { ...result, lines: block.rows, untimed: task.clock.isKnown ? clock.untimed : block.rows };
+  return {
+    ...result,
+    lines: block.rows,
+    untimed: task.clock.isKnown ? clock.untimed : block.rows,
+    span: clock.isCertain ? { first: sorted.times[0]!, last: sorted.times.at(-1)! } : undefined,
+  };
 }

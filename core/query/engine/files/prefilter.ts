@@ -13,22 +13,39 @@ const NEWLINE = 10;
 /** Each literal needs a separate search. */
 const NEEDLES_MAX = 8;
 
-/** Compiles the first of the planned searches that is cheap to run, if there is one. */
+/** Finding and testing a candidate costs as much as running a regex over this many bytes. */
+const CANDIDATE_BYTES = 512;
+/** After literals proved too frequent, the regex searches this many texts before they are retried. */
+const REGEX_TEXTS = 32;
+
+/** Compiles the first literal search and the first regex that are cheap to run, if there are any. */
 export function compilePrefilter(
   searches: readonly LineSearch[],
   search: ByteSearch,
 ): Prefilter | undefined {
+  let byLiterals: Prefilter | undefined;
+  let byRegex: Prefilter | undefined;
   for (const planned of searches) {
     if (planned.kind === "regex") {
-      const pattern = bytePattern(planned.pattern);
-      if (pattern && search.latin1) return createRegexPrefilter(pattern, search.latin1);
+      const pattern = byRegex ? undefined : bytePattern(planned.pattern);
+      if (pattern && search.latin1) byRegex = createRegexPrefilter(pattern, search.latin1);
       continue;
     }
     const { literals } = planned;
     if (literals.length > 0 && literals.length <= NEEDLES_MAX && !literals.some(isUseless))
-      return createLiteralPrefilter(literals, search);
+      byLiterals ??= createLiteralPrefilter(literals, search);
   }
-  return undefined;
+  return byLiterals && byRegex ? preferLiterals(byLiterals, byRegex) : (byLiterals ?? byRegex);
+}
+
+/** Literals are faster unless they are frequent: `took=` is in far more lines than `took=\d{5}`. */
+function preferLiterals(byLiterals: Prefilter, byRegex: Prefilter): Prefilter {
+  let regexTexts = 0;
+  return (text, bounds) => {
+    if (regexTexts-- > 0) return byRegex(text, bounds);
+    byLiterals(text, bounds);
+    regexTexts = bounds.count * CANDIDATE_BYTES > text.length ? REGEX_TEXTS : 0;
+  };
 }
 
 function createLiteralPrefilter(texts: LiteralSet, search: ByteSearch): Prefilter {

@@ -41,9 +41,10 @@ export async function aggregateBlocks(
     for (const { pipeline, leaves, from, through } of consumers) {
       const rows = rowsWithin(input.block, from, through);
       if (rows.first === rows.end) continue;
-      const samples = await pipeline.run(input, rows);
-      context.stats.postFilterLines += samples.count;
-      for (const leaf of leaves) leaf.addSamples(input.stream, input.block, samples);
+      for (const samples of await pipeline.runBatches(input, rows)) {
+        context.stats.postFilterLines += samples.count;
+        for (const leaf of leaves) leaf.addSamples(input.stream, input.block, samples);
+      }
       await pacer.step();
     }
   }

@@ -66,8 +66,13 @@ export class SamplePipeline {
     this.#slices = new TimeSlicer(clock, signal);
   }
 
-  async run({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples> {
-    return concatSamples(await this.#slices.run(this.#extractor.forStream(stream), block, rows));
+  async run(input: StreamBlock, rows: RowRange): Promise<Samples> {
+    return concatSamples(await this.runBatches(input, rows));
+  }
+
+  /** The samples of consecutive row ranges, which saves joining them. */
+  runBatches({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples[]> {
+    return this.#slices.run(this.#extractor.forStream(stream), block, rows);
   }
 }
 

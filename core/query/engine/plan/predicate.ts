@@ -121,8 +121,8 @@ export function requiredLiterals(predicate: Predicate): LiteralSet[] {
 }
 
 /**
- * The searches for rewritten stages with this line predicate, best first. Literals are fastest, but
- * those within a regex come last: `took=` is in far more lines than `took=\d{5}`.
+ * The searches for rewritten stages with this line predicate, best first. Literals within a regex
+ * come after the others, because they say less about a line.
  */
 export function lineSearches(stages: readonly Stage[], predicate: Predicate): LineSearch[] {
   const { filters } = splitLineFilters(stages);

@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch as search } from "../../lib/bytes/search.ts";
+import type { Labels } from "../../model/labels.ts";
+import { Random } from "../../sim/random.ts";
+import { pickRows } from "../../storage/chunk/sort.ts";
+import type { VectorAggregation } from "../syntax/ast.ts";
+import { parseLogQuery, parseQuery } from "../syntax/parse.ts";
+import { BaseLabels } from "./base-labels.ts";
+import { LabelSet } from "./label-set.ts";
+import { NameTable } from "./name-table.ts";
+import { logHints } from "./parser-hints.ts";
+import { splitTail } from "./pipeline.ts";
+import { compileExtractor, pushGrouping } from "./sample-extractor.ts";
+import { StageRunner } from "./stage-runner.ts";
+import { blockOf, streamOf } from "./testing/blocks.ts";
+import { generateJsonLine, JSON_PIPELINES } from "./testing/json-lines.ts";
+
+test("JSON prefilters keep every row that passes the stages, and drop most others", () => {
+  const random = new Random(1);
+  const entries = Array.from({ length: 3000 }, () => ({
+    time: 0n,
+    line: generateJsonLine(random),
+  }));
+  const long = { time: 0n, line: `{"msg":"${"x".repeat(70_000)}","status":500}` };
+  const few = entries.slice(0, 100);
+  const status: Labels = [["status", "500"]];
+  const large = blockOf([...entries, long, ...few], '":200}');
+  const inputs = [
+    { block: large, labels: [] },
+    {
+      block: pickRows(
+        large,
+        Uint32Array.from(few, () => random.int(0, 3000)),
+      ),
+      labels: [],
+    },
+    { block: blockOf(few), labels: status },
+    { block: blockOf(few.map((entry) => ({ ...entry, metadata: status }))), labels: [] },
+  ];
+  for (const query of JSON_PIPELINES.filter((text) => text.startsWith("| "))) {
+    const { stages } = splitTail(parseLogQuery(`{app="x"} ${query}`).stages);
+    for (const { block, labels } of inputs) {
+      const runner = new StageRunner(new NameTable(), stages, logHints(stages), { search });
+      const base = new BaseLabels(labels, runner.names);
+      const kept = new Set(runner.select(block, { first: 0, end: block.rows }, base).view());
+      for (let row = 0; row < block.rows; row++)
+        assert.ok(kept.has(row) || !runner.process(block, row, base), `${query}, row ${row}`);
+      if (block === large && query === JSON_PIPELINES[0]) assert.ok(kept.size < 0.6 * block.rows);
+    }
+  }
+});
+
+test("samples from distinct metadata values equal those from each row", () => {
+  const random = new Random(2);
+  const stream = streamOf({ app: "x" });
+  for (let round = 0; round < 200; round++) {
+    const names = ["a", random.pick(["id", "id", "b", "app", "__error__"])];
+    const values = round % 50 === 0 ? 5000 : 3;
+    const entries = Array.from({ length: values > 3 ? 400 : 30 }, () => ({
+      time: 0n,
+      line: "x".repeat(random.int(0, 9)),
+      metadata: (round % 2 ? [random.pick(names)] : names.filter(() => random.chance(0.8))).map(
+        (name) => [name, random.chance(0.02) ? "" : `${random.int(0, values)}`] as const,
+      ),
+    }));
+    const stages = random.pick(["", '| a!="1"', "| a > 0", '|= "xxx"', "| label_format b=a"]);
+    const op = random.pick(["count_over_time", "bytes_over_time"]);
+    const query = `sum by (a, b, app_extracted) (${op}({app="x"} ${stages} [1m]))`;
+    const run = (metadataNames?: Set<string>) => {
+      const aggregation = pushGrouping(parseQuery(query) as VectorAggregation)!;
+      const options = { search, metadataNames, keepsFailures: true };
+      const { rows, labels, values } = compileExtractor(aggregation, options)
+        .forStream(stream)
+        .run(blockOf(entries), { first: 0, end: entries.length });
+      const keyAt = (at: number) => (labels instanceof LabelSet ? labels : labels[at]!).key;
+      return Array.from(rows, (row, at) => [row, keyAt(at), values[at]]);
+    };
+    assert.deepEqual(run(new Set(["a", "b", "app", "app_extracted"])), run(), query);
+  }
+});

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { compilePipeline } from "../../../logql/stages/pipeline.ts";
+import { streamOf } from "../../../logql/stages/testing/blocks.ts";
+import {
+  generateJsonLine,
+  JSON_PIPELINES,
+  joinLines,
+} from "../../../logql/stages/testing/json-lines.ts";
+import { parseLogQuery } from "../../../logql/syntax/parse.ts";
+import { Random } from "../../../sim/random.ts";
+import { planLogScan } from "../plan/physical.ts";
+import { parseBlock } from "./file-reader.ts";
+import { LineSelector } from "./line-selector.ts";
+
+test("lines selected and counted before timestamps and labels are those of the pipeline", () => {
+  const random = new Random(3);
+  const search = { ...portableSearch, latin1: (text: Uint8Array) => String.fromCharCode(...text) };
+  const stream = streamOf({ app: "x" });
+  const clock = LineTimestamper.create({ zone: "UTC", near: 0 });
+  const blocks = Array.from({ length: 3 }, () => {
+    const text = joinLines(Array.from({ length: 300 }, () => generateJsonLine(random)));
+    const bounds = new LineBounds();
+    bounds.split(text);
+    return parseBlock({ text, clock, isMultiline: false }, bounds).block;
+  });
+  let counted = 0;
+  for (const query of JSON_PIPELINES) {
+    const log = parseLogQuery(`{app="x"} ${query}`);
+    const pipeline = compilePipeline(log, { search }).forStream(stream);
+    const selector = new LineSelector(planLogScan(log), search);
+    for (const block of blocks) {
+      const { rows } = pipeline.run(block, { first: 0, end: block.rows });
+      const bounds = new LineBounds();
+      selector.findCandidates(block.text, bounds);
+      selector.narrow(block.text, bounds, stream);
+      const kept = new Set(bounds.starts.subarray(0, bounds.count));
+      for (const row of rows) assert.ok(kept.has(block.starts[row]!), `${query}, row ${row}`);
+      if (!selector.isExact) continue;
+      assert.equal(selector.count(block.text, bounds, stream), rows.length, query);
+      counted += rows.length;
+    }
+  }
+  assert.ok(counted > 1000);
+});
+
+test("an invalid regex is reported with its stage", () => {
+  for (const stages of ['|~ "("', '| detected_level="error" |~ "("']) {
+    const consumer = planLogScan(parseLogQuery(`{app="x"} ${stages}`));
+    assert.throws(() => new LineSelector(consumer, portableSearch), /stage '\|~ "\("'/);
+  }
+});
