@@ -1,4 +1,7 @@
-/** The main file of the threads that build index segments and compress cold chunks. */
+/**
+ * Entry point of the background worker threads, which build index segments and recompress old
+ * chunks. platform/background.ts sends them their tasks.
+ */
 import { bunCodecs } from "../adapters/runtime/bun/codecs.ts";
 import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
@@ -7,6 +10,11 @@ import type { Encoding } from "../core/ports/codecs.ts";
 import type { SegmentInput } from "../core/storage/segment/builder.ts";
 import { type SegmentBuild, startInlineBuild } from "../core/storage/store/segments/build.ts";
 
+/**
+ * A message from the main thread. A segment is built by one or more "add" tasks followed by
+ * "finish" or "cancel", which all carry the same ID in `build`. `hard` requests slower, stronger
+ * compression.
+ */
 export type BackgroundTask =
   | {
       readonly kind: "compress";
@@ -22,9 +30,13 @@ export type BackgroundTask =
     }
   | { readonly kind: "finish" | "cancel"; readonly build: number };
 
-/** An idle thread allocates nothing, so its garbage would stay until the next task. */
+/**
+ * Garbage collection is forced after this much idle time, because an idle thread allocates nothing
+ * and would never trigger one.
+ */
 const IDLE_MS = 10_000;
 
+/** The segment builds in progress, by ID. */
 const builds = new Map<number, SegmentBuild>();
 let idleTimer: ReturnType<typeof setTimeout> | undefined;
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// Starts the program on the Bun that npm installed. Stopping or killing this process, or its parent
-// npm, shuts the program down gracefully.
+// The `lokits` executable of the npm package. It runs on Node and starts the real program as a
+// child process on the Bun that npm installed. If this process or its parent npm is stopped or
+// killed, the child shuts down gracefully.
 import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import { BUN_FLAGS, bun, isPinned, program, SERVER_ENGINE } from "./program.mjs";
@@ -26,7 +27,8 @@ child.on("error", (error) => {
 });
 child.on("exit", (code, signal) => process.exit(code ?? (signal === "SIGINT" ? 130 : 143)));
 
-// npm forwards SIGTERM only to its shell, which exits without passing it on.
+// npm forwards SIGTERM only to its shell, which exits without passing it on. So poll for the exit
+// of that shell or of npm, and then stop the child.
 if (isForegroundNpmScript(process.env.npm_lifecycle_script ?? "")) {
   const shell = process.ppid;
   const npm = parentOfShell(shell);
@@ -42,7 +44,10 @@ function isForegroundNpmScript(script) {
   return /\b(lokits|launch\.mjs)\b/.test(script) && !/(?<![&>])&(?![&>])/.test(script);
 }
 
-/** Returns undefined if the process is not a shell or /proc is unavailable. */
+/**
+ * Returns the parent PID of a shell process, or undefined if the process is not a shell or /proc is
+ * unavailable.
+ */
 function parentOfShell(pid) {
   const { readFileSync } = createRequire(import.meta.url)("node:fs");
   try {

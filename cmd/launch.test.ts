@@ -1,4 +1,7 @@
-/** The launcher runs the bundle if it is up to date, and the sources otherwise. */
+/**
+ * Tests the npm launcher (launch.mjs and program.mjs): whether it runs the prebuilt bundle or the
+ * TypeScript sources, and which tuning variables it passes to Bun.
+ */
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -21,17 +24,17 @@ const here = import.meta.dirname;
 const SOURCES = "cmd/lokits.ts";
 const BUNDLE = "dist/bundle/lokits.js";
 
-test("the sources start where no bundle was made", () => {
+test("the launcher runs the sources if there is no bundle", () => {
   using tree = createTree([]);
   assert.equal(tree.program(), SOURCES);
 });
 
-test("a bundle younger than its sources starts", () => {
+test("the launcher runs the bundle if it is newer than the sources", () => {
   using tree = createTree([BUNDLE]);
   assert.equal(tree.program(), BUNDLE);
 });
 
-test("a query starts the small bundle, unless it names a bucket or a source has changed", () => {
+test("query runs the smaller query bundle, unless it reads a bucket or a source file has changed", () => {
   const small = "dist/bundle/query/lokits.js";
   using tree = createTree([BUNDLE, small]);
   writeFileSync(join(tree.root, dirname(small), "sources.txt"), "core/deep/part.ts");
@@ -41,7 +44,7 @@ test("a query starts the small bundle, unless it names a bucket or a source has 
   assert.equal(tree.program("query", "x", "a.log"), SOURCES);
 });
 
-test("a changed test makes no bundle stale", () => {
+test("changing a test file does not make the bundle stale", () => {
   using tree = createTree([BUNDLE, "core/deep/part.test.ts"]);
   assert.equal(tree.program(), BUNDLE);
 });
@@ -52,7 +55,7 @@ for (const changed of ["core/deep/part.ts", "adapters/disk.ts", SOURCES, "packag
     assert.equal(tree.program(), SOURCES);
   });
 
-test("a bundle is stale once a source has gone", () => {
+test("deleting a source file makes the bundle stale", () => {
   using tree = createTree([BUNDLE]);
   rmSync(join(tree.root, "core/deep/part.ts"));
   assert.equal(tree.program(), SOURCES);
@@ -79,7 +82,7 @@ test("the idle GC delay exceeds two GC timer intervals", () => {
   assert.ok(idleMs > 2 * Number(SERVER_ENGINE["BUN_GC_TIMER_INTERVAL"]));
 });
 
-test("the launcher hands on arguments, output and exit code", () => {
+test("the launcher forwards arguments, output and the exit code", () => {
   const launch = join(here, "launch.mjs");
   const output = execFileSync("node", [launch, "--version"], { encoding: "utf8" });
   assert.match(output, /^lokits, version \d/);
@@ -89,7 +92,7 @@ test("the launcher hands on arguments, output and exit code", () => {
   );
 });
 
-test("npm link, which changes the mode of the launcher, leaves the bundle in use", () => {
+test("changing the launcher's file mode, as npm link does, does not make the bundle stale", () => {
   using tree = createTree([BUNDLE]);
   chmodSync(join(tree.root, "cmd/launch.mjs"), 0o755);
   assert.equal(tree.program(), BUNDLE);

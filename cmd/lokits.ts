@@ -1,4 +1,7 @@
-/** The entry point: dispatches to a subcommand, or to a worker thread's main module. */
+/**
+ * The entry point of the `lokits` program. On the main thread it runs the requested command. Worker
+ * threads start from this file too, and load their own entry module.
+ */
 import { isMainThread, workerData } from "node:worker_threads";
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
 import { ACTIONS, COMMANDS, describeCommands } from "./cli/commands.ts";
@@ -9,12 +12,16 @@ import { threadStartBytes } from "./platform/thread-start.ts";
 import { VERSION } from "./platform/version.ts";
 import { UsageError } from "./terminal/flags.ts";
 
-/** Commands parse their own arguments. */
+/**
+ * A placeholder for the parsed arguments that citty's API requires. Commands parse the raw
+ * arguments themselves.
+ */
 const NO_ARGS = { _: [] } as unknown as ParsedArgs<ArgsDef>;
 
 programState.isProgram = true;
 escapeConsoleErrors();
-// Not awaited here: as one file with bytecode (scripts/build/bundle.mjs) this is a CommonJS module.
+// Top-level await is not available, because scripts/build/bundle.mjs compiles this file to CommonJS
+// bytecode.
 if (isMainThread) {
   run(process.argv.slice(2)).then((code) => {
     process.exitCode = code;
@@ -32,7 +39,8 @@ async function run(args: string[]): Promise<number> {
     return 0;
   }
   try {
-    // Commands read it while their modules load, where an error would be a stack trace.
+    // Validate LOKITS_THREAD_START_BYTES now. Command modules read it on import, where an invalid
+    // value would print a stack trace.
     threadStartBytes();
   } catch (error) {
     console.error(`lokits: ${(error as Error).message}`);

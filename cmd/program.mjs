@@ -1,22 +1,33 @@
-// Locates what launch.mjs starts: the Bun that npm installed, and the bundle or the sources.
+// Helpers for launch.mjs. They locate the Bun executable, choose between the prebuilt bundle and
+// the TypeScript sources, and define Bun's flags and tuning variables.
 import { createRequire } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-// Not imported: that would also load the streams and promises of node:fs, at each start.
+// node:fs is loaded with require, because an ES import would also load its streams and promises
+// APIs and slow down startup.
 const require = createRequire(import.meta.url);
 const { existsSync, lstatSync, readdirSync, readFileSync } = require("node:fs");
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
-/** Where scripts/build/bundle.mjs leaves the program as one file with its bytecode. It loads in half the time of 600 sources. */
+/**
+ * The output folder of scripts/build/bundle.mjs. A bundle with bytecode loads in half the time of
+ * the sources.
+ */
 export const BUNDLES = join(root, "dist/bundle");
 const BUNDLE = join(BUNDLES, "lokits.js");
-/** A quarter of the size, for `query` without a bucket (scripts/build/bundles.ts). */
+/**
+ * A bundle of about a quarter of the size that supports only `query` on files and servers. See
+ * scripts/build/bundles.ts.
+ */
 const QUERY_BUNDLE = join(BUNDLES, "query/lokits.js");
 const NEEDS_FULL_BUNDLE = /^(--store|--config\.file|--help|-h$)/;
 
-/** Bun would take `.env` and `bunfig.toml` from the folder in which a user searches logs, and run what they name. */
+/**
+ * Stops Bun from loading `.env` and `bunfig.toml` from the user's working directory, which could
+ * run untrusted code.
+ */
 export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")}`];
 
 /**
@@ -35,10 +46,11 @@ export const SERVER_ENGINE = {
   BUN_JSC_percentCPUPerMBForEdenTimer: "0.00002",
   // Do not collect below 32 MiB: worker threads retain little but allocate a lot.
   BUN_JSC_largeHeapSize: "33554432",
-  // Milliseconds between the collections that Bun adds. Each second, they double the pauses of a busy server.
+  // Milliseconds between Bun's periodic collections. Running one every second doubles the GC pauses
+  // of a busy server.
   BUN_GC_TIMER_INTERVAL: "10000",
-  // Seconds without heap growth before a full collection. The default of 10 is a single sample,
-  // which a busy but just collected heap also passes.
+  // Seconds without heap growth before a full collection. The default of 10 spans only one timer
+  // tick, so a busy heap that was just collected would look idle.
   BUN_IDLE_GC_SECONDS: "30,110,480",
   // Less speculative compiling: the compiler threads take about 40 % less CPU time during ingest.
   BUN_JSC_useLoopUnrolling: "0",
@@ -47,7 +59,10 @@ export const SERVER_ENGINE = {
   BUN_JSC_globalInliningPlanBudgetForFTL: "1500",
 };
 
-/** The program's file: the bundle, unless a source has changed since it was made. A package has no sources. */
+/**
+ * Returns the file to run: a bundle if it is newer than all its sources, and otherwise
+ * cmd/lokits.ts. The published package has no sources and always uses a bundle.
+ */
 export function program(args = []) {
   const sources = join(root, "cmd/lokits.ts");
   const isQuery =
@@ -73,7 +88,10 @@ export function program(args = []) {
   }
 }
 
-/** Bun's package keeps its binary in a package per platform; we look there, so that a refused install script is no obstacle. */
+/**
+ * Returns the path of the Bun executable. It looks in Bun's platform-specific packages first, which
+ * works even if npm install scripts were disabled.
+ */
 export function bun() {
   const name = process.platform === "win32" ? "bun.exe" : "bun";
   const platform = { win32: "windows" }[process.platform] ?? process.platform;
@@ -93,7 +111,10 @@ export function bun() {
   }
 }
 
-/** Whether this executable is the Bun release in package.json. Any other may exit on a name in SERVER_ENGINE. */
+/**
+ * Whether the executable is the Bun version pinned in package.json. Other versions may exit on a
+ * SERVER_ENGINE variable that they do not know.
+ */
 export function isPinned(executable) {
   if (!isAbsolute(executable)) return false;
   try {
@@ -112,7 +133,8 @@ function isOlder(folder, time) {
   if (readChangeTime(folder) >= time) return false;
   return readdirSync(folder, { withFileTypes: true }).every((entry) => {
     if (entry.isDirectory()) return isOlder(`${folder}/${entry.name}`, time);
-    // npx and npm link change the mode of the launcher, which is in no bundle.
+    // Tests and the launcher are not bundled. The launcher's ctime also changes whenever npx or npm
+    // link sets its file mode.
     return (
       entry.name.endsWith(".test.ts") ||
       entry.name === "launch.mjs" ||

@@ -1,28 +1,37 @@
-/** The main file of worker threads: they run parts of queries, one after the other. */
+/**
+ * Entry point of the query worker threads. Each thread runs the query tasks that the main thread
+ * sends it, one at a time.
+ */
 import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { runTask } from "../core/query/engine/exchange/run-task.ts";
 import type { QueryTask, TaskResult } from "../core/query/engine/exchange/tasks.ts";
 import { runtime } from "./platform/runtime.ts";
 
-/** Commands that search files run without the engine variables, and would keep much of their text. */
-const COLLECT_TEXT_BYTES = 48 << 20;
+/**
+ * Garbage collection is forced after scanning this much file text. CLI commands run without the
+ * server's GC tuning, and would otherwise retain much of that text.
+ */
+const GC_INTERVAL_BYTES = 48 << 20;
 
-let textBytes = 0;
-/** Also set by a task that held much memory: the main thread cannot collect this thread's heap. */
+let bytesSinceGc = 0;
+/**
+ * Set by a memory-heavy task to request a garbage collection, since the main thread cannot collect
+ * this thread's heap.
+ */
 let shouldCollect = false;
 
-const tools = { ...runtime, collect: () => void (shouldCollect = true) };
+const taskDeps = { ...runtime, collect: () => void (shouldCollect = true) };
 
 serveTasks(async (task: QueryTask, signal): Promise<TaskResult> => {
   try {
-    return await runTask(task, tools, signal);
+    return await runTask(task, taskDeps, signal);
   } finally {
-    if (task.kind === "text") textBytes += task.lineBytes;
-    if (shouldCollect || textBytes >= COLLECT_TEXT_BYTES) {
+    if (task.kind === "text") bytesSinceGc += task.lineBytes;
+    if (shouldCollect || bytesSinceGc >= GC_INTERVAL_BYTES) {
       shouldCollect = false;
-      textBytes = 0;
-      // After the result has been sent.
+      bytesSinceGc = 0;
+      // Defer the collection until the result has been sent.
       setImmediate(collectGarbage, true);
     }
   }

@@ -4,7 +4,10 @@ import { getTextBinding, resolveBindings } from "./edge/bindings.ts";
 import { type Context, InFlight, runInRequest } from "./edge/in-flight.ts";
 import { type Edge, openEdge } from "./edge/service.ts";
 
-/** The cron trigger that also compacts; other triggers only store pushes. */
+/**
+ * The default schedule of the cron trigger that also runs compaction. Other triggers only convert
+ * staged pushes into chunks.
+ */
 const COMPACT_CRON = "17 * * * *";
 
 interface Instance {
@@ -16,8 +19,9 @@ interface Instance {
 let instance: Instance | undefined;
 
 /**
- * Retries after a failed start, and replaces an instance whose work may have been dropped, with all
- * its caches.
+ * Returns the shared service, creating it on first use or after a failed start. It is also
+ * recreated if the platform may have cancelled one of its operations, because its caches could then
+ * hold promises that never settle.
  */
 function getInstance(env: unknown): Instance {
   if (instance === undefined || instance.inFlight.mayBeDropped) {
@@ -47,7 +51,8 @@ function withEdge<T>(
 }
 
 /**
- * Cloudflare treats Content-Encoding as an instruction, and would compress the body a second time.
+ * Marks an already compressed response as such. Cloudflare would otherwise see Content-Encoding and
+ * compress the body a second time.
  */
 function preserveEncoding(response: Response): Response {
   const { body, status, headers } = response;

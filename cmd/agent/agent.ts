@@ -1,8 +1,8 @@
 /**
- * Runs the agent with one configuration. Sources block while the sink is full, so memory stays
- * bounded.
+ * Runs the log-shipping agent (the promtail replacement) with one configuration. Sources block
+ * while the sink is full, so memory stays bounded.
  *
- * sources ─► processor (pipeline, limits, batching) ─► sink (disk queue and senders, or a bucket)
+ *   sources ─► processor (pipeline, limits, batching) ─► sink (disk queue and senders, or a bucket)
  */
 import { collectGarbage } from "../../adapters/runtime/bun/gc.ts";
 import { checkClients } from "../../core/agent/config/client.ts";
@@ -29,8 +29,9 @@ export interface AgentOptions {
   readonly meter: Metrics;
   /** Exit after reading the input that exists now. */
   readonly isOnce?: boolean;
+  /** If set, entries are written straight to this object store and not pushed to a server. */
   readonly bucket?: BucketOptions | undefined;
-  /** In a dry run, receives the entries instead of the clients. */
+  /** Set for a dry run. Entries are passed to this callback for printing and are not sent. */
   readonly show?: ((entry: Entry) => void) | undefined;
   readonly inspector?: Inspector | undefined;
   /** Called as lines are passed to the sink. */
@@ -52,8 +53,8 @@ export class Agent {
   readonly #deps: AgentDeps;
 
   /**
-   * Rejects an invalid configuration with promtail's messages. The caller must call `run`, which
-   * releases the resources.
+   * Builds the pipelines and opens the sink and the sources. An invalid configuration throws with
+   * promtail's error message. The caller must call `run`, which releases the resources.
    */
   static async open(options: AgentOptions): Promise<Agent> {
     const { config, logger, meter, show, isOnce = false, progress } = options;

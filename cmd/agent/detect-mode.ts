@@ -10,16 +10,16 @@ const CONFIG_FILE_FLAG = /^--?config\.file(?:=(.*))?$/s;
 const AGENT_FLAG =
   /^(-help|--?(stdin|dry-run|inspect|once|check-syntax|version|(client|positions|server)\.[\w.-]+))(=|$)/;
 
-export async function isForAgent(rawArgs: readonly string[]): Promise<boolean> {
+export async function shouldRunAgent(rawArgs: readonly string[]): Promise<boolean> {
   const args = rawArgs.includes("--") ? rawArgs.slice(0, rawArgs.indexOf("--")) : rawArgs;
   if (args.some((arg) => AGENT_FLAG.test(arg))) return true;
   const flagIndex = args.findIndex((arg) => CONFIG_FILE_FLAG.test(arg));
   if (flagIndex < 0) return false;
   const inlineValue = CONFIG_FILE_FLAG.exec(args[flagIndex]!)?.[1];
-  const others = rawArgs.toSpliced(flagIndex, inlineValue === undefined ? 2 : 1);
-  // Without input files or labels, only the agent can be meant, even if the configuration is
-  // invalid.
-  if (others.every((arg) => /^--?(config|log)\./.test(arg))) return true;
+  const otherArgs = rawArgs.toSpliced(flagIndex, inlineValue === undefined ? 2 : 1);
+  // If the arguments name no input files or labels, the user must want the agent, even if the
+  // configuration file is invalid.
+  if (otherArgs.every((arg) => /^--?(config|log)\./.test(arg))) return true;
   const text = await readTextFile(
     findFirstExisting(inlineValue ?? args[flagIndex + 1] ?? ""),
   ).catch(() => "");

@@ -1,4 +1,7 @@
-/** Starts an HTTP server from a `server` block: the agent's own, or that of `loki_push_api`. */
+/**
+ * Starts an HTTP server configured by a promtail `server` block. Used for the agent's status server
+ * and for the `loki_push_api` source.
+ */
 
 import { asMillis, asString } from "../../core/agent/config/values.ts";
 import type { Item } from "../../core/config/value.ts";
@@ -29,7 +32,7 @@ export async function openListener(
   const options = {
     hostname: config.text("server.http_listen_address") || "0.0.0.0",
     port: Number(settings["server.http_listen_port"]),
-    // Bodies are bounded where they are read.
+    // The request handlers enforce their own limits on body size.
     bodyBytesMax: Number.MAX_SAFE_INTEGER,
     idleMs: asMillis(settings["server.http_server_idle_timeout"]),
     writeMs: asMillis(settings["server.http_server_write_timeout"]),

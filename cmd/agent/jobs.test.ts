@@ -25,7 +25,7 @@ function buildDatabase(record: object): Uint8Array {
   ]);
 }
 
-test("geoip labels the addresses that its database knows", () =>
+test("the geoip stage adds labels for addresses found in its database", () =>
   withHarness(async ({ folder, log, run, expectLines, server }) => {
     writeFileSync(
       `${folder}/db`,
@@ -97,7 +97,7 @@ test("replace extracts the first match, kb is 1,024 bytes, and a time must fit 6
     assert.equal(server.lines[1]!.time, 1700000000000000001n);
   }));
 
-test("an invalid JMESPath expression is named with its job", () =>
+test("the error for an invalid JMESPath expression names the job", () =>
   withHarness(({ once }) =>
     assert.rejects(
       once({ scrape: "pipeline_stages: [json: {expressions: {a: thumbs-up}}]" }),

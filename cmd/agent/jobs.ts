@@ -1,4 +1,7 @@
-/** Builds a job for each scrape config by compiling its pipeline with the real dependencies. */
+/**
+ * Builds the agent's jobs. A job is the compiled pipeline of one promtail scrape config, wired to
+ * the runtime's clock, logger and metrics.
+ */
 import { openGeoIpDatabase } from "../../adapters/geoip/geoip.ts";
 import type { AgentConfig, ScrapeConfig } from "../../core/agent/config/config.ts";
 import { compilePipeline, type Inspector } from "../../core/agent/pipeline.ts";
@@ -19,7 +22,10 @@ export interface JobDeps {
   readonly inspector?: Inspector | undefined;
 }
 
-/** Rejects invalid stages with promtail's messages. */
+/**
+ * Creates one job per scrape config. Throws with promtail's message for an invalid stage or
+ * encoding.
+ */
 export function createJobs(
   { scrapes }: AgentConfig,
   deps: JobDeps,
@@ -37,7 +43,7 @@ export function createJobs(
   });
 }
 
-/** Throws the errors that starting the jobs would. */
+/** Validates the scrape configs by creating their jobs and discarding the result. */
 export function checkJobs(config: AgentConfig, logger = NOOP_LOGGER): void {
   createJobs(config, {
     logger,

@@ -1,8 +1,8 @@
 /**
- * Loads and saves read positions. Offsets go into promtail's positions file. File identities and
- * each client's progress do not fit there, and go into `state.json` in the queue directory. The
- * positions file is written first and wins where the two differ, since another program may have
- * advanced it.
+ * Loads and saves the agent's read positions, in two files. Offsets go into promtail's positions
+ * file. File fingerprints and each client's progress do not fit that format, and go into
+ * `state.json` in the queue directory. The positions file is written first and takes precedence,
+ * since promtail may have advanced it.
  */
 import {
   closeSync,
@@ -36,8 +36,9 @@ import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { errorMessage } from "./sources/source.ts";
 
 interface SavedState {
+  /** For each client, the sequence number of the last queue record that it has sent. */
   readonly clients: Readonly<Record<string, number>>;
-  /** Offset and mark by source. */
+  /** The position of each source. The mark is extra data, such as a file's fingerprint. */
   readonly sources: Readonly<Record<string, readonly [offset: string, mark: string]>>;
   /** Sources omitted from the positions file because their file was renamed and not recreated. */
   readonly gone: readonly string[];
@@ -97,7 +98,10 @@ export function loadPositions(location: PositionsLocation, logger = NOOP_LOGGER)
   return { clients: new Map(Object.entries(clients)), positions };
 }
 
-/** `gone` are sources that promtail would have forgotten. */
+/**
+ * Writes both files. Sources in `gone` no longer exist; as in promtail, they are left out of the
+ * positions file.
+ */
 export function savePositions(
   location: PositionsLocation,
   { clients, positions }: CommittedState,
@@ -119,7 +123,7 @@ export function savePositions(
 
 const STATE_FILE = "state.json";
 
-/** The file is readable only by its owner. */
+/** Replaces a file through a temporary file and a rename. Only the owner can read the result. */
 function writeAtomically(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true });
   const temporary = `${path}.new`;

@@ -12,24 +12,30 @@ import { errorMessage } from "./sources/source.ts";
 export class Reloader implements ReloadableAgent {
   agent: Agent;
   readonly #options: AgentOptions;
-  readonly #load: () => Promise<AgentConfig>;
+  readonly #loadConfig: () => Promise<AgentConfig>;
   readonly #mutex = new Semaphore(1);
   #controller = new AbortController();
-  #next: { config: AgentConfig; resolve: () => void; reject: (error: unknown) => void } | undefined;
+  #pendingReload:
+    | { config: AgentConfig; resolve: () => void; reject: (error: unknown) => void }
+    | undefined;
 
   constructor(agent: Agent, options: AgentOptions, load: () => Promise<AgentConfig>) {
     this.agent = agent;
     this.#options = options;
-    this.#load = load;
+    this.#loadConfig = load;
   }
 
+  /**
+   * Runs the agent until `stop` aborts, restarting it on each reload. If the new configuration
+   * fails to start, the previous one is restored.
+   */
   async run(stop: AbortSignal): Promise<void> {
     for (;;) {
       await this.agent.run(AbortSignal.any([stop, this.#controller.signal]));
-      const next = this.#next;
+      const next = this.#pendingReload;
       if (next === undefined || stop.aborted)
         return next?.reject(new Error("the agent is stopping"));
-      [this.#next, this.#controller] = [undefined, new AbortController()];
+      [this.#pendingReload, this.#controller] = [undefined, new AbortController()];
       try {
         this.agent = await Agent.open({ ...this.#options, config: next.config });
         next.resolve();
@@ -54,11 +60,11 @@ export class Reloader implements ReloadableAgent {
   }
 
   async #applyNewConfig(): Promise<void> {
-    const config = await this.#load();
+    const config = await this.#loadConfig();
     if (config.text === this.agent.config.text) throw new Error("config has not changed");
     checkJobs(config);
     await new Promise<void>((resolve, reject) => {
-      this.#next = { config, resolve, reject };
+      this.#pendingReload = { config, resolve, reject };
       this.#controller.abort();
     });
   }

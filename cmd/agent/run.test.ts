@@ -45,7 +45,7 @@ test("-stdin needs no configuration file, and fails when lines are rejected", ()
     assert.match(stderr, /\(401\): who\?/);
   }));
 
-test("-dry-run and -inspect print, and neither send nor write", () =>
+test("-dry-run and -inspect print entries without sending them or writing files", () =>
   withHarness(async (harness) => {
     const flag = writeConfig(harness, { scrape: STAGES, client: "bearer_token: hush" });
     const stdin = "at=2020-01-02T03:04:05Z level=warn\n";
@@ -133,7 +133,7 @@ test("the agent serves pages and metrics, and reloads without losing or repeatin
       return `${response.status} ${await response.text()}`;
     };
     try {
-      await until("it runs", () => readOutput().includes("Starting"));
+      await until("the agent has started", () => readOutput().includes("Starting"));
       assert.match(await request("/ready"), /^500 Not ready/);
       writeFileSync(log, "l1\n");
       await expectLines("l1");
@@ -153,7 +153,7 @@ test("the agent serves pages and metrics, and reloads without losing or repeatin
       assert.match(await request("/reload", "POST"), /^500 .*want host:port/);
       writeConfig(harness, { scrape: "pipeline_stages: [static_labels: {new: one}]" });
       child.kill("SIGHUP");
-      await until("it is reloaded", () => readOutput().includes("was reloaded"));
+      await until("the configuration is reloaded", () => readOutput().includes("was reloaded"));
       appendFileSync(log, "l2\n");
       await expectLines("l1", "l2");
       assert.deepEqual(server.received('new="one"'), ["l2"]);

@@ -44,8 +44,8 @@ type ParsedFlags = ReturnType<typeof readAgentFlags>;
 
 /** Returns the exit code. */
 export async function runAgent(rawArgs: readonly string[]): Promise<number> {
-  // The reader of stderr may have exited, and a clean shutdown matters more than the last log
-  // lines.
+  // Ignore write errors on stderr. Its reader may have exited, and a clean shutdown matters more
+  // than the last log lines.
   process.stderr.on("error", () => {});
   let parsed: ParsedFlags;
   let config: AgentConfig;
@@ -79,14 +79,16 @@ async function load({ layer, process: flags }: ParsedFlags): Promise<AgentConfig
   const name = findFirstExisting(flags["config.file"] ?? "");
   if (name === "") return readAgentConfig("", layer);
   const text = await readTextFile(name);
-  const expands = isOn(flags["config.expand-env"]);
+  const shouldExpandEnv = isOn(flags["config.expand-env"]);
   try {
-    return readAgentConfig(expands ? expandEnvironment(text, process.env) : text, layer);
+    return readAgentConfig(shouldExpandEnv ? expandEnvironment(text, process.env) : text, layer);
   } catch (error) {
     if (isAlloyConfig(text)) throw new Error(`${name}: ${ALLOY_ADVICE}`, { cause: error });
     const hint =
       ". Use `-config.expand-env=true` flag if you want to expand environment variables in your config file";
-    throw new Error(`${name}: ${errorMessage(error)}${expands ? "" : hint}`, { cause: error });
+    throw new Error(`${name}: ${errorMessage(error)}${shouldExpandEnv ? "" : hint}`, {
+      cause: error,
+    });
   }
 }
 
@@ -149,8 +151,8 @@ function createMetrics(): Metrics {
 }
 
 /**
- * Processes all that it can, then returns a non-zero code if anything could not be read or
- * delivered.
+ * Processes the existing input and returns the exit code, which is non-zero if anything could not
+ * be read or delivered.
  */
 async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<number> {
   const bar = new Progress("ingest", { quiet: options.inspector !== undefined });
@@ -170,12 +172,12 @@ async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<numb
   const agent = await Agent.open({ ...options, logger, progress });
   await agent.run(signal).catch((error) => logger.log("error", errorMessage(error)));
   bar.done();
-  const end = signal.aborted
+  const outcome = signal.aborted
     ? "read, then interrupted"
     : errors > 0
       ? "read, with errors"
       : "ingested";
-  if (options.show === undefined) console.error(`${pluralize(count, "line")} ${end}`);
+  if (options.show === undefined) console.error(`${pluralize(count, "line")} ${outcome}`);
   return signal.aborted ? (signal.reason as number) : errors > 0 ? 1 : 0;
 }
 

@@ -1,4 +1,7 @@
-/** Standard output of `-dry-run` and `-inspect`. */
+/**
+ * Writes the output of the agent's `-dry-run` and `-inspect` flags to stdout, in colour on a
+ * terminal.
+ */
 import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { COLOURS, type Paint } from "../../core/agent/inspect.ts";
@@ -8,8 +11,8 @@ import { escapeForTerminal } from "../platform/terminal-escape.ts";
 const BUFFER_CHARS = 1 << 16;
 
 /**
- * Writes block, so a pager slows the agent down and no output accumulates. `onClosed` is called
- * when the reader has gone.
+ * Returns a buffered writer for stdout. Writes are synchronous, so a pager slows the agent down and
+ * output does not pile up in memory. `onClosed` is called when the reader closes the pipe.
  */
 export function openTerminal(onClosed: () => void): {
   write: (text: string) => void;

@@ -1,4 +1,7 @@
-/** Moves the command before the options, since logcli also takes `--addr URL labels`. */
+/**
+ * Reorders the command line so that the command name comes first. This is needed because logcli,
+ * Loki's CLI, also accepts flags before the command, as in `--addr URL labels`.
+ */
 import type { ArgsDef } from "citty";
 import { CLIENT_ARGS } from "../client/client-flags.ts";
 import { COMMANDS } from "./commands.ts";
@@ -14,21 +17,24 @@ const LEGACY_FLAGS: Readonly<Record<string, readonly string[]>> = {
 
 const GLOBAL_FLAGS: ArgsDef = { ...CLIENT_ARGS, ...STORE_ARGS, ...LINE_ARGS };
 
-/** logcli takes its options before the command as well: `lokits --addr URL -qojsonl labels`. */
+/**
+ * Turns `--addr URL labels` into `labels --addr URL`. Returns the arguments unchanged if a leading
+ * flag or the command is unknown.
+ */
 export function commandFirst(args: readonly string[]): string[] {
   const words = LEGACY_FLAGS[args[0] ?? ""];
   if (words !== undefined) return [...words, ...args.slice(1)];
-  let at = 0;
-  while (args[at]?.startsWith("-")) {
-    const consumed = args[at]!.startsWith("--")
-      ? countLongFlagArgs(args[at]!)
-      : countShortFlagArgs(args[at]!);
+  let position = 0;
+  while (args[position]?.startsWith("-")) {
+    const consumed = args[position]!.startsWith("--")
+      ? countLongFlagArgs(args[position]!)
+      : countShortFlagArgs(args[position]!);
     if (consumed === undefined) return [...args];
-    at += consumed;
+    position += consumed;
   }
-  const command = args[at];
-  if (at === 0 || command === undefined || COMMANDS[command] === undefined) return [...args];
-  return [command, ...args.slice(0, at), ...args.slice(at + 1)];
+  const command = args[position];
+  if (position === 0 || command === undefined || COMMANDS[command] === undefined) return [...args];
+  return [command, ...args.slice(0, position), ...args.slice(position + 1)];
 }
 
 /**
@@ -44,7 +50,9 @@ function countLongFlagArgs(word: string): number | undefined {
 }
 
 /**
- * In combined short flags, the first one that needs a value takes the rest, or the next argument.
+ * Counts the arguments that a group of short flags such as `-qo` consumes, or returns undefined for
+ * an unknown flag. A flag that needs a value takes the rest of the group, or the next argument if
+ * it is last in the group.
  */
 function countShortFlagArgs(word: string): number | undefined {
   for (const [index, letter] of [...word].entries()) {

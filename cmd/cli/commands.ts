@@ -1,8 +1,11 @@
-/** The table of lazily loaded subcommands. */
+/** The registry of all `lokits` commands. Each is imported on demand to keep startup fast. */
 import type { CommandDef } from "citty";
 import type { CommandDescription } from "./help/command-descriptions.ts";
 
-/** A loader receives the remaining arguments, of which the first may select an action. */
+/**
+ * Maps each command name to its loader. The loader receives the arguments after the name, so that
+ * it can select a subcommand.
+ */
 export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<CommandDef>> = {
   serve: async () => (await import("./serve/serve.ts")).command,
   query: async () => (await import("./query/query.ts")).command,
@@ -11,7 +14,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   tail: async () => (await import("./tail/tail.ts")).command,
   ingest: async () => (await import("./ingest/ingest.ts")).command,
   compact: async (args = []) => (await import("./compact/compact.ts")).resolveCompactCommand(args),
-  rules: async (args = []) => (await import("./rules/rules.ts")).commandOf(args),
+  rules: async (args = []) => (await import("./rules/rules.ts")).resolveRulesCommand(args),
   ring: async () => (await import("./ring/ring.ts")).command,
   doctor: async () => (await import("./doctor/doctor.ts")).command,
   "wal-replay": async () => (await import("./wal-replay.ts")).command,
@@ -31,7 +34,9 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   fmt: async () => (await import("./logcli/fmt.ts")).command,
 };
 
-/** The actions that a command accepts as its first argument. */
+/**
+ * The subcommands ("actions") of each command that has any, such as `verify` in `compact verify`.
+ */
 export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   compact: ["verify", "rebuild", "inspect", "migrate", "stats", "index", "skip-files"],
   rules: ["check", "lint", "test", "diff", "sync", "backfill"],
@@ -42,15 +47,16 @@ export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
 /** Describes every command, followed by those of its actions that have their own definition. */
 export async function describeCommands(): Promise<CommandDescription[]> {
   const { describeCommand } = await import("./help/command-descriptions.ts");
-  const all: CommandDescription[] = [];
+  const descriptions: CommandDescription[] = [];
   for (const [name, load] of Object.entries(COMMANDS)) {
     const command = await load();
     const actions = ACTIONS[name] ?? [];
-    all.push(await describeCommand(name, command, actions));
+    descriptions.push(await describeCommand(name, command, actions));
     for (const action of actions) {
-      const tool = await load([action]);
-      if (tool !== command) all.push(await describeCommand(`${name} ${action}`, tool, []));
+      const subcommand = await load([action]);
+      if (subcommand !== command)
+        descriptions.push(await describeCommand(`${name} ${action}`, subcommand, []));
     }
   }
-  return all;
+  return descriptions;
 }

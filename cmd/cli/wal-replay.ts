@@ -1,4 +1,7 @@
-/** `lokits wal-replay DIR`: prints what a WAL holds, checks it, or stores it in a bucket. */
+/**
+ * `lokits wal-replay DIR`: prints the lines in an ingester's write-ahead log (WAL), checks it for
+ * corruption, or writes its lines to a bucket.
+ */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
@@ -104,11 +107,12 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
 interface StoreOptions {
   readonly store: string;
   readonly config: string | undefined;
-  /** Undefined stores all tenants. */
+  /** The tenant whose lines are stored, or undefined for all tenants. */
   readonly tenant: string | undefined;
   readonly onDamage: (damage: Damage) => void;
 }
 
+/** Replays the WAL into a temporary in-process ingester and flushes that to the bucket. */
 async function storeWal(
   disk: LocalWalDisk,
   { store, config, tenant, onDamage }: StoreOptions,

@@ -1,4 +1,7 @@
-/** Options of every command that talks to a server: logcli's names and variables. */
+/**
+ * Defines the flags of all commands that connect to a server. The flag names and environment
+ * variables match those of logcli, Loki's CLI.
+ */
 import type { ArgsDef } from "citty";
 
 export const CLIENT_ARGS: ArgsDef = {
@@ -85,6 +88,7 @@ export const CLIENT_ARGS: ArgsDef = {
   },
 };
 
+/** Maps each flag to the environment variable that supplies its default. */
 export const CLIENT_ENVIRONMENT = {
   addr: "LOKI_ADDR",
   "org-id": "LOKI_ORG_ID",

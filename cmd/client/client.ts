@@ -1,4 +1,7 @@
-/** The HTTP client of all commands that talk to a Loki server: retries, backoff, errors in logcli's words. */
+/**
+ * The HTTP client that CLI commands use to call a lokits or Loki server. It handles authentication,
+ * TLS, proxies and retries. Its error messages match logcli's, because scripts may depend on them.
+ */
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -58,7 +61,10 @@ export class Client {
     return buildHeaders(this.#flags);
   }
 
-  /** Logs the URL as logcli does, for scripts. On a terminal it would bury the result. */
+  /**
+   * Logs the request URL to stderr as logcli does, except on a terminal, where it would clutter the
+   * output.
+   */
   logRequest(path: string, params: URLSearchParams): void {
     if (!process.stderr.isTTY) logToStderr(this.base + withParams(path, params));
   }
@@ -75,6 +81,10 @@ export class Client {
     }
   }
 
+  /**
+   * Sends a request and returns the successful response. Connection errors, 429 and 5xx are retried
+   * as --retries allows; other failures throw immediately.
+   */
   async send(path: string, init: RequestInit): Promise<Response> {
     for (let attempt = 0; ; attempt++) {
       const retriesLeft = this.retries - attempt;
@@ -111,7 +121,8 @@ export class Client {
       const final = status < 500 && status !== 429;
       const message = `Error response from server: ${body} (${status})`;
       const hint = authHint(status, body);
-      // Scripts get logcli's wording. On a terminal, attempts matter only if there are retries.
+      // Use a short message on a terminal unless retries are involved. Scripts always get logcli's
+      // full wording.
       if (process.stderr.isTTY && (final || this.retries === 0))
         return { error: new Error(message + hint), final };
       const text = `${message} attempts remaining: ${final ? 0 : retriesLeft}`;
@@ -323,9 +334,7 @@ function chooseProxy(flags: Flags): string | undefined {
   return flags.on("envproxy") ? envProxy : undefined;
 }
 
-// Reads the file that an option such as `--ca-cert` names.
-
-/** Throws UsageError when it cannot be read. */
+/** Reads the file given by a flag such as `--ca-cert`. Throws UsageError if it is unreadable. */
 function readOptionFile(name: string, path: string): string {
   try {
     return readFileSync(path, "utf8");

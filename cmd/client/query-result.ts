@@ -20,7 +20,10 @@ interface WireSeries {
   readonly value?: readonly [number, string];
 }
 
-/** Unix seconds until the year 5138; as milliseconds this is in 1973. */
+/**
+ * Timestamps below this value are read as seconds, and others as milliseconds. It is the year 5138
+ * in seconds and 1973 in milliseconds.
+ */
 const SECONDS_MAX = 1e11;
 
 /** Throws if the body is not a Loki query response. */
@@ -75,8 +78,8 @@ export function parseQueryResult(body: unknown): QueryResult {
 }
 
 /**
- * Keeps empty values: `logfmt x="y"` produces them for lines without `y`, and so does a volume by
- * label name.
+ * Converts a JSON label object to sorted labels. Empty values are kept, because servers do return
+ * them, for example from `logfmt x="y"` on a line without `y`.
  */
 export function parseResponseLabels(object: Record<string, string>): Labels {
   return Object.entries(object).sort(byName);

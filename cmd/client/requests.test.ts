@@ -31,13 +31,13 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         const from = received.length;
         const run = await lokits([...line, ...addr, "-q"]);
         assert.equal(run.code, 0, run.stderr);
-        const [only, ...more] = received.slice(from) as RecordedRequest[];
+        const [request, ...extraRequests] = received.slice(from) as RecordedRequest[];
         assert.deepEqual(
-          [only!.method, only!.path, more.length],
+          [request!.method, request!.path, extraRequests.length],
           ["GET", `/loki/api/v1/${path}`, 0],
         );
         const sorted = Object.fromEntries(Object.entries(params).sort());
-        assert.equal(only!.search, `?${new URLSearchParams(sorted)}`);
+        assert.equal(request!.search, `?${new URLSearchParams(sorted)}`);
       };
       const selector = '{a="b"}';
       const lines = { direction: "BACKWARD", limit: "30", query: selector, ...BOUNDS };
@@ -152,7 +152,7 @@ test("pagination resumes at the last timestamp without repeating lines", async (
       assert.equal(
         run.stderr.match(/query_range\?/g)?.length,
         received.length,
-        "every request is told",
+        "every request is logged",
       );
       // No request exceeds the batch size.
       assert.ok(received.every(({ params }) => Number(params.get("limit")) <= 5));

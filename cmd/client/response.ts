@@ -18,7 +18,10 @@ export async function readResponseJson(response: Response): Promise<unknown> {
   }
 }
 
-/** A Go server sends null for an empty list, or omits the field. */
+/**
+ * Returns an array field of a response. A null or missing field counts as empty, because Go servers
+ * encode empty lists that way.
+ */
 export function getListField<T>(body: unknown, name: string): readonly T[] {
   const value = getField(body, name) ?? [];
   if (!Array.isArray(value)) throw unexpectedResponse(`a list "${name}"`, body);
@@ -31,13 +34,13 @@ export function getNumberField(body: unknown, name: string): number {
   return value;
 }
 
-/** The error for JSON that lacks what Loki's API always has. */
+/** Creates the error for a JSON response that does not have the expected shape. */
 export function unexpectedResponse(expected: string, body: unknown): Error {
   const text = excerpt(JSON.stringify(body) ?? "nothing");
   return new Error(`invalid response: expected ${expected}, got ${text}; check --addr`);
 }
 
-/** The beginning of a long text, in one line. */
+/** Collapses whitespace and truncates the text for use in an error message. */
 export function excerpt(text: string): string {
   const line = text.replaceAll(/\s+/g, " ").trim();
   return line.length <= EXCERPT_MAX ? line : `${line.slice(0, EXCERPT_MAX)}…`;

@@ -72,7 +72,7 @@ function startMember(
   writeFileSync(
     file,
     JSON.stringify(
-      settings.reduce(mergeSettings, memberSettings(name, { folder, roles, placeOf })),
+      settings.reduce(mergeSettings, memberSettings(name, { folder, roles, getAddress: placeOf })),
     ),
   );
   return start(`-config.file=${file}`, `-server.http-listen-port=${placeOf(name).port}`);

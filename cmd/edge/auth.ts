@@ -1,6 +1,6 @@
 /**
- * Worker authentication: the server's auth settings, plus LOKITS_TOKEN for use without a
- * configuration.
+ * Authentication for the serverless worker. It supports the server's `auth` settings, and also a
+ * single admin token in LOKITS_TOKEN for deployments without a configuration.
  */
 
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
@@ -76,22 +76,31 @@ export async function createEdgeAuth(
         }),
     tenants,
     openPaths: config.list("auth.open_paths"),
-    // A worker has no loopback clients.
+    // Unlike a server, a worker has no localhost clients to trust, so admin routes require sign-in
+    // whenever authentication is on.
     adminRoutes: isOpen ? (config.text("server.admin_routes") as AdminRoutes) : "signed-in",
     trustedProxies: [],
-    peerOf,
+    peerOf: getClientAddress,
   });
 }
 
-/** Cloudflare sets the header itself; on Deno and Bun it is whatever the client wrote. */
-function peerOf({ headers }: Request): string | undefined {
+/**
+ * Returns the client's IP address on Cloudflare, which sets this header itself. On Deno and Bun a
+ * client could forge the header, so it is ignored.
+ */
+function getClientAddress({ headers }: Request): string | undefined {
   if (globalThis.navigator?.userAgent !== "Cloudflare-Workers") return undefined;
   return headers.get("cf-connecting-ip") ?? undefined;
 }
 
 /** The token has all permissions and defaults to the single tenant. */
 async function createAdminToken(token: string) {
-  const all = ["*"];
-  const grants = createGrants({ read: all, write: all, admin: all, defaultTenant: SINGLE_TENANT });
+  const allTenants = ["*"];
+  const grants = createGrants({
+    read: allTenants,
+    write: allTenants,
+    admin: allTenants,
+    defaultTenant: SINGLE_TENANT,
+  });
   return { name: "LOKITS_TOKEN", digest: await sha256(token), grants };
 }

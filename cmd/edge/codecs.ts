@@ -1,4 +1,7 @@
-/** A worker uses the platform's zlib if it supports zstd, and the portable codecs otherwise. */
+/**
+ * Selects the compression codecs of the serverless worker: the platform's native zlib module if it
+ * supports zstd, and the portable implementations otherwise.
+ */
 import * as zlib from "node:zlib";
 import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
 import { portableCodecs } from "../../core/lib/compress/codecs.ts";
@@ -7,7 +10,7 @@ import type { Codecs, EncodingName } from "../../core/ports/codecs.ts";
 const hasZstd = typeof zlib.zstdDecompressSync === "function";
 const baseCodecs = hasZstd ? bunCodecs : portableCodecs;
 
-/** Cloudflare's zlib rejects a higher limit, since this is all the memory of a worker. */
+/** Cloudflare's zlib rejects an output limit above 128 MiB, which is a worker's total memory. */
 const DECOMPRESSED_BYTES_MAX = 128 << 20;
 
 export const codecs: Codecs = {
@@ -18,5 +21,8 @@ export const codecs: Codecs = {
   },
 };
 
-/** Chunks use gzip because workerd's zstdCompressSync fails on outputs over 64 kB. */
+/**
+ * The encoding of new chunks. It is gzip because zstdCompressSync in Cloudflare's runtime fails on
+ * outputs over 64 kB.
+ */
 export const ENCODING: EncodingName = "gzip";

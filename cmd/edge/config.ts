@@ -1,13 +1,19 @@
-/** Loads the worker's configuration, in the server's format, from the LOKITS_CONFIG binding. */
+/**
+ * Loads the serverless worker's configuration from its LOKITS_CONFIG variable, which holds the same
+ * YAML as a server's configuration file.
+ */
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import { readSchemaConfig } from "../../core/server/settings/schema-config.ts";
 import { type Bindings, createBindingReader, getTextBinding } from "./bindings.ts";
 
-const NAME = "LOKITS_CONFIG";
+const CONFIG_BINDING = "LOKITS_CONFIG";
 
-/** Satisfies validation when the real schema is discovered from the bucket. */
+/**
+ * Appended to a configuration without `schema_config` so that it passes validation. The real schema
+ * is then detected from the bucket.
+ */
 const PLACEHOLDER_SCHEMA = `
 schema_config:
   configs: [{from: 1970-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}]
@@ -19,15 +25,17 @@ export interface EdgeConfig {
   readonly schema: Schema | undefined;
 }
 
-/** Throws ConfigError. */
+/**
+ * Loads the configuration, or the defaults if there is none. Throws ConfigError if it is invalid.
+ */
 export async function loadEdgeConfig(bindings: Bindings): Promise<EdgeConfig> {
-  const text = getTextBinding(bindings, NAME);
+  const text = getTextBinding(bindings, CONFIG_BINDING);
   const hasSchema = text !== undefined && /^schema_config:/m.test(text);
   const read = createBindingReader(bindings);
   const loaded = await loadConfig({
-    args: text === undefined ? [] : ["-config.file", NAME],
+    args: text === undefined ? [] : ["-config.file", CONFIG_BINDING],
     readFile: async (name) =>
-      name === NAME && !hasSchema ? `${text}\n${PLACEHOLDER_SCHEMA}` : await read(name),
+      name === CONFIG_BINDING && !hasSchema ? `${text}\n${PLACEHOLDER_SCHEMA}` : await read(name),
     env: {},
     nowMs: clock.nowMs(),
   });

@@ -1,6 +1,6 @@
 /**
- * Cloudflare drops a request's work when the request ends. Other requests that share that work must
- * still complete.
+ * Cloudflare cancels a request's pending I/O when the request ends. These tests check that other
+ * requests to the worker do not hang when they depend on that I/O.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,29 +8,33 @@ import { withoutWorkerd as skip } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { bindingsFor, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
-/** Long enough for the store to respond after the worker has. */
+/** A delay that makes the mock store respond only after the worker has sent its response. */
 const SLOW_MS = 100;
 
-test("a two-step listing refresh completes after the response was sent", { skip }, () =>
-  withS3Worker(async (worker, s3) => {
-    const values = [[`${Date.now() - 1000}000000`, "paid"] as const];
-    const pushed = [{ stream: { app: "shop" }, values }];
-    await worker.push(pushed);
-    await worker.trigger("store");
-    assert.deepEqual(await worker.streams({ query: '{app="shop"}' }), pushed);
-    // A recent index file that is missing from the listing is fetched by name.
-    s3.listed = (keys) => keys.filter((key) => !key.endsWith(".tsdb.gz"));
-    let lookups = 0;
-    s3.fault = async ({ key }) => {
-      if (key.endsWith(".tsdb.gz")) lookups++;
-      await Bun.sleep(SLOW_MS);
-      return undefined;
-    };
-    while (lookups < 2) {
+test(
+  "a background refresh of the index listing completes after the response has been sent",
+  { skip },
+  () =>
+    withS3Worker(async (worker, s3) => {
+      const values = [[`${Date.now() - 1000}000000`, "paid"] as const];
+      const pushed = [{ stream: { app: "shop" }, values }];
+      await worker.push(pushed);
+      await worker.trigger("store");
       assert.deepEqual(await worker.streams({ query: '{app="shop"}' }), pushed);
-      await Bun.sleep(2 * SLOW_MS);
-    }
-  }),
+      // Hide the index file from listings. The refresh then needs a second request, which looks the
+      // file up by name.
+      s3.listed = (keys) => keys.filter((key) => !key.endsWith(".tsdb.gz"));
+      let lookups = 0;
+      s3.fault = async ({ key }) => {
+        if (key.endsWith(".tsdb.gz")) lookups++;
+        await Bun.sleep(SLOW_MS);
+        return undefined;
+      };
+      while (lookups < 2) {
+        assert.deepEqual(await worker.streams({ query: '{app="shop"}' }), pushed);
+        await Bun.sleep(2 * SLOW_MS);
+      }
+    }),
 );
 
 test("a worker starts although its first client disconnects", { skip }, () =>

@@ -1,3 +1,7 @@
+/**
+ * Tests InFlight, which keeps a serverless request alive through `waitUntil` until the operations
+ * that it started have finished.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../core/sim/clock.ts";
@@ -5,13 +9,17 @@ import { InFlight, runInRequest } from "./in-flight.ts";
 
 const never = () => new Promise(() => {});
 
-function request() {
-  let waits = 0;
+/**
+ * Creates a fake request context. `isKept` reports whether any `waitUntil` promise is still
+ * pending.
+ */
+function createFakeRequest() {
+  let pendingCount = 0;
   return {
-    isKept: () => waits > 0,
+    isKept: () => pendingCount > 0,
     waitUntil(work: Promise<unknown>) {
-      waits++;
-      void work.then(() => waits--);
+      pendingCount++;
+      void work.then(() => pendingCount--);
     },
   };
 }
@@ -19,41 +27,43 @@ function request() {
 test("multi-step work keeps only its own request alive, even if a step fails", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
-  const own = request();
-  const other = request();
-  void runInRequest(own, async () => {
+  const ownerRequest = createFakeRequest();
+  const otherRequest = createFakeRequest();
+  void runInRequest(ownerRequest, async () => {
     await inFlight.keep(clock.sleep(1000));
     await clock.sleep(100);
-    await inFlight.keep(clock.sleep(1000).then(() => assert.fail("away"))).catch(() => {});
+    await inFlight
+      .keep(clock.sleep(1000).then(() => assert.fail("simulated failure")))
+      .catch(() => {});
   });
-  void runInRequest(other, () => inFlight.keep(clock.sleep(10)));
+  void runInRequest(otherRequest, () => inFlight.keep(clock.sleep(10)));
   await clock.advance(1050);
-  assert.deepEqual([own.isKept(), other.isKept()], [true, false]);
+  assert.deepEqual([ownerRequest.isKept(), otherRequest.isKept()], [true, false]);
   await clock.advance(1000);
-  assert.equal(own.isKept(), true);
+  assert.equal(ownerRequest.isKept(), true);
   await clock.advance(1000);
-  assert.equal(own.isKept(), false);
+  assert.equal(ownerRequest.isKept(), false);
 });
 
 test("settled() keeps a request alive until shared work completes", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
-  const joined = request();
-  void runInRequest(request(), () => inFlight.keep(clock.sleep(1000)));
-  joined.waitUntil(inFlight.settled());
+  const waitingRequest = createFakeRequest();
+  void runInRequest(createFakeRequest(), () => inFlight.keep(clock.sleep(1000)));
+  waitingRequest.waitUntil(inFlight.settled());
   await clock.advance(1050);
-  assert.equal(joined.isKept(), true);
+  assert.equal(waitingRequest.isKept(), true);
   await clock.advance(1000);
-  assert.equal(joined.isKept(), false);
+  assert.equal(waitingRequest.isKept(), false);
 });
 
 test("mayBeDropped is true only for work older than the platform's limit", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
   void runInRequest(undefined, () => inFlight.keep(never()));
-  void runInRequest(request(), () => inFlight.keep(clock.sleep(10)));
+  void runInRequest(createFakeRequest(), () => inFlight.keep(clock.sleep(10)));
   await clock.advance(60_000);
-  void runInRequest(request(), () => inFlight.keep(never()));
+  void runInRequest(createFakeRequest(), () => inFlight.keep(never()));
   await clock.advance(29_000);
   assert.equal(inFlight.mayBeDropped, false);
   await clock.advance(2000);

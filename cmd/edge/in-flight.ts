@@ -1,7 +1,8 @@
 /**
- * Tracks operations that requests share. The platform drops a request's work once it responds or
- * its client disconnects; the promise then never settles, and other waiters hang. So each operation
- * keeps its originating request alive.
+ * Keeps shared async operations running in the serverless worker. Cloudflare cancels a request's
+ * pending I/O once the response is sent or the client disconnects. Its promises then never settle,
+ * and any other request that awaits them hangs. To prevent this, each operation extends the
+ * lifetime of the request that started it.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -16,7 +17,7 @@ export interface Context {
  * one.
  */
 const LINGER_MS = 250;
-/** Cloudflare keeps a request no longer than this after its answer. */
+/** The longest that Cloudflare keeps a request alive after its response. */
 const WAIT_UNTIL_MS_MAX = 30_000;
 
 const contexts = new AsyncLocalStorage<Context | undefined>();
@@ -54,6 +55,7 @@ export class InFlight {
     await this.#clock.sleep(LINGER_MS);
   }
 
+  /** Keeps the current request alive until `work` settles. Returns `work` unchanged. */
   keep<T>(work: Promise<T>): Promise<T> {
     const context = contexts.getStore();
     // Without waitUntil, the process is long-lived and drops nothing.

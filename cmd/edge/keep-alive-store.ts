@@ -1,6 +1,7 @@
 /**
- * Keeps the calling request alive during each store call, since other requests may wait for the
- * same result.
+ * An object store wrapper for the serverless worker that keeps the calling request alive until each
+ * store operation finishes. Cloudflare would otherwise cancel the operation when that request ends,
+ * even if other requests are waiting for its result.
  */
 import type { ObjectInfo, ObjectStore } from "../../core/ports/object-store.ts";
 import type { InFlight } from "./in-flight.ts";

@@ -1,13 +1,16 @@
-/** Resource limits for a worker, whose requests share 128 MB and little CPU time. */
+/**
+ * Resource limits for the serverless worker, in which all concurrent requests share 128 MB of
+ * memory and CPU time is limited.
+ */
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 
 const MB = 2 ** 20;
 
-/** Bytes of chunks that stay in memory for the next query. */
+/** The size of the in-memory chunk cache. */
 export const CACHE_BYTES = 16 * MB;
-/** Bytes of lines and chunks after which a page of a query ends, with a cursor. */
+/** After reading this many bytes, a query returns a partial page with a cursor for continuing. */
 export const PAGE_BYTES = 64 * MB;
 /** The maximum size of a push. Concurrent pushes may total twice as much. */
 export const PUSH_BYTES = 4 * MB;
@@ -15,6 +18,10 @@ export const PUSH_BYTES = 4 * MB;
 const QUERY_BYTES_READ = 512 * MB;
 const QUERY_MEMORY = 32 * MB;
 
+/**
+ * Wraps the configured tenant limits, capping query memory and adding a default limit on the bytes
+ * that a query reads.
+ */
 export class EdgeLimits implements LimitsProvider {
   readonly #limits: LimitsProvider;
   readonly #storesMetadata: boolean;
@@ -50,7 +57,7 @@ export class EdgeLimits implements LimitsProvider {
 }
 
 /** Scan prefetch limits; a worker has six concurrent connections. */
-export const FETCH = { spans: 6, bytes: 8 * MB };
+export const PREFETCH_LIMITS = { spans: 6, bytes: 8 * MB };
 /** The memory budget for open index files. */
 export const INDEX_BYTES = 16 * MB;
 /**
@@ -59,7 +66,7 @@ export const INDEX_BYTES = 16 * MB;
  */
 export const RUN_BUDGET = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
 /**
- * How long an index listing is cached. It is short because another isolate writes the files, and no
- * ingester holds their lines.
+ * How long an index listing is cached. It is short because the worker has no ingester: new lines
+ * become visible only once their index file, written by another worker instance, is listed.
  */
-export const LISTING_MS = 1000;
+export const LISTING_TTL_MS = 1000;

@@ -1,4 +1,7 @@
-/** Compares the worker, in workerd over S3, with buckets and responses recorded from Loki. */
+/**
+ * Runs the serverless worker in workerd, Cloudflare's runtime, on a local S3 server, and checks it
+ * against buckets and responses recorded from Loki.
+ */
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join, relative } from "node:path";
@@ -9,7 +12,7 @@ import { withoutWorkerd } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
-import { LISTING_MS } from "./limits.ts";
+import { LISTING_TTL_MS } from "./limits.ts";
 import { bindingsFor, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
 const options = { skip: withoutWorkerd, timeout: 300_000 };
@@ -36,20 +39,21 @@ test("the worker reads, extends and compacts a bucket that Loki wrote", options,
   const recorded = corpusEntries(getCorpusOptions(name));
   const stream = { app: "late" };
   const time = "1698470000000000001";
-  const all = [...recorded, entryText(stream, time, "pushed")].sort();
-  // Requests and triggers come to different isolates, which share the bucket alone.
+  const expectedEntries = [...recorded, entryText(stream, time, "pushed")].sort();
+  // As in production, HTTP requests and cron triggers go to separate worker instances that share
+  // only the bucket.
   await withWorker({ bindings }, (serving) =>
     withWorker({ bindings }, async (scheduled) => {
       assert.deepEqual(await queryEntries(serving), recorded);
       await serving.push([{ stream, values: [[time, "pushed"]] }]);
       await scheduled.trigger("store");
-      await Bun.sleep(2 * LISTING_MS);
-      assert.deepEqual(await queryEntries(serving), all);
+      await Bun.sleep(2 * LISTING_TTL_MS);
+      assert.deepEqual(await queryEntries(serving), expectedEntries);
       assert.equal(indexFiles().length, 2);
       await scheduled.trigger("compact");
       assert.match(indexFiles().join(" "), /^index\/\w+\/fake\/\S+compactor\S+$/);
-      assert.deepEqual(await queryEntries(serving), all);
-      assert.deepEqual(await queryEntries(scheduled), all);
+      assert.deepEqual(await queryEntries(serving), expectedEntries);
+      assert.deepEqual(await queryEntries(scheduled), expectedEntries);
     }),
   ).finally(() => s3.close());
 });
@@ -68,12 +72,12 @@ test(
       for (let at = 0; at < streams.length; at += 1000)
         await worker.push(streams.slice(at, at + 1000));
       await worker.trigger("store");
-      // Requests that wait for the same bytes all get them.
-      const together = await Promise.all(
+      // Concurrent queries share downloads, and each must still get the full result.
+      const concurrentResults = await Promise.all(
         Array.from({ length: 20 }, () => worker.streams({ ...WINDOW, query: '{app=~".+"}' })),
       );
-      assert.equal(together[0]!.flatMap(({ values }) => values).length, 100);
-      for (const result of together) assert.deepEqual(result, together[0]);
+      assert.equal(concurrentResults[0]!.flatMap(({ values }) => values).length, 100);
+      for (const result of concurrentResults) assert.deepEqual(result, concurrentResults[0]);
       assert.deepEqual(await differences(worker, requests), []);
       await worker.trigger("compact");
       assert.deepEqual(

@@ -1,6 +1,7 @@
 /**
- * The worker's scheduled jobs, run under the compactor's lease: turning pushes into chunks, and
- * compaction.
+ * The cron jobs of the serverless worker. They convert the pushes staged in the bucket into chunks,
+ * and optionally run a compactor pass. The compactor's lease ensures that only one worker runs them
+ * at a time.
  */
 
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
@@ -42,13 +43,21 @@ export class ScheduledJobs {
     const { bucket, logger, meter } = this.#deps;
     const holder = `worker-${clock.now()}`;
     const options = { ...this.#buildPassOptions(bucket), holder };
-    const otherLease = await withLease(options, async (guarded) => {
-      const [site] = guarded.locations as [IndexLocation];
+    const otherLease = await withLease(options, async (leasedOptions) => {
+      const [location] = leasedOptions.locations as [IndexLocation];
       const schema = bucket.schema!;
-      const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, logger, meter };
+      const deps = {
+        objects: location.objects,
+        sink: bucket,
+        schema,
+        codecs,
+        clock,
+        logger,
+        meter,
+      };
       const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });
       if (stored.lines > 0) logger.log("info", "flushed staged pushes", { ...stored });
-      if (compacts) await runPass(guarded);
+      if (compacts) await runPass(leasedOptions);
     }).finally(() => leaveLeases(options));
     if (otherLease !== undefined)
       logger.log("info", "another worker holds the lease", { holder: otherLease.holder });
@@ -56,10 +65,10 @@ export class ScheduledJobs {
 
   #buildPassOptions(bucket: Bucket): PassOptions {
     const { config, requests, limits: tenantLimits, logger, meter } = this.#deps;
-    const { deletes: settings, ...rest } = compactorSettings(config);
+    const { deletes: settings, ...passSettings } = compactorSettings(config);
     const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
     return {
-      ...rest,
+      ...passSettings,
       codecs,
       clock,
       random,
@@ -69,7 +78,7 @@ export class ScheduledJobs {
       search: bunSearch,
       locations: [{ store, prefix, objects, chunks, segments }],
       schema: bucket.schema!,
-      ...(rest.retention.enabled && {
+      ...(passSettings.retention.enabled && {
         deletes: { requests, settings, barrier: inboxBarrier(objects, logger) },
       }),
     };

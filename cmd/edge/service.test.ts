@@ -1,3 +1,7 @@
+/**
+ * Tests that the serverless worker accepts structured metadata only if the schema that it detects
+ * in the bucket can store it (v13).
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { workerClock } from "../../adapters/runtime/web/clock.ts";

@@ -1,6 +1,7 @@
 /**
- * Wires the serverless service: queries over a bucket, pushes staged in it, and scheduled runs that
- * turn them into chunks. One instance serves an isolate, and does no I/O before the first request.
+ * Assembles lokits for serverless platforms such as Cloudflare Workers. Queries read the bucket
+ * directly. Pushes are staged as objects in the bucket, and scheduled jobs turn them into chunks.
+ * Each isolate creates one service on its first request.
  */
 
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
@@ -38,10 +39,10 @@ import { KeepAliveStore } from "./keep-alive-store.ts";
 import {
   CACHE_BYTES,
   EdgeLimits,
-  FETCH,
   INDEX_BYTES,
-  LISTING_MS,
+  LISTING_TTL_MS,
   PAGE_BYTES,
+  PREFETCH_LIMITS,
   PUSH_BYTES,
 } from "./limits.ts";
 import { ScheduledJobs } from "./scheduled-jobs.ts";
@@ -75,7 +76,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     pushDecompressedBytesMax: PUSH_BYTES,
     pushBytesInflightMax: 2 * PUSH_BYTES,
   };
-  const gate = await createEdgeAuth(bindings, {
+  const authMiddleware = await createEdgeAuth(bindings, {
     config,
     tenants: settings,
     logger,
@@ -96,28 +97,33 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     memory,
     segments: { enabled: config.bool("storage_config.index_segments"), cacheBytes: CACHE_BYTES },
     cacheBytes: CACHE_BYTES,
-    keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
+    keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_TTL_MS },
   });
-  const discovered = schema === undefined ? await discoverSchema(schemaless) : undefined;
-  const bucket = schemaless.withSchema(schema ?? discovered!);
-  const limits = new EdgeLimits(tenantLimits, discovered);
+  const discoveredSchema = schema === undefined ? await discoverSchema(schemaless) : undefined;
+  const bucket = schemaless.withSchema(schema ?? discoveredSchema!);
+  const limits = new EdgeLimits(tenantLimits, discoveredSchema);
   const requests = new BucketDeleteRequests({ objects: store, clock, logger });
-  const common = { limits, clock, logger, metrics };
-  const active = new ActiveDeletes({ ...common, requests, meter: metrics, search: bunSearch });
+  const sharedDeps = { limits, clock, logger, metrics };
+  const activeDeletes = new ActiveDeletes({
+    ...sharedDeps,
+    requests,
+    meter: metrics,
+    search: bunSearch,
+  });
   const querier = new Querier({
-    sources: [new FilteredSource(bucket.source, active)],
+    sources: [new FilteredSource(bucket.source, activeDeletes)],
     limits,
     clock,
     search: bunSearch,
-    fetch: FETCH,
-    taskBytes: FETCH.bytes / 2,
+    fetch: PREFETCH_LIMITS,
+    taskBytes: PREFETCH_LIMITS.bytes / 2,
     workers: inlineExchange({ codecs, search: bunSearch, clock }),
   });
   const jobs = new ScheduledJobs({ config, bucket, requests, limits, logger, meter: metrics });
   const services: Services = {
-    ...common,
+    ...sharedDeps,
     codecs,
-    gate,
+    gate: authMiddleware,
     distributor: new Distributor({
       pusher: new Inbox({ objects: store, clock, random: systemRandom }),
       limits,
@@ -150,11 +156,11 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   };
   const routes = deleteRoutes({
     requests,
-    active: (tenant) => active.listOf(tenant),
-    changed: () => active.changed(),
+    active: (tenant) => activeDeletes.listOf(tenant),
+    changed: () => activeDeletes.changed(),
     intervalMaxMs: config.ms("compactor.delete_max_interval"),
     cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
-    services: common,
+    services: sharedDeps,
     settings,
   });
   const app = createHttpApp(services, settings, routes);
@@ -166,6 +172,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   };
 }
 
+/** Wraps the querier so that a query that reads too much returns a partial page with a cursor. */
 function withPagination(query: Querier): QueryService {
   return {
     prepare: limitPageBytes({ query, clock, bytesMax: PAGE_BYTES }),

@@ -1,3 +1,7 @@
+/**
+ * Public type declarations of `lokits/worker`, the entry point for serverless platforms such as
+ * Cloudflare Workers.
+ */
 /** The platform's hook for extending a request past its response. */
 interface Context {
   waitUntil?(work: Promise<unknown>): void;
@@ -7,7 +11,10 @@ interface Context {
 declare const worker: {
   /** Serves Loki's HTTP API, and the web UI at `/`. */
   fetch(request: Request, bindings?: unknown, context?: Context): Promise<Response>;
-  /** Makes chunks of what was pushed. Without `cron`, or with that of `LOKITS_COMPACT_CRON`, it compacts as well. */
+  /**
+   * Converts staged pushes into chunks. It also runs compaction if `event.cron` is absent or equals
+   * `LOKITS_COMPACT_CRON`.
+   */
   scheduled(
     event: { readonly cron?: string },
     bindings?: unknown,

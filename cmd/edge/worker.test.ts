@@ -1,4 +1,7 @@
-/** Runs the worker as documented: in workerd over R2, and on Deno and Bun over S3. */
+/**
+ * Smoke tests of the serverless worker on each supported platform: Cloudflare's workerd with an R2
+ * bucket, and Deno and Bun with S3.
+ */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,6 @@
-/** The library as a program uses it, on buckets, files and a server. */
+/**
+ * Tests the public JavaScript API of the `lokits` package on a bucket, local files and a server.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

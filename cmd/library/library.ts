@@ -1,6 +1,7 @@
 /**
- * The library entry point (`import { openBucket } from "lokits"`), built on the query code of the
- * CLI.
+ * Implements the public JavaScript API (`import { openBucket } from "lokits"`), which types.d.ts
+ * documents. Options are converted to CLI flags, so that the library shares the code of `lokits
+ * query`.
  */
 
 import type { Labels } from "../../core/model/labels.ts";
@@ -24,13 +25,13 @@ export async function openBucket(
   address: string,
   { tenant, configFile, onWarning }: Api.BucketOptions = {},
 ): Promise<Api.Logs> {
-  const source = { store: address, "org-id": tenant, "config.file": configFile };
-  return createLogs(source, await openBucketForQueries(toFlags(source)), { onWarning });
+  const sourceFlags = { store: address, "org-id": tenant, "config.file": configFile };
+  return createLogs(sourceFlags, await openBucketForQueries(toFlags(sourceFlags)), { onWarning });
 }
 
 export function openServer(url: string, options: Api.ServerOptions = {}): Api.Logs {
   const { tenant, username, password, bearerToken, headers = {}, onWarning } = options;
-  const source = {
+  const sourceFlags = {
     addr: url,
     "org-id": tenant,
     username,
@@ -39,8 +40,8 @@ export function openServer(url: string, options: Api.ServerOptions = {}): Api.Lo
     header: Object.entries(headers).map(([name, value]) => `${name}: ${value}`),
     quiet: true,
   };
-  const flags = toFlags(source);
-  return createLogs(source, (userQuery) => queryServer(userQuery, flags), { onWarning });
+  const flags = toFlags(sourceFlags);
+  return createLogs(sourceFlags, (userQuery) => queryServer(userQuery, flags), { onWarning });
 }
 
 export function openFiles(
@@ -56,28 +57,34 @@ export function openFiles(
     zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
     layout: timeFormat,
     isMultiline: multiline === true,
-    onTrouble: onWarning,
+    onReadError: onWarning,
     onRemark: () => {},
   };
   const runQuery: RunQuery = async (request) => {
     const text = searchToLogql(request.text, '{filename=~".+"}', DEFAULT_SEARCH);
-    // Opened for each query: files grow and are rotated meanwhile.
-    const files = await openPlainFiles(names, { ...readOptions, isCounted: isMetric(text) });
+    // Reopen the files for each query, because they may have grown or been rotated.
+    const files = await openPlainFiles(names, { ...readOptions, isMetricQuery: isMetric(text) });
     return await queryPlainFiles({ ...request, text }, files, { ...readOptions, numbered: false });
   };
-  return createLogs({}, runQuery, { onWarning, isText: true });
+  return createLogs({}, runQuery, { onWarning, isFileSearch: true });
 }
 
 function createLogs(
-  source: Options,
+  sourceFlags: Options,
   runQuery: RunQuery,
   {
     onWarning = warn,
-    isText = false,
-  }: { onWarning?: Api.CommonOptions["onWarning"]; isText?: boolean },
+    isFileSearch = false,
+  }: { onWarning?: Api.CommonOptions["onWarning"]; isFileSearch?: boolean },
 ): Api.Logs {
   const execute = (text: string, options: Options) =>
-    runQuery(buildUserQuery(toFlags({ ...source, ...options }), { text, instant: false, isText }));
+    runQuery(
+      buildUserQuery(toFlags({ ...sourceFlags, ...options }), {
+        text,
+        instant: false,
+        isFileSearch,
+      }),
+    );
   return {
     async *lines(query, { limit = 0, direction = "forward", ...window } = {}) {
       const options = { limit: String(limit), [direction]: true, ...windowOptions(window) };
@@ -130,7 +137,7 @@ async function* extractLines(
   if (response.kind !== "lines") {
     throw new Error("this is a metric query; use series()");
   }
-  // Lines of one stream share their labels.
+  // Lines of one stream share a label set, so each set is converted only once.
   const cache = new WeakMap<Labels, Readonly<Record<string, string>>>();
   for await (const batch of response.lines) {
     for (const { time, labels, line } of batch) {

@@ -3,7 +3,10 @@
  * added.
  */
 
-/** Opens a bucket of Loki's or lokits's: `s3://logs?region=eu-central-1`, `gs://…`, `azure://…`, `file:///srv/loki` or a path. */
+/**
+ * Opens a bucket written by Loki or lokits. `address` is a path or a URL:
+ * `s3://logs?region=eu-central-1`, `gs://…`, `azure://…` or `file:///srv/loki`.
+ */
 export declare function openBucket(address: string, options?: BucketOptions): Promise<Logs>;
 
 /**
@@ -15,7 +18,7 @@ export declare function openFiles(
   options?: FileOptions,
 ): Logs;
 
-/** A server that speaks Loki's API. Nothing is sent before the first query. */
+/** Creates a client for a lokits or Loki server. No request is sent before the first query. */
 export declare function openServer(url: string, options?: ServerOptions): Logs;
 
 export interface Logs {
@@ -25,14 +28,16 @@ export interface Logs {
    * nothing can be read.
    */
   lines(query: string, options?: LinesOptions): AsyncIterableIterator<Line>;
-  /** The series of a metric query, such as `sum by (app) (rate({env="prod"}[5m]))`. */
+  /**
+   * Runs a metric query, such as `sum by (app) (rate({env="prod"}[5m]))`, and returns its series.
+   */
   series(query: string, options?: SeriesOptions): Promise<Series[]>;
 }
 
 export interface Line {
-  /** To the millisecond. */
+  /** The line's timestamp, truncated to milliseconds. */
   readonly time: Date;
-  /** The same in Unix nanoseconds. */
+  /** The exact timestamp in Unix nanoseconds. */
   readonly timeNs: bigint;
   /** Stream labels, structured metadata and parsed labels. */
   readonly labels: Readonly<Record<string, string>>;
@@ -49,7 +54,7 @@ export type Time = Date | string;
 
 export interface WindowOptions {
   readonly from?: Time;
-  /** Exclusive. */
+  /** The end of the time range, exclusive. */
   readonly to?: Time;
   /**
    * An alternative to `from`: how far to look back from `to`, such as `1h30m`. The default for a
@@ -59,7 +64,7 @@ export interface WindowOptions {
 }
 
 export interface LinesOptions extends WindowOptions {
-  /** All by default. */
+  /** The maximum number of lines. There is no limit by default. */
   readonly limit?: number;
   /** `forward` by default: oldest first. */
   readonly direction?: "forward" | "backward";
@@ -90,7 +95,7 @@ export interface BucketOptions extends CommonOptions {
 }
 
 export interface FileOptions extends CommonOptions {
-  /** Labels beside `filename`. */
+  /** Labels to attach to every line, in addition to `filename`. */
   readonly labels?: Readonly<Record<string, string>>;
   /** Timestamp format, if it is not detected: `2006-01-02 15:04:05`, `%d.%m.%y %H:%M`, `UnixMs`. */
   readonly timeFormat?: string;
@@ -99,7 +104,7 @@ export interface FileOptions extends CommonOptions {
 }
 
 export interface ServerOptions extends CommonOptions {
-  /** `X-Scope-OrgID`. */
+  /** The tenant ID, sent in the `X-Scope-OrgID` header. */
   readonly tenant?: string;
   readonly username?: string;
   readonly password?: string;

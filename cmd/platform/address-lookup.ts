@@ -1,4 +1,4 @@
-/** DNS discovery of other processes. */
+/** Resolves the configured addresses of other cluster components through DNS. */
 import { systemResolver } from "../../adapters/cluster/dns/resolver.ts";
 import { createMemberLookup } from "../../core/lib/net/discovery.ts";
 import type { Logger } from "../../core/ports/logger.ts";

@@ -1,4 +1,7 @@
-/** Threads for work that no query waits for. They start on first use. */
+/**
+ * Runs index segment builds and chunk recompression on low-priority worker threads, which start on
+ * first use. cmd/background-thread.ts is the code that those threads run.
+ */
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
@@ -7,12 +10,16 @@ import type { BackgroundTask } from "../background-thread.ts";
 import { runtime } from "./runtime.ts";
 import { canStartThreads } from "./thread-support.ts";
 
-/** Building a smaller segment takes less time than starting a thread. */
+/**
+ * Segments with less input than this are built on the calling thread, which is faster than starting
+ * a worker.
+ */
 const INLINE_BUILD_KB = 256;
 
 const HAS_THREADS = canStartThreads();
 
-// Builds outrank query threads: queries over uncovered chunks would otherwise starve them.
+// The builder has a higher priority (lower niceness) than query threads. Otherwise slow queries on
+// unindexed chunks would starve the indexing that speeds them up.
 const builder = new ThreadPool<BackgroundTask, unknown>({
   role: "background",
   width: 1,
@@ -22,29 +29,32 @@ const compressors = new ThreadPool<BackgroundTask, Uint8Array>({
   role: "background",
   niceness: 12,
 });
-let lastBuild = 0;
+let lastBuildId = 0;
 
 export function startSegmentBuild(expectedKb: number): SegmentBuild {
   if (!HAS_THREADS || expectedKb < INLINE_BUILD_KB)
     return startInlineBuild(runtime.codecs, runtime.clock);
-  const build = ++lastBuild;
+  const build = ++lastBuildId;
   let batches = 0;
   return {
     add: (inputs) =>
       builder.run({ kind: "add", build, isFirst: batches++ === 0, inputs }) as Promise<boolean>,
     finish: () => builder.run({ kind: "finish", build }) as Promise<BuiltSegment>,
-    // It fails only when the thread has ended, and the build with it.
+    // Cancelling fails only if the thread has exited, in which case the build is already gone.
     cancel: () => void builder.run({ kind: "cancel", build }).catch(() => {}),
   };
 }
 
-/** Undefined where there are no threads. */
+/**
+ * Compresses on a background thread, or returns undefined if threads are unavailable. `hard`
+ * requests slower, stronger compression.
+ */
 export function compressInBackground(
   encoding: Encoding,
   bytes: Uint8Array,
   hard: boolean,
 ): Promise<Uint8Array> | undefined {
   if (!HAS_THREADS) return undefined;
-  // A view would be sent with all of its buffer.
+  // Copy the bytes, because posting a view to a thread would clone its whole underlying buffer.
   return compressors.run({ kind: "compress", encoding, bytes: new Uint8Array(bytes), hard });
 }

@@ -1,6 +1,7 @@
 /**
- * Makes TLS clients trust the certificate authorities that a Go program would. By itself the runtime finds only those
- * with OpenSSL's hash links, which a certificate mounted into a container does not have.
+ * Loads the system's CA certificates from the same locations as Go, so that lokits trusts the same
+ * servers as Loki. The JavaScript runtime alone finds only certificates with OpenSSL hash symlinks,
+ * which a certificate mounted into a container lacks.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -20,10 +21,12 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 let installed: Promise<string | undefined> | undefined;
 
 /**
- * To be awaited before a connection. Reads the files once, and not at all for a URL without TLS. Sets the default of
- * `node:tls`, and returns all authorities for Bun's `fetch`, which ignores that; undefined if there are none to add.
+ * Adds the system's CA certificates to the defaults of `node:tls`. Call this before connecting; the
+ * files are read only once.
+ * Returns all trusted certificates as PEM, to be passed to Bun's `fetch`, which ignores those
+ * defaults. Returns undefined if the URL does not use TLS or there was nothing to add.
  */
-export async function trustSystemAuthorities(url = "https:"): Promise<string | undefined> {
+export async function loadSystemCaCertificates(url = "https:"): Promise<string | undefined> {
   if (!/^(https|wss):/i.test(url)) return undefined;
   installed ??= install();
   return await installed;
@@ -31,27 +34,31 @@ export async function trustSystemAuthorities(url = "https:"): Promise<string | u
 
 async function install(): Promise<string | undefined> {
   const tls = await import("node:tls");
-  // Older releases of Node and Deno have only NODE_EXTRA_CA_CERTS and DENO_CERT.
+  // Older Node and Deno releases lack this API. Their users must set NODE_EXTRA_CA_CERTS or
+  // DENO_CERT.
   if (typeof tls.setDefaultCACertificates !== "function") return undefined;
   const { X509Certificate } = await import("node:crypto");
-  const compact = (pem: string) => pem.replaceAll("\n", "");
-  const trusted = new Map(tls.getCACertificates("default").map((pem) => [compact(pem), pem]));
-  const { size } = trusted;
-  for (const pem of readSystemAuthorities(process.env)) {
-    if (trusted.has(compact(pem))) continue;
+  const stripNewlines = (pem: string) => pem.replaceAll("\n", "");
+  const trusted = new Map(tls.getCACertificates("default").map((pem) => [stripNewlines(pem), pem]));
+  const { size: defaultCount } = trusted;
+  for (const pem of readSystemCaCertificates(process.env)) {
+    if (trusted.has(stripNewlines(pem))) continue;
     try {
-      trusted.set(compact(pem), new X509Certificate(pem).toString());
+      trusted.set(stripNewlines(pem), new X509Certificate(pem).toString());
     } catch {
       // An invalid certificate must not prevent the others from loading.
     }
   }
-  if (trusted.size === size) return undefined;
+  if (trusted.size === defaultCount) return undefined;
   const all = [...trusted.values()];
   tls.setDefaultCACertificates(all);
   return all.join("\n");
 }
 
-function readSystemAuthorities({ SSL_CERT_FILE: bundle, SSL_CERT_DIR: folders }: Env): Set<string> {
+function readSystemCaCertificates({
+  SSL_CERT_FILE: bundle,
+  SSL_CERT_DIR: folders,
+}: Env): Set<string> {
   const files = [
     ...(bundle ? [bundle] : BUNDLES),
     ...(folders ? folders.split(delimiter) : FOLDERS).flatMap(listFolder),

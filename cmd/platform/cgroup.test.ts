@@ -1,14 +1,15 @@
+/** Tests reading CPU and memory limits from Linux cgroup files, using a fake file system. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cgroupMemory, cpuLimit } from "./cgroup.ts";
 
-const reader = (files: Record<string, string>) => (path: string) => files[path];
+const createFakeReader = (files: Record<string, string>) => (path: string) => files[path];
 
-test("a version 1 quota bounds the cores, at the root of the mount or below", () => {
+test("cpuLimit() applies a cgroup v1 CPU quota set on the root group or a nested group", () => {
   for (const folder of ["cpu", "cpu,cpuacct", "cpu/kubepods"]) {
     const limit = (quota: number) =>
       cpuLimit(
-        reader({
+        createFakeReader({
           "/proc/self/cgroup": "5:cpuset:/\n4:cpu,cpuacct:/kubepods/pod1\n",
           [`/sys/fs/cgroup/${folder}/cpu.cfs_quota_us`]: `${quota}\n`,
           [`/sys/fs/cgroup/${folder}/cpu.cfs_period_us`]: "100000\n",
@@ -19,7 +20,7 @@ test("a version 1 quota bounds the cores, at the root of the mount or below", ()
   }
 });
 
-test("memory.high bounds the memory", () => {
+test("cgroupMemory() returns memory.high if it is lower than memory.max", () => {
   const files = { "/sys/fs/cgroup/memory.max": "8192\n", "/sys/fs/cgroup/memory.high": "4096\n" };
-  assert.equal(cgroupMemory(reader(files)), 4096);
+  assert.equal(cgroupMemory(createFakeReader(files)), 4096);
 });

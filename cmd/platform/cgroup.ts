@@ -1,23 +1,35 @@
-/** The limits that Linux control groups put on this process. */
+/**
+ * Reads the CPU and memory limits that Linux control groups (cgroup v1 and v2) impose on this
+ * process.
+ */
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 
 type ReadText = (path: string) => string | undefined;
 
-/** Bytes; infinite without a limit. Above `memory.high` the kernel throttles the process. */
+/**
+ * Returns the lowest memory limit in bytes, or Infinity if there is none. `memory.high` counts as a
+ * limit, because the kernel throttles the process above it.
+ */
 export function cgroupMemory(read: ReadText): number {
   const files = [
-    ...folders("", read).flatMap((folder) => [`${folder}/memory.max`, `${folder}/memory.high`]),
-    ...folders("memory", read).map((folder) => `${folder}/memory.limit_in_bytes`),
+    ...listCgroupFolders("", read).flatMap((folder) => [
+      `${folder}/memory.max`,
+      `${folder}/memory.high`,
+    ]),
+    ...listCgroupFolders("memory", read).map((folder) => `${folder}/memory.limit_in_bytes`),
   ];
-  // Version 2 writes "max" for no limit, version 1 a number beyond any memory.
+  // Ignore the values that mean "unlimited": "max" in cgroup v2, and a huge number in v1.
   const limits = files.map((file) => Number(read(file)));
   return Math.min(...limits.filter((limit) => Number.isSafeInteger(limit) && limit > 0));
 }
 
-/** The cores that this process may use. The runtime misses a version 1 quota inside a container. */
+/**
+ * Returns the number of cores that this process may use. It applies cgroup v1 quotas, which the
+ * runtime overlooks inside a container.
+ */
 export function cpuLimit(read: ReadText = readIfPresent, cores = availableParallelism()): number {
-  const quotas = folders("cpu", read).map(
+  const quotas = listCgroupFolders("cpu", read).map(
     (folder) =>
       Number(read(`${folder}/cpu.cfs_quota_us`)) / Number(read(`${folder}/cpu.cfs_period_us`)),
   );
@@ -28,7 +40,7 @@ export function cpuLimit(read: ReadText = readIfPresent, cores = availableParall
  * Returns the directories of this process's group and its ancestors. A container sees its group as
  * the root; a systemd service lies deeper. `controller` is "" for version 2.
  */
-function folders(controller: string, read: ReadText): string[] {
+function listCgroupFolders(controller: string, read: ReadText): string[] {
   const lines = [...(read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(.*)$/gm)];
   const [, mount = controller, path = ""] =
     lines.find((line) => line[1]!.split(",").includes(controller)) ?? [];
@@ -44,7 +56,7 @@ export function readIfPresent(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
   } catch {
-    // No such file means no such kind of control group.
+    // The file is absent if the system does not use this cgroup version or controller.
     return undefined;
   }
 }

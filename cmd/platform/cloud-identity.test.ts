@@ -1,4 +1,7 @@
-/** Which credentials a command uses, and by which route. Every service is a mock on the loopback address. */
+/**
+ * Tests how commands find AWS, Google Cloud and Azure credentials, and which requests bypass the
+ * proxy. All cloud services are local mocks.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +17,10 @@ const denied = () => new Response("denied", { status: 403 });
 const profile = (name: string, id: string) =>
   `[${name}]\naws_access_key_id=${id}\naws_secret_access_key=s\n`;
 
-/** Hides the credentials, the proxy exceptions and the Azure CLI of whoever runs the tests. */
+/**
+ * Runs `lokits labels` on a bucket, isolated from the developer's own credentials, proxy variables
+ * and Azure CLI.
+ */
 function listLabels(store: string, home: string, env: Record<string, string>) {
   const hidden = Object.keys(process.env).filter((name) =>
     /^(AZURE|GOOGLE|IDENTITY|STORAGE)_|_proxy$/i.test(name),
@@ -25,7 +31,7 @@ function listLabels(store: string, home: string, env: Record<string, string>) {
   });
 }
 
-test("AWS: variables come before web identity, and that before profiles", () =>
+test("AWS: environment keys take precedence over web identity, which takes precedence over profiles", () =>
   inFolder(async (home) => {
     const file = join(home, "credentials");
     writeFileSync(file, profile("default", "DEFAULT") + profile("work", "PROFILE"));
@@ -80,7 +86,7 @@ function cloudEnvironment(metadata: string, bucket: string) {
   };
 }
 
-test("GCS and Azure: metadata services and this machine bypass the proxy", () =>
+test("GCS and Azure: requests to metadata services and localhost bypass the proxy", () =>
   inFolder(async (home) => {
     await using proxy = await startTokenServer(denied);
     await using metadata = await startTokenServer(() => ({ access_token: "machine" }));
@@ -101,9 +107,9 @@ test("GCS and Azure: metadata services and this machine bypass the proxy", () =>
     assert.deepEqual(proxy.requests, []);
   }));
 
-test("outside the cloud, the error names the ways to sign in, and az login is one", () =>
+test("without a metadata service, the error lists the sign-in options, and an Azure CLI login is used if present", () =>
   inFolder(async (home) => {
-    using silent = Bun.serve({
+    using hangingServer = Bun.serve({
       port: 0,
       hostname: "127.0.0.1",
       fetch: () => new Promise<Response>(() => {}),
@@ -112,7 +118,7 @@ test("outside the cloud, the error names the ways to sign in, and az login is on
     const azure = await listLabels(
       "azure://logs",
       home,
-      cloudEnvironment(silent.url.href, bucket.url),
+      cloudEnvironment(hangingServer.url.href, bucket.url),
     );
     assert.match(azure.stderr, /az login.*AZURE_STORAGE_KEY/);
     const env = cloudEnvironment(`http://127.0.0.1:${await freePort()}`, bucket.url);

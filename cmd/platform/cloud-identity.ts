@@ -11,12 +11,15 @@ import {
   staticCredentials,
 } from "../../core/storage/objstore/s3-credentials.ts";
 import type { StaticKeys } from "../../core/storage/objstore/s3-url.ts";
-import { trustSystemAuthorities } from "./ca-certificates.ts";
+import { loadSystemCaCertificates } from "./ca-certificates.ts";
 import type { Env } from "./env.ts";
 import { fetchWithTransport, systemFetch } from "./network.ts";
 import { resolveProxy } from "./proxy.ts";
 
-/** `tls` applies to STS. The SDK is loaded only when static keys are not enough. */
+/**
+ * Returns an AWS credentials provider. The AWS SDK is loaded only if there are no static keys or a
+ * role must be assumed. `tls` configures the connection to STS.
+ */
 export async function awsCredentials(
   identity: AwsIdentity,
   env: Env,
@@ -30,12 +33,14 @@ export async function awsCredentials(
     env["AWS_ENDPOINT_URL_STS"] ||
     env["AWS_ENDPOINT_URL"] ||
     `https://sts.${identity.region}.amazonaws.com`;
-  await trustSystemAuthorities(sts);
+  await loadSystemCaCertificates(sts);
   const proxy = resolveProxy(new URL(sts), env);
   return chainCredentials({ ...identity, keys }, { tls, ...(proxy && { proxy }) }, clock);
 }
 
-/** As in the Go SDK, these come first, even with AWS_PROFILE. */
+/**
+ * Reads static keys from the environment. As in the Go SDK, they take precedence over AWS_PROFILE.
+ */
 function readEnvironmentKeys(env: Env): StaticKeys | undefined {
   const id = env["AWS_ACCESS_KEY_ID"] || env["AWS_ACCESS_KEY"];
   const secret = env["AWS_SECRET_ACCESS_KEY"] || env["AWS_SECRET_KEY"];
@@ -44,7 +49,9 @@ function readEnvironmentKeys(env: Env): StaticKeys | undefined {
   return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
 }
 
-/** Throws BadRequest. */
+/**
+ * Returns a source of Azure access tokens. Throws BadRequest if the identity settings are invalid.
+ */
 export function azureCredentials(
   identity: TokenIdentity,
   env: Env,
@@ -65,7 +72,8 @@ export function azureCredentials(
 
 async function runAzureCli(args: readonly string[], env: Env): Promise<string> {
   const { execFile } = await import("node:child_process");
-  // On Windows az is a batch file, and the shell would look for it in the current directory first.
+  // On Windows, az is a batch file and needs a shell. Run it from the system folder, because the
+  // shell searches the current directory first.
   const windows = process.platform === "win32" && { shell: true, cwd: env["SystemRoot"] };
   return await new Promise((resolve, reject) => {
     execFile(

@@ -1,6 +1,6 @@
 /**
- * Prefixes an error of `action` with the configuration keys involved, which system errors do not
- * name.
+ * Runs `action` and, if it fails, prefixes the error message with the given configuration keys.
+ * This tells the user which setting caused a system error such as a missing file.
  */
 export async function withKeysInError<T>(keys: string, action: () => T | Promise<T>): Promise<T> {
   try {

@@ -1,4 +1,4 @@
-/** A failure that ends the program with another exit code than 1. */
+/** Wraps an error so that the CLI exits with a specific code instead of the default 1. */
 export class ExitError extends Error {
   override readonly name = "ExitError";
   readonly code: number;

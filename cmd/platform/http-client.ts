@@ -31,10 +31,13 @@ function encodeBasicAuth(user: string, password: string): string {
 }
 
 export class HttpClient {
-  readonly #http: Item;
+  readonly #settings: Item;
   readonly #prefix: string;
   readonly #token = new RefreshingCredential(systemClock, () => this.#issueToken());
-  /** Whether the token service wants the secret in the form and not in the header. */
+  /**
+   * Whether the OAuth2 token endpoint expects the client secret in the form body instead of the
+   * Authorization header.
+   */
   #isSecretInForm = false;
 
   /**
@@ -42,7 +45,7 @@ export class HttpClient {
    * file is missing.
    */
   constructor(http: Item, prefix = "") {
-    this.#http = http;
+    this.#settings = http;
     this.#prefix = prefix;
     const { cert, key } = this.tls();
     if ((cert === undefined) !== (key === undefined))
@@ -58,7 +61,10 @@ export class HttpClient {
     }
   }
 
-  /** Rejects on a network error. The caller must follow redirects. */
+  /**
+   * Sends a request with the configured credentials, TLS and proxy. Redirects are not followed by
+   * default.
+   */
   async fetch(address: string, init: RequestInit): Promise<Response> {
     const parsed = new URL(address);
     const urlAuth = parsed.username
@@ -80,7 +86,7 @@ export class HttpClient {
       ...this.#pem("ca", "tls_config.ca"),
       ...this.#pem("cert", "tls_config.cert"),
       ...this.#pem("key", "tls_config.key"),
-      ...(this.#http[`${this.#prefix}tls_config.insecure_skip_verify`] === true && {
+      ...(this.#settings[`${this.#prefix}tls_config.insecure_skip_verify`] === true && {
         rejectUnauthorized: false,
       }),
       ...(this.#text("tls_config.server_name") !== "" && {
@@ -93,7 +99,7 @@ export class HttpClient {
     const tls = this.tls();
     const proxyUrl = this.#text("proxy_url");
     const noProxy = this.#text("no_proxy");
-    const usesEnvironment = this.#http[`${this.#prefix}proxy_from_environment`] === true;
+    const usesEnvironment = this.#settings[`${this.#prefix}proxy_from_environment`] === true;
     const proxyEnv = usesEnvironment
       ? process.env
       : { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl, NO_PROXY: noProxy };
@@ -105,6 +111,9 @@ export class HttpClient {
     };
   }
 
+  /**
+   * Returns the value of the Authorization header, or undefined if no credentials are configured.
+   */
   async authorization(signal: AbortSignal | null): Promise<string | undefined> {
     const user = this.#secret("basic_auth.username");
     if (user !== "") return encodeBasicAuth(user, this.#secret("basic_auth.password"));
@@ -143,15 +152,15 @@ export class HttpClient {
     const id = this.#text("oauth2.client_id");
     const secret = this.#secret("oauth2.client_secret");
     const url = this.#text("oauth2.token_url");
-    const scopes = this.#http["oauth2.scopes"];
-    const endpointParams = this.#http["oauth2.endpoint_params"];
+    const scopes = this.#settings["oauth2.scopes"];
+    const endpointParams = this.#settings["oauth2.endpoint_params"];
     const form = new URLSearchParams({
       grant_type: "client_credentials",
       ...(Array.isArray(scopes) && { scope: scopes.join(" ") }),
       ...(typeof endpointParams === "object" && (endpointParams as Record<string, string>)),
       ...(isSecretInForm && { client_id: id, client_secret: secret }),
     });
-    return await new HttpClient(this.#http, "oauth2.").fetch(url, {
+    return await new HttpClient(this.#settings, "oauth2.").fetch(url, {
       method: "POST",
       body: form,
       signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS),
@@ -167,10 +176,10 @@ export class HttpClient {
   }
 
   #secret(key: string): string {
-    return readSecret(this.#http, this.#prefix + key);
+    return readSecret(this.#settings, this.#prefix + key);
   }
 
   #text(key: string): string {
-    return asString(this.#http[this.#prefix + key]);
+    return asString(this.#settings[this.#prefix + key]);
   }
 }

@@ -1,4 +1,6 @@
-/** The HTTP server of the runtime that this process is on. */
+/**
+ * Starts an HTTP server, using Bun's native server on Bun and the Node adapter on other runtimes.
+ */
 import { listen as listenOnBun } from "../../adapters/runtime/bun/serve.ts";
 import type { HttpListener, ListenOptions } from "../../core/ports/http-server.ts";
 

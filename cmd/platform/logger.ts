@@ -1,4 +1,7 @@
-/** This program's own log: lines on stderr, with Loki's keys. */
+/**
+ * Creates the logger for lokits' own diagnostics. It writes to stderr, with the same field names as
+ * Loki.
+ */
 
 import type { Level, Logger } from "../../core/ports/logger.ts";
 import { createLogger } from "../../core/server/telemetry/logger.ts";

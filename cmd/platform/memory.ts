@@ -1,11 +1,14 @@
-/** The memory of this process, and its limit: its control group's, its address space's or the machine's memory. */
+/** Reports how much memory this process uses and how much it may use. */
 
 import { totalmem } from "node:os";
 import { collectGarbage } from "../../adapters/runtime/bun/gc.ts";
 import type { ProcessMemory } from "../../core/ports/process-memory.ts";
 import { cgroupMemory, readIfPresent } from "./cgroup.ts";
 
-/** Bytes: the least of what the control group, `ulimit -v` and the machine allow. */
+/**
+ * Returns the memory limit in bytes: the lowest of physical memory, the cgroup limit and what
+ * `ulimit -v` allows.
+ */
 export function memoryLimit(
   readText: (path: string) => string | undefined = readIfPresent,
 ): number {
@@ -13,8 +16,8 @@ export function memoryLimit(
 }
 
 /**
- * The limit is fixed at start, because `ulimit -v` mostly counts reserved addresses with no memory
- * behind them.
+ * Returns the process's memory gauge. The limit is computed only once, because `ulimit -v` mostly
+ * counts reserved address space that is not backed by memory.
  */
 export function processMemory(): ProcessMemory {
   return {

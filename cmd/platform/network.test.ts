@@ -1,3 +1,4 @@
+/** Tests the workaround for Bun's process-wide limit of 256 concurrent `fetch` calls. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { isolateAwsEnvironment } from "../../scripts/integration/aws-environment.ts";
@@ -7,7 +8,7 @@ import { systemFetch } from "./network.ts";
 
 after(isolateAwsEnvironment());
 
-test("300 requests to a slow service do not delay a bucket", async () => {
+test("300 pending requests to a slow service do not block object store requests", async () => {
   const arrived = Promise.withResolvers<void>();
   const released = Promise.withResolvers<void>();
   let count = 0;

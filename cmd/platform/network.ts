@@ -6,42 +6,52 @@
 import type { FetchOptions } from "../../adapters/runtime/node/fetch.ts";
 import type { SocketOptions } from "../../adapters/runtime/node/web-socket.ts";
 import type { Fetch, Transport } from "../../core/lib/net/transport.ts";
-import { trustSystemAuthorities } from "./ca-certificates.ts";
+import { loadSystemCaCertificates } from "./ca-certificates.ts";
 import { resolveProxy } from "./proxy.ts";
 
 /**
- * Bun queues every `fetch` of a process beyond 256, whatever its destination, and a running program cannot raise that limit.
- * Requests beyond this number use `node:http`, which is slower but has none. The rest of the 256 is left to other threads
- * and to responses whose body is being read.
+ * Bun allows 256 concurrent `fetch` calls per process and queues the rest, and the limit cannot be
+ * raised at run time. Above this threshold, requests therefore use `node:http`, which is slower but
+ * unlimited. The margin below 256 is for other threads and for responses whose body is still being
+ * read.
  */
 const NATIVE_REQUESTS_MAX = 160;
-/** Requests of this thread that await their response headers. */
+/** The number of native `fetch` calls on this thread that are waiting for response headers. */
 let nativeRequests = 0;
 
-/** `fetch`, whose errors have a `code` when the connection failed. It uses no proxy but that of the options. */
+/**
+ * Like `fetch`, with TLS and proxy options. Proxy environment variables are ignored. Connection
+ * errors have a `code` property.
+ */
 export async function fetchWithTransport(url: string, options: FetchOptions): Promise<Response> {
   if (!("Bun" in globalThis)) return await unlimitedFetch(url, options);
-  const init = { ...(await withAuthorities(url, options)), proxy: bunProxy(options) };
-  return await withOverflow(
+  const init = { ...(await withSystemCa(url, options)), proxy: bunProxy(options) };
+  return await fetchNativeOrFallback(
     () => fetch(url, init as RequestInit),
     () => unlimitedFetch(url, options),
   );
 }
 
-/** Like `fetchWithTransport`, for any number of responses that may stay open for long. */
+/**
+ * Fetches through `node:http`, which has no concurrency limit. Use it for responses that stay open
+ * for a long time.
+ */
 export async function unlimitedFetch(url: string, options: FetchOptions): Promise<Response> {
   const { nodeFetch } = await import("../../adapters/runtime/node/fetch.ts");
-  if (options.tls?.ca === undefined) await trustSystemAuthorities(url);
+  if (options.tls?.ca === undefined) await loadSystemCaCertificates(url);
   return await nodeFetch(url, options);
 }
 
-/** `fetch` that follows the proxy variables. */
+/** Like `fetch`, but honours HTTP_PROXY, HTTPS_PROXY and NO_PROXY as Go does. */
 export async function systemFetch(url: string, init: RequestInit): Promise<Response> {
   const proxy = resolveProxy(new URL(url), process.env);
   return await fetchWithTransport(url, { ...init, ...(proxy && { proxy }) });
 }
 
-/** On Bun only: `fetch` with a connection pool of its own, which does not decompress bodies. */
+/**
+ * Creates a `fetch` function that has its own connection pool and does not decompress bodies. It
+ * works only on Bun.
+ */
 export function pooledFetch(transport: Transport, idleMs: number): Fetch {
   const session = new Bun.FetchSession({
     tls: transport.tls,
@@ -49,17 +59,17 @@ export function pooledFetch(transport: Transport, idleMs: number): Fetch {
     keepAlive: { idleTimeout: Math.ceil(idleMs / 1000) },
   });
   return (url, init) =>
-    withOverflow(
+    fetchNativeOrFallback(
       () => session.fetch(url, { ...init, decompress: false }),
       () => unlimitedFetch(url, { ...init, ...transport, decompress: false }),
     );
 }
 
-async function withOverflow(
+async function fetchNativeOrFallback(
   native: () => Promise<Response>,
-  overflow: () => Promise<Response>,
+  fallback: () => Promise<Response>,
 ): Promise<Response> {
-  if (nativeRequests >= NATIVE_REQUESTS_MAX) return await overflow();
+  if (nativeRequests >= NATIVE_REQUESTS_MAX) return await fallback();
   nativeRequests++;
   try {
     return await native();
@@ -78,7 +88,7 @@ function bunProxy({ proxy }: Transport): Bun.FetchProxyOption {
  * event.
  */
 export async function openWebSocket(url: string, options: SocketOptions): Promise<WebSocket> {
-  const optionsWithCa = await withAuthorities(url, options);
+  const optionsWithCa = await withSystemCa(url, options);
   if ("Bun" in globalThis) return new WebSocket(url, optionsWithCa as unknown as string[]);
   return await (await import("../../adapters/runtime/node/web-socket.ts")).nodeWebSocket(
     url,
@@ -86,8 +96,8 @@ export async function openWebSocket(url: string, options: SocketOptions): Promis
   );
 }
 
-/** A configured authority replaces those of the system. */
-async function withAuthorities<T extends Transport>(url: string, options: T): Promise<T> {
-  const ca = options.tls?.ca === undefined ? await trustSystemAuthorities(url) : undefined;
+/** Adds the system's CA certificates to the options, unless they already specify a CA. */
+async function withSystemCa<T extends Transport>(url: string, options: T): Promise<T> {
+  const ca = options.tls?.ca === undefined ? await loadSystemCaCertificates(url) : undefined;
   return ca === undefined ? options : { ...options, tls: { ...options.tls, ca } };
 }

@@ -1,3 +1,4 @@
+/** Tests proxy selection from the HTTP_PROXY, HTTPS_PROXY and NO_PROXY environment variables. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resolveProxy } from "./proxy.ts";
@@ -39,7 +40,8 @@ test("resolveProxy() reads NO_PROXY as Go does", () => {
     ["", "http://127.9.9.9"],
     ["", "http://[::1]:9000"],
   ];
-  for (const [no, url] of direct) assert.equal(isProxied(no, url), false, `${no} and ${url}`);
+  for (const [noProxyValue, url] of direct)
+    assert.equal(isProxied(noProxyValue, url), false, `${noProxyValue} and ${url}`);
   const proxied: typeof direct = [
     ["", "http://example.com"],
     ["example.com", "http://badexample.com"],
@@ -50,5 +52,6 @@ test("resolveProxy() reads NO_PROXY as Go does", () => {
     ["10.0.0.0/99,nonsense/8", "http://10.1.2.3"],
     ["10.0.0.0/8", "http://host.10.example"],
   ];
-  for (const [no, url] of proxied) assert.equal(isProxied(no, url), true, `${no} and ${url}`);
+  for (const [noProxyValue, url] of proxied)
+    assert.equal(isProxied(noProxyValue, url), true, `${noProxyValue} and ${url}`);
 });

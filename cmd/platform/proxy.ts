@@ -1,23 +1,20 @@
 /**
- * Which proxy leads to an address, by the variables that most programs share, as Go's programs read them:
- *
- *     HTTP_PROXY, HTTPS_PROXY   by the address's scheme; `http://user:pass@host:port`, `host:port`
- *     NO_PROXY                  `*`, or a list of
- *         example.com           that host and all below it
- *         .example.com          only those below it; `*.example.com` is the same
- *         10.1.2.3, 10.0.0.0/8  an address, a network
- *         example.com:9000      only that port
- *
- * In lower case they count where the upper case is not set. This machine itself is never behind a proxy.
+ * Selects the proxy for a URL from environment variables, following Go's rules.
+ * HTTP_PROXY or HTTPS_PROXY is chosen by the URL's scheme. NO_PROXY is `*` or a list of:
+ * - `example.com`: that host and its subdomains
+ * - `.example.com` or `*.example.com`: only the subdomains
+ * - `10.1.2.3` or `10.0.0.0/8`: an IP address or a network
+ * - `example.com:9000`: only that port
+ * Lowercase variable names are used if the uppercase ones are unset. Localhost is never proxied.
  */
 import { BlockList, isIP } from "node:net";
 import type { Env } from "./env.ts";
 
-/** Undefined for a direct connection. */
+/** Returns the proxy's URL, or undefined for a direct connection. */
 export function resolveProxy(url: URL, env: Env): string | undefined {
   const name = /^(https|wss):$/.test(url.protocol) ? "HTTPS_PROXY" : "HTTP_PROXY";
   const proxy = readVariable(env, name);
-  if (proxy === "" || isDirect(url, readVariable(env, "NO_PROXY"))) return undefined;
+  if (proxy === "" || bypassesProxy(url, readVariable(env, "NO_PROXY"))) return undefined;
   return /^[a-z0-9]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
 }
 
@@ -25,7 +22,7 @@ function readVariable(env: Env, name: string): string {
   return env[name] || env[name.toLowerCase()] || "";
 }
 
-function isDirect({ hostname, port, protocol }: URL, noProxy: string): boolean {
+function bypassesProxy({ hostname, port, protocol }: URL, noProxy: string): boolean {
   const host = hostname.replace(/^\[|\]$|\.$/g, "").toLowerCase();
   if (host === "localhost" || (isIP(host) !== 0 && isWithin(host, "127.0.0.0/8", "::1")))
     return true;

@@ -1,4 +1,7 @@
-/** Requests to and from other services, under the names and labels that Loki's dashboards select. */
+/**
+ * Wraps gRPC handlers and the memcached, Consul and object store clients to record request metrics.
+ * Metric names and labels match Loki's, so that existing dashboards keep working.
+ */
 import type { Cache } from "../../core/ports/cache.ts";
 import type { KeyValueStore } from "../../core/ports/key-value.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
@@ -70,6 +73,9 @@ function failureStatus(error: unknown, { signal }: ServerCallContext): string {
   return error instanceof RpcFailure && error.code >= 400 ? String(error.code) : "error";
 }
 
+/**
+ * Awaits a request and records its duration, with status code 200 for success and 500 for failure.
+ */
 async function timed<T>(
   meter: Meter,
   name: string,
@@ -105,6 +111,10 @@ export function meteredConsul(consul: KeyValueStore, ring: string, meter: Meter)
   };
 }
 
+/**
+ * Maps the store's operation names to the `operation` label values of the `loki_objstore_*`
+ * metrics.
+ */
 const BUCKET_OPERATIONS: Labels = {
   GetObject: "get",
   PutObject: "upload",

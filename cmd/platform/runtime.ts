@@ -1,4 +1,7 @@
-/** The runtime's adapters: clock, codecs, byte search, randomness and worker threads. */
+/**
+ * The production implementations of the platform services that core code depends on: clock,
+ * compression, byte search, randomness and worker threads.
+ */
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
@@ -17,10 +20,10 @@ export interface Runtime {
   readonly workers: TaskWorkers;
 }
 
-const tools = { clock: systemClock, codecs: bunCodecs, search: bunSearch };
+const taskDeps = { clock: systemClock, codecs: bunCodecs, search: bunSearch };
 
 export const runtime: Runtime = {
-  ...tools,
+  ...taskDeps,
   random: systemRandom,
-  workers: queryWorkers(tools),
+  workers: queryWorkers(taskDeps),
 };

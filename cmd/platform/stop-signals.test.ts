@@ -13,7 +13,7 @@ import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts"
 const LAUNCHER = resolve(import.meta.dirname, "../launch.mjs");
 const now = () => BigInt(Date.now()) * 1_000_000n;
 
-interface Started {
+interface NpmServer {
   readonly npm: ChildProcess;
   readonly url: string;
   readonly log: () => string;
@@ -22,7 +22,7 @@ interface Started {
 }
 
 /** Runs `npm start` in its own process group, as a terminal does. */
-async function npmStart(cwd: string, flags: string): Promise<Started> {
+async function npmStart(cwd: string, flags: string): Promise<NpmServer> {
   const start = `node ${LAUNCHER} serve -server.http-listen-port=0 ${flags}`;
   await writeFile(join(cwd, "package.json"), JSON.stringify({ scripts: { start } }));
   const npm = spawn("npm", ["start"], { cwd, detached: true, stdio: ["ignore", "ignore", "pipe"] });
@@ -66,7 +66,7 @@ for (const [target, index, signal] of [
   ["npm's shell", 1, "SIGKILL"],
   ["the launcher", -2, "SIGKILL"],
 ] as const) {
-  test(`${signal} to ${target} alone ends the server too, and its port and folder are free`, {
+  test(`sending ${signal} only to ${target} stops the server and releases its port and data directory`, {
     skip: !existsSync("/proc/self/stat") && "the system has no /proc",
   }, async () => {
     await inFolder(async (cwd) => {
@@ -91,9 +91,9 @@ test("signals within a second count as one, and a later signal exits immediately
     assert.match(graceful.log(), /msg="lokits stopped"/);
 
     const slow = await startServer(["-shutdown-delay=10m"], { cwd });
-    const again = setInterval(() => slow.child.kill("SIGTERM"), 300);
+    const signalTimer = setInterval(() => slow.child.kill("SIGTERM"), 300);
     assert.equal(await slow.stop("SIGTERM"), 143);
-    clearInterval(again);
+    clearInterval(signalTimer);
     assert.match(slow.log(), /msg=stopping/);
     assert.doesNotMatch(slow.log(), /msg="lokits stopped"/);
   });

@@ -9,23 +9,26 @@ import { inFolder, lokits, program } from "../testing/process.ts";
 import { escapeForTerminal } from "./terminal-escape.ts";
 
 const CASES: Record<string, [text: string, shown: string]> = {
-  "a title": ["\x1b]0;new title\x07 hello\n", "^[]0;new title^G hello\n"],
-  "a cleared screen": ["\x1b[2J\x1b[Hgone", "^[[2J^[[Hgone"],
-  "a line that covers itself": ["bad\rfine", "bad^Mfine"],
-  "controls of one character": ["\x9b2J \x7f \x08", "\\u009b2J ^? ^H"],
-  "text turned around": ["a\u202eb\u2066", "a\\u202eb\\u2066"],
-  "a cut colour": ["\x1b[31", "^[[31"],
-  "colours, tabs and ends of lines": [
+  "a sequence that sets the window title": [
+    "\x1b]0;new title\x07 hello\n",
+    "^[]0;new title^G hello\n",
+  ],
+  "a sequence that clears the screen": ["\x1b[2J\x1b[Hgone", "^[[2J^[[Hgone"],
+  "a carriage return that would overwrite the line": ["bad\rfine", "bad^Mfine"],
+  "single control characters": ["\x9b2J \x7f \x08", "\\u009b2J ^? ^H"],
+  "bidirectional overrides": ["a\u202eb\u2066", "a\\u202eb\\u2066"],
+  "a truncated colour sequence": ["\x1b[31", "^[[31"],
+  "colours, tabs and line endings by keeping them": [
     "\x1b[1;31mred\x1b[0m\x1b[m\t\r\n",
     "\x1b[1;31mred\x1b[0m\x1b[m\t\r\n",
   ],
-  "letters of all kinds": ["größe 서울 שלום 👩‍💻", "größe 서울 שלום 👩‍💻"],
+  "non-ASCII text by keeping it": ["größe 서울 שלום 👩‍💻", "größe 서울 שלום 👩‍💻"],
 };
 
 for (const [name, [text, shown]] of Object.entries(CASES))
   test(`escapeForTerminal() handles ${name}`, () => assert.equal(escapeForTerminal(text), shown));
 
-test("query shows controls on a terminal, and leaves them alone with -o raw", async () => {
+test("query escapes control sequences on a terminal, except with -o raw", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "a.log"), "\x1b]0;title\x07 \x1b[32mhello\x1b[0m\n");
     assert.match(await queryOnTerminal(cwd), /\^\[\]0;title\^G \x1b\[32mhello\x1b\[0m/);

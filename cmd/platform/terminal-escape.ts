@@ -18,7 +18,10 @@ export function escapeForTerminal(text: string): string {
   });
 }
 
-/** Warnings and errors quote file names and server responses, so all of them are escaped in this one place. */
+/**
+ * Patches console.error to escape its arguments, because warnings and errors may quote untrusted
+ * file names and server responses.
+ */
 export function escapeConsoleErrors(): void {
   const write = console.error;
   console.error = (...parts: unknown[]) =>

@@ -1,3 +1,4 @@
+/** Tests which text encodings readTextFile() accepts for configuration files. */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,14 +13,14 @@ function utf16(text: string, order: "little" | "big"): Uint8Array {
   return order === "little" ? bytes : bytes.swap16();
 }
 
-const FORMS: Readonly<Record<string, Uint8Array>> = {
+const VALID_ENCODINGS: Readonly<Record<string, Uint8Array>> = {
   "UTF-8": Buffer.from(TEXT),
-  "UTF-8 with its mark": Buffer.from(`\ufeff${TEXT}`),
-  "UTF-16 as Windows writes it": utf16(TEXT, "little"),
-  "UTF-16 of the other order": utf16(TEXT, "big"),
+  "UTF-8 with a byte order mark": Buffer.from(`\ufeff${TEXT}`),
+  "little-endian UTF-16": utf16(TEXT, "little"),
+  "big-endian UTF-16": utf16(TEXT, "big"),
 };
 
-for (const [name, bytes] of Object.entries(FORMS)) {
+for (const [name, bytes] of Object.entries(VALID_ENCODINGS)) {
   test(`readTextFile() reads ${name}`, async () => {
     await inFolder(async (folder) => {
       const file = join(folder, "c.yaml");
@@ -31,7 +32,10 @@ for (const [name, bytes] of Object.entries(FORMS)) {
 
 const INVALID: Readonly<Record<string, [Uint8Array, RegExp]>> = {
   "Latin-1": [Buffer.from(`a: b\n${TEXT}`, "latin1"), /line 2: invalid UTF-8/],
-  "half a letter of UTF-16": [utf16(TEXT, "little").subarray(0, -1), /invalid UTF-16/],
+  "UTF-16 that ends in the middle of a character": [
+    utf16(TEXT, "little").subarray(0, -1),
+    /invalid UTF-16/,
+  ],
 };
 
 for (const [name, [bytes, message]] of Object.entries(INVALID)) {

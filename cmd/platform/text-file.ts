@@ -1,8 +1,11 @@
-/** Reads files of settings as text. */
+/** Reads configuration files as text. */
 import { readFile } from "node:fs/promises";
 import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 
-/** Throws what node:fs throws, and an error when the file is neither UTF-8 nor marked as UTF-16. */
+/**
+ * Reads a file encoded as UTF-8, or as UTF-16 with a byte order mark. Throws if it is unreadable or
+ * has another encoding.
+ */
 export async function readTextFile(path: string): Promise<string> {
   return decodeTextFile(path, await readFile(path));
 }

@@ -1,4 +1,7 @@
-/** The amount of text that a query scans before worker threads start. */
+/**
+ * Reads LOKITS_THREAD_START_BYTES, which sets how many bytes a query scans on the main thread
+ * before worker threads are started.
+ */
 
 /** Scanning this much takes about as long as starting a thread. */
 const DEFAULT_BYTES = 32 << 20;

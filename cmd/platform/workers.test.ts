@@ -1,3 +1,7 @@
+/**
+ * Tests the on-demand start of query worker threads, and the environment variable that sets its
+ * threshold.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -45,7 +49,7 @@ test("threads that start in the middle of a query do not change its result", asy
       metadata: createLabels({ trace: random.pick(["", "t0", "t1"]) }),
     }));
     const tasks = { here: 0, threads: 0 };
-    const counted = (where: keyof typeof tasks, workers: TaskWorkers): TaskWorkers => ({
+    const withTaskCounter = (where: keyof typeof tasks, workers: TaskWorkers): TaskWorkers => ({
       width: workers.width,
       run: (task, signal) => {
         tasks[where]++;
@@ -54,13 +58,19 @@ test("threads that start in the middle of a query do not change its result", asy
     });
     const localTasks = random.int(1, 4);
     const { width, run } = startOnDemand(
-      counted("here", inlineExchange(runtime)).run,
-      counted("threads", threads),
+      withTaskCounter("here", inlineExchange(runtime)).run,
+      withTaskCounter("threads", threads),
       localTasks * TASK_BYTES,
     );
     const flushed = random.int(0, 10);
-    const cut = { ...MEMORY, blockSize: 150, targetSize: 400, flushed, twice: random.chance(0.5) };
-    const querier = await createLayoutQuerier(entries, cut, 300, () => ({
+    const chunkLayout = {
+      ...MEMORY,
+      blockSize: 150,
+      targetSize: 400,
+      flushed,
+      twice: random.chance(0.5),
+    };
+    const querier = await createLayoutQuerier(entries, chunkLayout, 300, () => ({
       width,
       run: (task, signal) => run({ ...task, lineBytes: TASK_BYTES }, signal),
     }));

@@ -1,4 +1,7 @@
-/** Worker threads that run parts of queries on all cores of the machine. */
+/**
+ * Distributes query tasks between the main thread and a pool of worker threads, which is started
+ * only when there is enough work.
+ */
 
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { TaskDeps } from "../../core/query/engine/exchange/run-task.ts";
@@ -12,18 +15,21 @@ import { canStartThreads } from "./thread-support.ts";
 /** Scanning fewer bytes than this is faster than sending them to a thread. */
 const INLINE_BYTES_MAX = 1 << 20;
 
-/** A log file's text was copied for this task alone, so it can be transferred. */
+/**
+ * Returns the buffers to transfer to the thread without copying. A task that scans file text owns
+ * its buffer, so transferring it is safe.
+ */
 function transferList(task: QueryTask): readonly ArrayBuffer[] {
   return task.kind === "text" ? [task.text.buffer as ArrayBuffer] : [];
 }
 
-/** Query threads give way to the thread that serves requests. */
+/** Query threads run at a lower OS priority than the main thread, which serves requests. */
 const QUERY_NICENESS = 11;
 
-const never = new AbortController().signal;
+const NEVER_ABORTED = new AbortController().signal;
 
-export function queryWorkers(tools: TaskDeps): TaskWorkers {
-  const runInline = (task: QueryTask, signal = never) => runTask(task, tools, signal);
+export function queryWorkers(deps: TaskDeps): TaskWorkers {
+  const runInline = (task: QueryTask, signal = NEVER_ABORTED) => runTask(task, deps, signal);
   const threads = canStartThreads()
     ? new ThreadPool<QueryTask, TaskResult>({
         width: cpuLimit(),
@@ -37,8 +43,9 @@ export function queryWorkers(tools: TaskDeps): TaskWorkers {
 }
 
 /**
- * A new thread has to compile the engine again. So tasks run here until a query has scanned
- * `startBytes`, or two queries scan at once.
+ * Returns workers that delay starting the threads, because each new thread must compile the query
+ * engine again. Tasks run on the calling thread until one query has scanned `startBytes` or two
+ * queries scan concurrently. Small tasks always run on the calling thread.
  */
 export function startOnDemand(
   runInline: TaskWorkers["run"],
@@ -47,19 +54,19 @@ export function startOnDemand(
 ): TaskWorkers {
   const bytesByQuery = new WeakMap<AbortSignal, number>();
   const runningInline: AbortSignal[] = [];
-  let areStarted = false;
+  let threadsStarted = false;
   return {
     width: threads.width,
-    run: (task, signal = never) => {
+    run: (task, signal = NEVER_ABORTED) => {
       if (task.lineBytes < INLINE_BYTES_MAX) return runInline(task, signal);
       const bytes = (bytesByQuery.get(signal) ?? 0) + task.lineBytes;
       bytesByQuery.set(signal, bytes);
-      // The scan of a file has made this choice already.
-      areStarted ||=
+      // "text" tasks come from file scans, which have already decided that threads are worthwhile.
+      threadsStarted ||=
         task.kind === "text" ||
         bytes > startBytes ||
         runningInline.some((other) => other !== signal);
-      if (areStarted) return threads.run(task, signal);
+      if (threadsStarted) return threads.run(task, signal);
       runningInline.push(signal);
       return runInline(task, signal).finally(() => runningInline.pop());
     },

@@ -12,7 +12,7 @@ import type { Transport } from "../../core/lib/net/transport.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { HttpClientSettings, S3Settings } from "../../core/storage/objstore/s3-settings.ts";
-import { trustSystemAuthorities } from "../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../platform/ca-certificates.ts";
 import { awsCredentials } from "../platform/cloud-identity.ts";
 import type { Env } from "../platform/env.ts";
 import { pooledFetch } from "../platform/network.ts";
@@ -34,7 +34,7 @@ export async function connectS3(
   const url = buildUrl({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
   const tls = readTls(http);
   const proxy = resolveProxy(url, env);
-  const ca = tls.ca ?? (await trustSystemAuthorities(url.href));
+  const ca = tls.ca ?? (await loadSystemCaCertificates(url.href));
   const { serverName: _, ...stsTls } = tls;
   const credentials = await awsCredentials({ region, keys, stsEndpoint }, env, stsTls);
   const deps = { ...createRemoteStoreDeps("s3", telemetry), credentials };

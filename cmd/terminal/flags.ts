@@ -13,10 +13,17 @@ export class UsageError extends Error {
 }
 
 export interface Flags {
-  /** The text of an option, or of its environment variable; undefined when neither is set. */
+  /**
+   * Returns the value of a string flag, falling back to its environment variable and then to its
+   * default.
+   */
   text(name: string): string | undefined;
   /** Every value of an option that may be repeated. */
   list(name: string): readonly string[];
+  /**
+   * Returns the value of a boolean flag, falling back to its environment variable and then to
+   * false.
+   */
   on(name: string): boolean;
   /** Whether the flag appears on the command line itself. */
   given(name: string): boolean;

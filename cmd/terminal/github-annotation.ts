@@ -32,13 +32,13 @@ export function formatWorkflowCommand(
 ): string {
   const properties = Object.entries(values)
     .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => `${name}=${percentEncode(String(value), PROPERTY)}`);
+    .map(([name, value]) => `${name}=${percentEncode(String(value), PROPERTY_SPECIAL_CHARS)}`);
   const prefix = properties.length === 0 ? command : `${command} ${properties.join(",")}`;
-  return `::${prefix}::${percentEncode(message, MESSAGE)}`;
+  return `::${prefix}::${percentEncode(message, MESSAGE_SPECIAL_CHARS)}`;
 }
 
-const MESSAGE = /[%\r\n]/g;
-const PROPERTY = /[%\r\n:,]/g;
+const MESSAGE_SPECIAL_CHARS = /[%\r\n]/g;
+const PROPERTY_SPECIAL_CHARS = /[%\r\n:,]/g;
 
 function percentEncode(text: string, pattern: RegExp): string {
   return text.replace(

@@ -4,8 +4,8 @@ import type { Highlighter } from "./highlight.ts";
 import type { OutputEntry } from "./output.ts";
 
 export interface GrepLineOptions {
-  /** Lines come from several files. */
-  readonly several?: boolean;
+  /** True if several files are searched, so that each line is prefixed with its file name. */
+  readonly hasMultipleFiles?: boolean;
   readonly colour: "none" | "plain" | "by labels";
   readonly noLabels: boolean;
   readonly highlighter?: Highlighter | undefined;
@@ -13,7 +13,7 @@ export interface GrepLineOptions {
 
 export function formatGrepLine(
   entry: OutputEntry,
-  { several = false, colour, noLabels, highlighter }: GrepLineOptions,
+  { hasMultipleFiles = false, colour, noLabels, highlighter }: GrepLineOptions,
 ): string {
   const { labels, number, match } = entry;
   const line = colour === "none" ? entry.line : (highlighter?.paint(entry) ?? entry.line);
@@ -21,7 +21,7 @@ export function formatGrepLine(
   const paint = (code: number, text: string) =>
     colour === "none" ? text : `\x1b[${code}m${text}\x1b[0m`;
   const prefixes = [
-    ...(several && !noLabels ? [paint(MAGENTA, labelValue(labels, "filename"))] : []),
+    ...(hasMultipleFiles && !noLabels ? [paint(MAGENTA, labelValue(labels, "filename"))] : []),
     ...(number === undefined ? [] : [paint(GREEN, String(number))]),
   ];
   return prefixes.map((text) => text + paint(CYAN, separator)).join("") + line;

@@ -5,7 +5,7 @@ import type { LogExpr } from "../../core/logql/syntax/ast.ts";
 import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { OutputEntry } from "./output.ts";
 
-/** Longer lines are printed as they are: a terminal shows little of them. */
+/** Lines with more characters than this are printed without highlighting. */
 const LINE_MAX = 10_000;
 
 const RED = 31;
@@ -67,6 +67,7 @@ export function getHighlightPatterns({ stages }: LogExpr): string[] {
   });
 }
 
+/** Escapes text so that a regular expression matches it literally. */
 export function literalPattern(text: string): string {
   return text.replace(/[\\^$.|?*+()[\]{}]/g, "\\$&");
 }

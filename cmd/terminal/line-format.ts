@@ -21,23 +21,26 @@ import { formatPrettyLine } from "./pretty-line.ts";
 export interface LineOptions {
   readonly mode: OutputMode;
   readonly noLabels: boolean;
-  /** Print labels that all lines of a batch share with each of them. */
+  /**
+   * If true, labels shared by the whole batch are repeated on every line instead of printed once.
+   */
   readonly commonLabels: boolean;
   /** `exclude` lists labels to omit. If `include` is not empty, only its labels are printed. */
   readonly exclude: readonly string[];
   readonly include: readonly string[];
   /** Minimum width of the label column. */
   readonly labelsLength: number;
+  /** "plain" prints all labels in one colour, and "by labels" picks a colour for each label set. */
   readonly colour: "none" | "plain" | "by labels";
   readonly zone: Zone;
   /** Lines come from several files, so each shows its file name. */
-  readonly several?: boolean;
+  readonly hasMultipleFiles?: boolean;
   /** Highlights matches when colour is enabled. */
   readonly highlighter?: Highlighter | undefined;
   readonly timestamps: TimestampFormat;
 }
 
-/** Go's layouts by logcli's names. */
+/** Maps the values of --output-timestamp-format to Go time layouts. */
 export const TIMESTAMP_FORMATS = {
   rfc3339: "2006-01-02T15:04:05Z07:00",
   rfc3339nano: "2006-01-02T15:04:05.999999999Z07:00",
@@ -59,7 +62,7 @@ export class LineFormat {
   }
 
   /** Returns the labels to print once for the batch; empty if every line prints its own. */
-  common(entries: readonly OutputEntry[]): Labels {
+  findCommonLabels(entries: readonly OutputEntry[]): Labels {
     const { mode, noLabels, commonLabels, include } = this.#options;
     const [first] = entries;
     if (mode !== "default" || noLabels || commonLabels || first === undefined) return [];
@@ -75,7 +78,9 @@ export class LineFormat {
     return common;
   }
 
-  /** The lines of a batch as text, without newlines at their ends. */
+  /**
+   * Formats each entry, without a trailing newline. The default mode omits the labels in `common`.
+   */
   print(entries: readonly OutputEntry[], common: Labels): string[] {
     if (this.#options.mode !== "default")
       return entries.map((entry) => this.#formatOtherMode(entry));
@@ -102,14 +107,15 @@ export class LineFormat {
   #formatDefault(entry: OutputEntry, labels: string): string {
     const { time, line, match } = entry;
     const { noLabels, colour, timestamps, zone, highlighter } = this.#options;
-    const stamp = formatTime(time, TIMESTAMP_FORMATS[timestamps], zone);
+    const timeText = formatTime(time, TIMESTAMP_FORMATS[timestamps], zone);
     const text = trimSpace(line);
-    if (colour === "none") return noLabels ? `${stamp} ${text}` : `${stamp} ${labels} ${text}`;
-    const set = noLabels ? "" : `${paint(pickLabelColour(labels, colour), labels)} `;
+    if (colour === "none")
+      return noLabels ? `${timeText} ${text}` : `${timeText} ${labels} ${text}`;
+    const labelColumn = noLabels ? "" : `${paint(pickLabelColour(labels, colour), labels)} `;
     if (match === false)
-      return paint(DIM, noLabels ? `${stamp} ${text}` : `${stamp} ${labels} ${text}`);
+      return paint(DIM, noLabels ? `${timeText} ${text}` : `${timeText} ${labels} ${text}`);
     const shown = highlighter?.paint({ ...entry, line: text }) ?? text;
-    return `${paint(BLUE, stamp)} ${set}${shown}`;
+    return `${paint(BLUE, timeText)} ${labelColumn}${shown}`;
   }
 
   #formatOtherMode(source: OutputEntry): string {
@@ -153,6 +159,7 @@ function paint(code: number, text: string): string {
 
 function pickLabelColour(labels: string, kind: LineOptions["colour"]): number {
   if (kind !== "by labels") return RED;
-  // The colour is chosen by FNV-1, which the ring's token function implements.
+  // The colour is chosen by the FNV-1 hash of the labels. The ring's token function is reused
+  // because it computes that hash.
   return LABEL_COLOURS[streamToken("", labels.trimEnd()) % LABEL_COLOURS.length]!;
 }

@@ -13,7 +13,7 @@ import { formatTextTable } from "./text-table.ts";
 
 export interface TableOptions {
   readonly zone: Zone;
-  /** Columns of the terminal. */
+  /** The terminal width in characters. */
   readonly width: number;
 }
 
@@ -33,7 +33,10 @@ export function* formatMetricTable(result: MetricResult, options: TableOptions):
 /** More columns would be unreadable. */
 const STEPS_MAX = 12;
 
-/** Returns undefined if the steps do not fit. */
+/**
+ * Formats a table with one column per timestamp. Returns undefined if it would have too many
+ * columns or be too wide.
+ */
 function formatStepTable(
   { series }: MatrixResult,
   { zone, width }: TableOptions,

@@ -1,3 +1,7 @@
+/**
+ * Tests edge cases of terminal output: unusual level labels, and the exit code after the user quits
+ * the pager.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -5,7 +9,7 @@ import { formatAnnotation } from "./github-annotation.ts";
 import { Highlighter } from "./highlight.ts";
 import type { OutputEntry } from "./output.ts";
 
-test("a level named like a member of Object is an unknown level", () => {
+test("the level 'constructor' is treated as unknown instead of matching an Object.prototype member", () => {
   const entry: OutputEntry = { time: 0n, labels: [["level", "constructor"]], line: "text" };
   assert.equal(formatAnnotation(entry), "::notice::text");
   assert.equal(new Highlighter([]).paint(entry), "text");

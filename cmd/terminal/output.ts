@@ -1,4 +1,7 @@
-/** Buffers data for stdout. Diagnostics go to stderr instead. */
+/**
+ * Writes command results to stdout, with buffering, terminal escaping and handling of closed pipes.
+ * It also defines the log entry type that all output formats print.
+ */
 import { rawBytes } from "../../core/lib/bytes/raw-text.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
@@ -12,7 +15,10 @@ export interface OutputEntry {
   readonly line: string;
   /** The subset of `labels` that is structured metadata, if the source reports it. */
   readonly metadata?: Labels;
-  /** Set only with context lines. Entries of one group are consecutive in their stream. */
+  /**
+   * With -A, -B or -C, identifies the block of adjacent lines (matches and their context) that this
+   * entry belongs to.
+   */
   readonly group?: number;
   /** False for a line of context. */
   readonly match?: boolean;
@@ -68,8 +74,8 @@ export async function print(lines: Iterable<string>): Promise<void> {
 }
 
 /**
- * The exit code when the reader closes the pipe. A CI check that has printed a match must still
- * fail.
+ * The exit code to use if the reader closes the pipe early. --fail-on-match sets it to 1, because
+ * any output means that a match was found.
  */
 export const closedPipe = { exitCode: 0 };
 

@@ -8,7 +8,7 @@ import { closedPipe } from "./output.ts";
 /** Returns undefined if stdout is not interactive or no pager is available. */
 export function findPager(): string | undefined {
   const { TERM, PAGER = "less" } = process.env;
-  // A terminal without a size is a recording.
+  // A pseudo-terminal that reports no size is being recorded, and has no user to operate a pager.
   const isScreen = process.stdout.isTTY === true && process.stdout.rows > 1;
   if (!isScreen || TERM === "dumb" || PAGER === "" || PAGER === "cat") return undefined;
   return isOnPath(PAGER.split(" ")[0]!) ? PAGER : undefined;
@@ -21,6 +21,10 @@ function isOnPath(program: string): boolean {
     : folders.some((folder) => existsSync(join(folder, program)));
 }
 
+/**
+ * Buffers output until it fills the screen, then starts the pager. Shorter output goes directly to
+ * the terminal.
+ */
 export class Pager {
   readonly #write: (text: string) => Promise<void>;
   readonly #command: string;
@@ -28,7 +32,7 @@ export class Pager {
   #buffered: string[] = [];
   #lines = 0;
   #child: ChildProcess | undefined;
-  #isDirect = false;
+  #bypassesPager = false;
 
   /** `write` writes directly to the terminal. */
   constructor(command: string, write: (text: string) => Promise<void>) {
@@ -37,8 +41,8 @@ export class Pager {
   }
 
   async write(text: string): Promise<void> {
-    if (this.#isDirect) return await this.#write(text);
-    if (this.#child !== undefined) return await this.#feed(text);
+    if (this.#bypassesPager) return await this.#write(text);
+    if (this.#child !== undefined) return await this.#writeToPager(text);
     this.#buffered.push(text);
     this.#lines += text.split("\n").length - 1;
     if (this.#lines >= this.#rows) await this.#start();
@@ -46,8 +50,8 @@ export class Pager {
 
   /** Flushes the buffer and bypasses the pager from now on, unless it has already started. */
   async release(): Promise<void> {
-    if (this.#child !== undefined || this.#isDirect) return;
-    this.#isDirect = true;
+    if (this.#child !== undefined || this.#bypassesPager) return;
+    this.#bypassesPager = true;
     await this.#write(this.#buffered.splice(0).join(""));
   }
 
@@ -65,14 +69,14 @@ export class Pager {
     const env = { LESS: "FRX", LV: "-c", ...process.env };
     const child = spawn(this.#command, { shell: true, stdio: ["pipe", "inherit", "inherit"], env });
     child.stdin.on("error", () => {});
-    // Ctrl-C is for the pager: less ends a search with it.
+    // Ignore Ctrl-C while the pager runs, because less uses it to cancel a search.
     process.on("SIGINT", () => {});
     child.once("close", exitWithPager);
     this.#child = child;
-    await this.#feed(this.#buffered.splice(0).join(""));
+    await this.#writeToPager(this.#buffered.splice(0).join(""));
   }
 
-  async #feed(text: string): Promise<void> {
+  async #writeToPager(text: string): Promise<void> {
     const { stdin } = this.#child!;
     if (!stdin!.write(escapeForTerminal(text)))
       await new Promise((resolve) => stdin!.once("drain", resolve));

@@ -1,4 +1,7 @@
-/** `-o pretty`: a line as time, level, message and fields. */
+/**
+ * Implements `--output pretty`, which reformats a JSON or logfmt line as `time LEVEL [origin]
+ * message key=value …`. Multi-line values, such as stack traces, follow as indented blocks.
+ */
 
 import {
   FILE_LEVEL_FIELDS,
@@ -26,47 +29,54 @@ const LEVEL_COLOURS: Readonly<Record<string, number>> = {
 
 export function formatPrettyLine(
   entry: OutputEntry,
-  stamp: string,
-  { colour, several, noLabels, highlighter }: GrepLineOptions,
+  timestamp: string,
+  { colour, hasMultipleFiles, noLabels, highlighter }: GrepLineOptions,
 ): string {
   const paint = (code: number, text: string) =>
     colour === "none" || text === "" ? text : `\x1b[${code}m${text}\x1b[0m`;
   const { message: text, labels } = unwrap(entry.line);
   const level = levelByName(labelValue(entry.labels, DETECTED_LEVEL)) ?? messageLevel(text);
   const { message, fields } = parseStructured(text) ?? { message: text, fields: [] };
-  const time = fields.find(
+  const timeField = fields.find(
     ([name, value]) => TIME_FIELDS.has(name.toLowerCase()) && /\d:\d\d|^\d{10}/.test(value),
   );
+  /**
+   * The field that holds the level, as a name or a pino-style number from 10 to 60. Like the time
+   * field, it is not printed again.
+   */
   const levelField = fields.find(
     ([name, value]) =>
       FILE_LEVEL_FIELDS.includes(name) && (levelByName(value) === level || /^[1-6]0$/.test(value)),
   );
-  const rest = fields.filter((field) => field !== time && field !== levelField);
+  const otherFields = fields.filter((field) => field !== timeField && field !== levelField);
   const origin = [
-    ...(several && !noLabels ? [labelValue(entry.labels, "filename")] : []),
+    ...(hasMultipleFiles && !noLabels ? [labelValue(entry.labels, "filename")] : []),
     ...(entry.number === undefined ? [] : [entry.number]),
     ...(noLabels ? [] : labels.map(([, value]) => value)),
   ];
-  const shown = indent(message);
-  const head = [
-    paint(DIM, stamp),
+  const messageText = indent(message);
+  const firstLineParts = [
+    paint(DIM, timestamp),
     paint(
       LEVEL_COLOURS[level] ?? DIM,
       (level === "critical" ? "crit" : level || "-").toUpperCase().padEnd(5),
     ),
     paint(DIM, origin.length === 0 ? "" : `[${indent(origin.join(" "))}]`),
-    highlighter?.paint({ ...entry, line: shown }) ?? shown,
-    ...rest
+    highlighter?.paint({ ...entry, line: messageText }) ?? messageText,
+    ...otherFields
       .filter(([, value]) => !value.includes("\n"))
       .map(([name, value]) => `${paint(CYAN, quoteIfNeeded(name))}=${quoteIfNeeded(value)}`),
   ];
-  const blocks = rest
+  const blocks = otherFields
     .filter(([, value]) => value.includes("\n"))
     .map(([name, value]) => `  ${paint(CYAN, quoteIfNeeded(name))}: ${indent(value)}`);
-  return [head.filter((part) => part !== "").join(" "), ...blocks].join("\n");
+  return [firstLineParts.filter((part) => part !== "").join(" "), ...blocks].join("\n");
 }
 
-/** Decoded text may hold newlines and control characters that the file had escaped. */
+/**
+ * Indents continuation lines and escapes control characters, both of which can appear once a JSON
+ * or logfmt value is decoded.
+ */
 function indent(text: string): string {
   return escapeForTerminal(stripColours(text).trimEnd()).replace(/\r?\n/g, "\n  | ");
 }

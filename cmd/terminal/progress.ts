@@ -9,7 +9,7 @@ export interface ProgressOptions {
   readonly quiet: boolean;
   /** The unit of the count; `lines` by default. */
   readonly unit?: string;
-  /** False where the work is not measured in bytes. */
+  /** Whether to show throughput in MB/s. The default is true. */
   readonly showsRate?: boolean;
 }
 
@@ -19,7 +19,7 @@ export class Progress {
   readonly #isVisible: boolean;
   readonly #showsRate: boolean;
   readonly #startMs = runtime.clock.ticksMs();
-  #drawnMs = 0;
+  #lastDrawMs = 0;
   #bytes = 0;
   #lines = 0;
   #total = 0;
@@ -32,29 +32,30 @@ export class Progress {
   }
 
   /**
-   * `lines` is the count in `unit`. `total` is the current estimate of all bytes, or 0 if unknown.
+   * Records completed work and redraws the line. `lines` is the number of items completed, in the
+   * configured unit. `total` is the expected total of `bytes`, or 0 if unknown.
    */
   add({ bytes, lines, total }: { bytes: number; lines: number; total: number }): void {
     this.#bytes += bytes;
     this.#lines += lines;
     if (total > 0) this.#total = total;
     const now = runtime.clock.ticksMs();
-    if (!this.#isVisible || now - this.#drawnMs < REDRAW_MS) return;
-    this.#drawnMs = now;
+    if (!this.#isVisible || now - this.#lastDrawMs < REDRAW_MS) return;
+    this.#lastDrawMs = now;
     process.stderr.write(`\r\x1b[K${this.text(now - this.#startMs)}`);
   }
 
   /** Formats the progress line. */
   text(elapsedMs: number): string {
     const rate = this.#bytes / Math.max(elapsedMs / 1000, 0.001);
-    const share = this.#total > 0 ? ` ${drawBar(this.#bytes / this.#total)}` : "";
-    const left =
+    const bar = this.#total > 0 ? ` ${drawBar(this.#bytes / this.#total)}` : "";
+    const remainingTime =
       elapsedMs < ESTIMATE_AFTER_MS || this.#total <= this.#bytes || rate === 0
         ? ""
         : `, ${formatDuration((this.#total - this.#bytes) / rate)} left`;
     const speed = this.#showsRate ? `, ${(rate / 1e6).toFixed(1)} MB/s` : "";
     const count = `${this.#lines} ${this.#unit}${speed}`;
-    return `${this.#title}${share} ${count}${left}`;
+    return `${this.#title}${bar} ${count}${remainingTime}`;
   }
 
   done(): void {
@@ -64,12 +65,12 @@ export class Progress {
 
 const BAR_WIDTH = 24;
 
-function drawBar(share: number): string {
-  const full = Math.round(Math.min(1, share) * BAR_WIDTH);
+function drawBar(fraction: number): string {
+  const full = Math.round(Math.min(1, fraction) * BAR_WIDTH);
   return `[${"#".repeat(full)}${"-".repeat(BAR_WIDTH - full)}]`;
 }
 
-/** `1h02m`, `3m04s`, `5s` */
+/** Formats a duration compactly, such as `1h02m`, `3m04s` or `5s`. */
 function formatDuration(seconds: number): string {
   const whole = Math.ceil(seconds);
   const pad = (number: number) => String(number).padStart(2, "0");

@@ -10,7 +10,10 @@ export function logToStderr(text: string): void {
   console.error(`${formatTime(systemClock.now(), "2006/01/02 15:04:05", localZone())} ${text}`);
 }
 
-/** Printed in spite of --quiet. The text may hold file names, which must not control the terminal. */
+/**
+ * Prints a warning, even with --quiet. Control characters are escaped, because the text may contain
+ * untrusted file names.
+ */
 export function warn(text: string): void {
   console.error(`warning: ${escapeForTerminal(text)}`);
 }

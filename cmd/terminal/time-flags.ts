@@ -1,4 +1,4 @@
-/** Times on the command line: `--from`, `--to`, `--since`. */
+/** Parses the time and duration flags of the CLI, such as `--from`, `--to` and `--since`. */
 
 import {
   parseTimeExpression,
@@ -8,6 +8,7 @@ import { parseGoDuration, parsePromDuration } from "../../core/lib/go/duration.t
 import { type Flags, UsageError } from "./flags.ts";
 import { resolveTimezone } from "./timezone.ts";
 
+/** A time range in Unix nanoseconds. */
 export interface Window {
   /** Undefined when the user set no bound. */
   readonly start: bigint | undefined;
@@ -22,30 +23,30 @@ export function parseWindow(flags: Flags, now: bigint): Window {
   const end = to === undefined ? undefined : parseTime("to", to, { ...context, isPast: false });
   if (from !== undefined) return { start: parseTime("from", from, context), end };
   if (since !== undefined) {
-    const through = end ?? now;
-    return { start: through - parseDuration("since", since), end: through };
+    const resolvedEnd = end ?? now;
+    return { start: resolvedEnd - parseDuration("since", since), end: resolvedEnd };
   }
   return { start: undefined, end };
 }
 
 const HOUR = 3_600_000_000_000n;
 
-/** The bounds of a query without --from and --to: the last hour up to now. */
+/** Fills in missing bounds: the end defaults to now, and the start to one hour before the end. */
 export function defaultToLastHour(
   { start, end }: Window,
   now: bigint,
 ): { start: bigint; end: bigint } {
-  const through = end ?? now;
-  return { start: start ?? through - HOUR, end: through };
+  const resolvedEnd = end ?? now;
+  return { start: start ?? resolvedEnd - HOUR, end: resolvedEnd };
 }
 
 /** Parses the value of a time flag. Throws UsageError if it is invalid. */
 export function parseTime(name: string, text: string, context: TimeContext): bigint {
   const time = parseTimeExpression(text, context);
   if (time !== undefined) return time;
-  const noDay = /^\d{4}-\d\d-\d\d/.test(text) ? " (there is no such day or time)" : "";
+  const invalidDateHint = /^\d{4}-\d\d-\d\d/.test(text) ? " (there is no such day or time)" : "";
   throw new UsageError(
-    `--${name} is "${text}"${noDay}, want a time such as 14:00, yesterday, 2h ago, 2026-11-23T06:00:00Z or a Unix timestamp`,
+    `--${name} is "${text}"${invalidDateHint}, want a time such as 14:00, yesterday, 2h ago, 2026-11-23T06:00:00Z or a Unix timestamp`,
   );
 }
 

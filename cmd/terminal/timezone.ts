@@ -10,8 +10,8 @@ export function localZone(): Zone {
 }
 
 /**
- * A fast path: most CI runners and containers use UTC, and loading Intl takes a tenth of a short
- * search.
+ * Detects UTC without loading Intl, which accounts for a tenth of the run time of a short search.
+ * Most CI runners and containers use UTC.
  */
 function isUtcMachine(): boolean {
   try {

@@ -12,9 +12,9 @@ schema_config:
 export interface ServerOptions {
   /** The `server` block in YAML flow style, without the braces. */
   readonly server?: string;
-  /** More blocks of the file. */
+  /** Additional YAML to append to the configuration file. */
   readonly more: string;
-  /** Puts files where the configuration looks for them. */
+  /** Runs before the server starts, to create files that the configuration refers to. */
   readonly prepare?: (cwd: string) => void | Promise<void>;
 }
 
@@ -90,7 +90,10 @@ export async function sendQuery(url: string, options: RequestOptions = {}): Prom
   return await sendRequest(`${url}/loki/api/v1/query_range?query=${SELECTOR}`, options);
 }
 
-/** The first frame of a tail, or "closed" when there is none. */
+/**
+ * Opens a tail WebSocket and returns its first message, or "closed" if the connection ends before
+ * one arrives.
+ */
 export async function readFirstTailFrame(
   url: string,
   { authorization, tenant, tls }: RequestOptions,

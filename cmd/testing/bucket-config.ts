@@ -1,7 +1,13 @@
-/** The configuration of a server that keeps its lines in the bucket `logs` of an S3 server for tests. */
+/**
+ * Builds the YAML configuration of a test server that stores its data in the bucket `logs` of a
+ * local S3 server.
+ */
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 
-/** `shipper` has further keys of `tsdb_shipper`, each ending in a comma. */
+/**
+ * Returns the YAML. `shipper` holds extra `tsdb_shipper` settings in flow style, each followed by a
+ * comma.
+ */
 export function bucketConfig(folder: string, endpoint: string, shipper = ""): string {
   return `auth_enabled: false
 common: {path_prefix: ${folder}, replication_factor: 1, ring: {kvstore: {store: inmemory}}}

@@ -1,4 +1,4 @@
-/** A cluster of lokits on one machine: each role a process of its own, on ports of 127.0.0.1. */
+/** Runs a lokits cluster on the local machine for tests, with each member in a separate process. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdir, open, writeFile } from "node:fs/promises";
@@ -15,7 +15,7 @@ import {
 import { program } from "./process.ts";
 
 export interface ClusterOptions {
-  /** For data, settings and logs. */
+  /** The directory for the members' data, configuration files and logs. */
   readonly folder: string;
   /** The base port. Each role uses five ports; free ones are chosen by default. */
   readonly port?: number;
@@ -25,7 +25,7 @@ export interface ClusterOptions {
   readonly settings?: string | Settings;
   /** A base configuration, such as a production one, that the generated settings override. */
   readonly base?: Settings;
-  /** Returns a prefix for the member's command line. */
+  /** Returns a wrapper command to put in front of the member's command line. */
   readonly before?: (name: string) => readonly string[];
   /** Set if each member has its own network. */
   readonly network?: {
@@ -46,7 +46,7 @@ export const ALL_ROLES = [
   ...["query-scheduler", "index-gateway", "compactor", "ruler"],
 ] as const;
 
-const READY_MS = 120_000;
+const READY_TIMEOUT_MS = 120_000;
 
 export class TestCluster {
   readonly members = new Map<string, Member>();
@@ -84,18 +84,25 @@ export class TestCluster {
     const generated = memberSettings(name, {
       folder,
       roles,
-      placeOf: (role) => this.#address(role),
+      getAddress: (role) => this.#address(role),
     });
-    const all = [
+    const configLayers = [
       base,
       generated,
       typeof settings === "string" ? (parse(settings) ?? {}) : settings,
     ];
-    await writeFile(file, stringify(all.reduce(mergeSettings), { aliasDuplicateObjects: false }));
+    await writeFile(
+      file,
+      stringify(configLayers.reduce(mergeSettings), { aliasDuplicateObjects: false }),
+    );
     const log = await open(this.logPath(name), "a");
-    const before = this.#options.before?.(name) ?? [];
-    const [command, ...first] = [...(network?.enter(name) ?? []), ...before, ...program()];
-    const child = spawn(command!, [...first, "serve", `-config.file=${file}`], {
+    const wrapperCommand = this.#options.before?.(name) ?? [];
+    const [command, ...commandArgs] = [
+      ...(network?.enter(name) ?? []),
+      ...wrapperCommand,
+      ...program(),
+    ];
+    const child = spawn(command!, [...commandArgs, "serve", `-config.file=${file}`], {
       cwd: data,
       env: { ...SERVER_ENGINE, ...process.env },
       stdio: ["ignore", log.fd, log.fd],
@@ -108,7 +115,7 @@ export class TestCluster {
 
   async ready(name: string): Promise<void> {
     const { child, url } = this.members.get(name)!;
-    for (const deadline = Date.now() + READY_MS; ; ) {
+    for (const deadline = Date.now() + READY_TIMEOUT_MS; ; ) {
       if (child.exitCode !== null)
         throw new Error(`${name} left with ${child.exitCode}: see ${this.logPath(name)}`);
       const response = await fetch(`${url}/ready`).catch(() => undefined);

@@ -1,4 +1,7 @@
-/** The lines of the recorded buckets, in a form that can be compared with the output of commands. */
+/**
+ * Test helpers that produce the expected log entries (the "corpus") of the fixture buckets recorded
+ * from Loki, and normalize command output for comparison with them.
+ */
 import { recordedLines } from "../../fixtures/golden/recordings.ts";
 
 export { BUCKETS } from "../../fixtures/golden/recordings.ts";
@@ -7,9 +10,9 @@ export interface CorpusOptions {
   readonly seed: number;
   readonly lines: number;
   readonly pods: number;
-  /** Seconds. */
+  /** The time span of the lines, in seconds. */
   readonly span?: number;
-  /** With the structured metadata `request_id` and `shard`. */
+  /** Whether entries have the structured metadata fields `request_id` and `shard`. */
   readonly meta?: boolean;
 }
 
@@ -24,13 +27,16 @@ export const QUERY_ALL_ARGS = [
   "jsonl",
 ];
 
-/** What a recorded bucket holds, by its name (fixtures/golden/README.md). */
+/**
+ * Returns the generator options with which the named fixture bucket was filled. See
+ * fixtures/golden/README.md.
+ */
 export function getCorpusOptions(bucket: string): CorpusOptions {
   if (bucket.startsWith("multi-tenant")) return { seed: 4, lines: 2400, pods: 2, span: 259_200 };
   return { seed: 3, lines: 900, pods: 1, meta: bucket.startsWith("v13") };
 }
 
-/** Every entry as one comparable text, sorted: labels by name, nanoseconds, line. */
+/** Returns the expected entries as sorted strings, each encoding the labels, timestamp and line. */
 export function corpusEntries({ meta = false, ...options }: CorpusOptions): string[] {
   return recordedLines(options)
     .map(({ labels, ts, line }, index) => {
@@ -56,7 +62,7 @@ export function printedEntries(jsonl: string): string[] {
     .sort();
 }
 
-/** RFC 3339 as a whole number of nanoseconds. */
+/** Converts an RFC 3339 UTC timestamp to Unix nanoseconds, as a decimal string. */
 export function nanoseconds(timestamp: string): string {
   const [, whole, fraction = ""] = timestamp.match(/^(.*?)(?:\.(\d+))?Z$/)!;
   return String(BigInt(Date.parse(`${whole}Z`)) * 1_000_000n + BigInt(fraction.padEnd(9, "0")));

@@ -42,7 +42,10 @@ export async function withBackgroundProcess<T>(
   }
 }
 
-/** Tries until it succeeds; fails with its last error when it never does. */
+/**
+ * Retries `attempt` every 200 ms until it succeeds. Rethrows its last error once the retries are
+ * used up.
+ */
 export async function eventually<T>(attempt: () => Promise<T>, tries = 100): Promise<T> {
   for (let left = tries; ; left--) {
     try {

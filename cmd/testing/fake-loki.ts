@@ -10,6 +10,10 @@ export interface RecordedRequest {
   readonly headers: Headers;
 }
 
+/**
+ * Runs a stub server for the duration of `run`, which receives the `--addr URL` arguments and the
+ * live list of recorded requests.
+ */
 export async function withFakeLoki<T>(
   handler: (recorded: RecordedRequest) => Response | Promise<Response>,
   run: (addr: readonly string[], recorded: readonly RecordedRequest[]) => Promise<T>,

@@ -1,4 +1,7 @@
-/** Members of a cluster in the test's own process: production wiring and real ports, without the cost of processes. */
+/**
+ * Runs cluster members inside the test process. They use the production wiring and real ports, but
+ * start faster than separate processes.
+ */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,18 +12,22 @@ import { type App, startApp } from "../server/app.ts";
 import { type AppSettings, loadSettings } from "../server/config.ts";
 import { memberSettings, mergeSettings, type Settings } from "./member-settings.ts";
 
-const QUIET = {
+const TEST_SETTINGS = {
   server: { log_level: "error", graceful_shutdown_timeout: "5s" },
   memberlist: { gossip_interval: "50ms", leave_timeout: "100ms" },
 };
 const MESSAGE_BYTES = 4 << 20;
 
-/** A member's target is its name without the number. Start the first one first: the others join it. */
+/**
+ * Prepares a cluster without starting any member. `roles` lists member names such as `ingester-0`;
+ * the name without its number is the member's `-target`. Start `roles[0]` first, because the others
+ * join through it.
+ */
 export async function inProcessCluster(roles: readonly string[], settings: Settings = {}) {
   const folder = await mkdtemp(join(tmpdir(), "lokits-members-"));
   await mkdir(join(folder, "store"));
   const firstPort = await freePorts(3 * roles.length);
-  const placeOf = (name: string) => ({
+  const getAddress = (name: string) => ({
     host: "127.0.0.1",
     port: firstPort + 3 * roles.indexOf(name),
   });
@@ -28,7 +35,12 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
   const peers: RpcPeer[] = [];
   const load = async (name: string, overrides: Settings = {}) => {
     const file = join(folder, `${name}.yaml`);
-    const layers = [memberSettings(name, { folder, roles, placeOf }), QUIET, settings, overrides];
+    const layers = [
+      memberSettings(name, { folder, roles, getAddress }),
+      TEST_SETTINGS,
+      settings,
+      overrides,
+    ];
     await writeFile(file, JSON.stringify(layers.reduce(mergeSettings)));
     return (await loadSettings([`-config.file=${file}`])) as AppSettings;
   };
@@ -40,7 +52,7 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
     folder,
     load,
     stop,
-    /** Gives the member's URL. */
+    /** Starts a member and returns its HTTP URL. */
     async start(name: string, overrides?: Settings): Promise<string> {
       const app = await startApp(await load(name, overrides));
       running.set(name, app);
@@ -51,7 +63,7 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
         receiveBytesMax: MESSAGE_BYTES,
         sendBytesMax: MESSAGE_BYTES,
       });
-      peers.push(dialer.connect(`127.0.0.1:${placeOf(name).port + 1}`));
+      peers.push(dialer.connect(`127.0.0.1:${getAddress(name).port + 1}`));
       return peers.at(-1)!;
     },
     async [Symbol.asyncDispose]() {

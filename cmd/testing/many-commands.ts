@@ -1,6 +1,7 @@
 /**
- * Runs many commands sequentially in one process, since startup dominates a short command. The
- * child reads the commands as JSON on stdin and writes their results as JSON.
+ * A test helper that runs many lokits commands one after another in a single child process, to
+ * avoid paying the startup time for each. This file is also the child's entry point: it reads the
+ * commands as JSON from stdin and writes the results as JSON to stdout.
  */
 import { spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
@@ -14,7 +15,10 @@ export interface Command {
 /** A sentinel that no command uses as its exit code. */
 const RUNNING = 99;
 
-/** Commands that read standard input need a process of their own. */
+/**
+ * Runs the commands in order and returns their results. Commands that read standard input are not
+ * supported.
+ */
 export async function runCommands(commands: readonly Command[]): Promise<CommandResult[]> {
   const [runtime, ...flags] = testedRuntime();
   const child = spawn(runtime!, [...flags, import.meta.filename], {
@@ -28,32 +32,32 @@ export async function runCommands(commands: readonly Command[]): Promise<Command
 if (import.meta.main) {
   const commands = JSON.parse(await text(process.stdin)) as Command[];
   const write = process.stdout.write.bind(process.stdout);
-  const finished: CommandResult[] = [];
+  const results: CommandResult[] = [];
   for (const [index, command] of commands.entries())
-    finished.push(await runInProcess(command, index));
-  write(JSON.stringify(finished), () => process.exit(0));
+    results.push(await runInProcess(command, index));
+  write(JSON.stringify(results), () => process.exit(0));
 }
 
 async function runInProcess({ args, env = {} }: Command, index: number): Promise<CommandResult> {
-  const before = { ...process.env };
+  const savedEnv = { ...process.env };
   Object.assign(process.env, env);
   process.argv = [process.argv[0]!, "lokits", ...args];
   process.exitCode = RUNNING;
-  const written = { stdout: "", stderr: "" };
+  const captured = { stdout: "", stderr: "" };
   for (const name of ["stdout", "stderr"] as const) {
     process[name].write = ((data: string | Uint8Array, ...rest: unknown[]) => {
-      written[name] += typeof data === "string" ? data : new TextDecoder().decode(data);
+      captured[name] += typeof data === "string" ? data : new TextDecoder().decode(data);
       const done = rest.at(-1);
       if (typeof done === "function") done();
       return true;
     }) as typeof process.stdout.write;
   }
-  console.log = (line: string) => (written.stdout += `${line}\n`);
-  console.error = (line: string) => (written.stderr += `${line}\n`);
+  console.log = (line: string) => (captured.stdout += `${line}\n`);
+  console.error = (line: string) => (captured.stderr += `${line}\n`);
   // The program runs on import, and a unique query string forces a fresh import.
   await import(`../lokits.ts?${index}`);
   while (process.exitCode === RUNNING) await new Promise((next) => setTimeout(next, 1));
-  for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name];
-  Object.assign(process.env, before);
-  return { code: Number(process.exitCode), ...written };
+  for (const name of Object.keys(process.env)) if (!(name in savedEnv)) delete process.env[name];
+  Object.assign(process.env, savedEnv);
+  return { code: Number(process.exitCode), ...captured };
 }

@@ -1,8 +1,11 @@
-/** Generates the per-member settings of a cluster on one machine: names, addresses and folders. */
+/**
+ * Generates the configuration of each member of a local test cluster: its name, addresses and
+ * directories.
+ */
 
 export type Settings = Readonly<Record<string, unknown>>;
 
-/** The port is that of HTTP; gRPC and memberlist have the next two. */
+/** A member's host and HTTP port. gRPC uses `port + 1` and memberlist uses `port + 2`. */
 export interface MemberAddress {
   readonly host: string;
   readonly port: number;
@@ -11,10 +14,10 @@ export interface MemberAddress {
 interface ClusterLayout {
   readonly folder: string;
   readonly roles: readonly string[];
-  readonly placeOf: (name: string) => MemberAddress;
+  readonly getAddress: (name: string) => MemberAddress;
 }
 
-const MESSAGE_BYTES = 8_938_360;
+const GRPC_MESSAGE_BYTES_MAX = 8_938_360;
 const PERIOD = {
   from: "2020-01-01",
   store: "tsdb",
@@ -23,12 +26,15 @@ const PERIOD = {
   index: { prefix: "index_", period: "24h" },
 };
 
-export function memberSettings(name: string, { folder, roles, placeOf }: ClusterLayout): Settings {
-  const { host, port } = placeOf(name);
-  const data = `${folder}/${name}`;
-  /** Returns "" if the cluster lacks the role. */
+export function memberSettings(
+  name: string,
+  { folder, roles, getAddress }: ClusterLayout,
+): Settings {
+  const { host, port } = getAddress(name);
+  const dataDir = `${folder}/${name}`;
+  /** Returns a role's `host:port`, by default for gRPC, or "" if the cluster has no such role. */
   const address = (role: string, offset = 1) =>
-    roles.includes(role) ? `${placeOf(role).host}:${placeOf(role).port + offset}` : "";
+    roles.includes(role) ? `${getAddress(role).host}:${getAddress(role).port + offset}` : "";
   const url = (role: string) => address(role) && `http://${address(role, 0)}`;
   const scheduler_address = address("query-scheduler");
   const ring = { instance_id: name };
@@ -40,11 +46,11 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Cluster
       http_listen_port: port,
       grpc_listen_address: host,
       grpc_listen_port: port + 1,
-      grpc_server_max_recv_msg_size: MESSAGE_BYTES,
-      grpc_server_max_send_msg_size: MESSAGE_BYTES,
+      grpc_server_max_recv_msg_size: GRPC_MESSAGE_BYTES_MAX,
+      grpc_server_max_send_msg_size: GRPC_MESSAGE_BYTES_MAX,
     },
     common: {
-      path_prefix: data,
+      path_prefix: dataDir,
       instance_addr: host,
       compactor_address: url("compactor"),
       compactor_grpc_address: address("backend"),
@@ -56,16 +62,19 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Cluster
       advertise_port: port + 2,
       join_members: [address(roles[0]!, 2), address(roles[3] ?? roles.at(-1)!, 2)],
     },
-    ingester: { lifecycler: { id: name, min_ready_duration: "0s" }, wal: { dir: `${data}/wal` } },
+    ingester: {
+      lifecycler: { id: name, min_ready_duration: "0s" },
+      wal: { dir: `${dataDir}/wal` },
+    },
     distributor: { ring },
     compactor: {
-      working_directory: `${data}/compactor`,
+      working_directory: `${dataDir}/compactor`,
       retention_enabled: true,
       compactor_ring: ring,
     },
     query_scheduler: { scheduler_ring: ring },
     index_gateway: { ring },
-    ruler: { ring, rule_path: `${data}/rules` },
+    ruler: { ring, rule_path: `${dataDir}/rules` },
     ingester_client: { grpc_client_config: { grpc_compression: "gzip" } },
     frontend_worker: {
       id: name,
@@ -82,8 +91,8 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Cluster
     storage_config: {
       filesystem: { directory: `${folder}/store` },
       tsdb_shipper: {
-        active_index_directory: `${data}/index`,
-        cache_location: `${data}/cache`,
+        active_index_directory: `${dataDir}/index`,
+        cache_location: `${dataDir}/cache`,
         index_gateway_client: { server_address: address("index-gateway") || address("backend") },
       },
     },
@@ -94,10 +103,10 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Cluster
 /** Merges objects recursively; any other value of `overrides` replaces that of `base`. */
 export function mergeSettings(base: Settings, overrides: Settings): Settings {
   const isBlock = (value: unknown): value is Settings => value?.constructor === Object;
-  const all = { ...base };
+  const merged = { ...base };
   for (const [key, value] of Object.entries(overrides)) {
-    const existing = all[key];
-    all[key] = isBlock(existing) && isBlock(value) ? mergeSettings(existing, value) : value;
+    const existing = merged[key];
+    merged[key] = isBlock(existing) && isBlock(value) ? mergeSettings(existing, value) : value;
   }
-  return all;
+  return merged;
 }

@@ -1,4 +1,4 @@
-/** Runs the binary as a user does: for tests of cmd. */
+/** Test helpers that run lokits commands and servers as child processes. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,8 +8,8 @@ import { until } from "../../adapters/runtime/bun/testing/until.ts";
 const root = resolve(import.meta.dirname, "../..");
 
 /**
- * Returns the command that runs lokits: the sources, or LOKITS_BINARY if set. Scripts run on
- * TESTED_RUNTIME.
+ * Returns the command line that runs lokits: LOKITS_BINARY if it is set, and otherwise the sources.
+ * A JavaScript or TypeScript file runs on the runtime named by TESTED_RUNTIME.
  */
 export function program(): string[] {
   const { LOKITS_BINARY = join(root, "cmd/lokits.ts") } = process.env;
@@ -28,6 +28,7 @@ export interface CommandResult {
   readonly stderr: string;
 }
 
+/** Runs a lokits command to completion and returns its exit code and output. */
 export async function lokits(
   args: readonly string[],
   options: { cwd?: string; stdin?: string | Uint8Array; env?: Record<string, string> } = {},
@@ -50,9 +51,9 @@ export async function lokits(
 export interface RunningServer {
   readonly url: string;
   readonly child: ChildProcess;
-  /** What it wrote to stderr so far. */
+  /** Returns everything that the server has written to stderr so far. */
   log(): string;
-  /** Asks it to stop and waits; gives the exit code. */
+  /** Sends the server a signal (SIGTERM by default) and returns its exit code. */
   stop(signal?: NodeJS.Signals): Promise<number>;
 }
 
@@ -96,7 +97,7 @@ export async function startServer(
   };
 }
 
-/** A folder for one test, removed when it is done. */
+/** Calls `run` with a new temporary directory, and deletes the directory afterwards. */
 export async function inFolder<T>(run: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), "lokits-test-"));
   try {

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 
 export interface RawRequest {
   readonly method: string;
-  /** As it goes over the wire, with its query. */
+  /** The path and query string, sent exactly as given. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: string | undefined;
@@ -18,9 +18,9 @@ export interface RawResponse {
 export async function rawRequest(url: string, request: RawRequest): Promise<RawResponse> {
   const { hostname, port, host } = new URL(url);
   const { method, path, headers = {}, body = "" } = request;
-  const all = { Host: host, Connection: "close", ...headers };
+  const allHeaders = { Host: host, Connection: "close", ...headers };
   const size = Buffer.byteLength(body);
-  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+  const lines = Object.entries(allHeaders).map(([name, value]) => `${name}: ${value}\r\n`);
   if (size > 0 || method === "POST") lines.push(`Content-Length: ${size}\r\n`);
   const bytes = await new Promise<Buffer>((resolve, reject) => {
     const buffers: Buffer[] = [];
@@ -36,7 +36,7 @@ export async function rawRequest(url: string, request: RawRequest): Promise<RawR
 
 function parseResponse(bytes: Buffer): RawResponse {
   const end = bytes.indexOf("\r\n\r\n");
-  const [first = "", ...lines] = bytes.subarray(0, end).toString("latin1").split("\r\n");
+  const [statusLine = "", ...lines] = bytes.subarray(0, end).toString("latin1").split("\r\n");
   const headers = new Headers(
     lines.map((line) => {
       const colon = line.indexOf(":");
@@ -46,7 +46,7 @@ function parseResponse(bytes: Buffer): RawResponse {
   const body = bytes.subarray(end + 4);
   const isChunked = headers.get("transfer-encoding")?.toLowerCase() === "chunked";
   const text = (isChunked ? decodeChunked(body) : body).toString("utf8");
-  return { status: Number(first.split(" ")[1]), headers, text };
+  return { status: Number(statusLine.split(" ")[1]), headers, text };
 }
 
 function decodeChunked(chunked: Buffer): Buffer {

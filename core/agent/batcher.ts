@@ -15,7 +15,7 @@ import { TENANT_LABEL } from "./stages/tenant.ts";
 export interface Batch {
   /** The idempotency key, by which a server recognises a retry. */
   readonly id?: string;
-  /** "" means the client's tenant. */
+  /** The tenant set by a pipeline stage, or "" to use the client's configured tenant. */
   readonly tenant: string;
   readonly entries: number;
   /** The total size of the lines. */
@@ -24,7 +24,10 @@ export interface Batch {
   readonly body: Uint8Array;
 }
 
-/** These limits bound per-entry overhead and labels, which `batchsize` does not count. */
+/**
+ * Limits on entries and streams per batch. They are needed because `batchsize` counts only line
+ * bytes, not labels or per-entry overhead.
+ */
 const ENTRIES_MAX = 50_000;
 const STREAMS_MAX = 4000;
 
@@ -45,7 +48,7 @@ export class Batcher {
   readonly #line = new ByteWriter(1024);
   readonly #request = new ByteWriter(1024);
   readonly #streams = new Map<string, Stream>();
-  #full: Batch[] = [];
+  #closedBatches: Batch[] = [];
   #entries = 0;
   /** The total size of the lines in the open batch. */
   bytes = 0;
@@ -56,7 +59,7 @@ export class Batcher {
   }
 
   get hasFull(): boolean {
-    return this.#full.length > 0;
+    return this.#closedBatches.length > 0;
   }
 
   /** Returns how many streams the open batch would have if this one were added. */
@@ -69,7 +72,7 @@ export class Batcher {
     if (line.isWellFormed()) this.#line.text(line);
     else this.#line.raw(rawBytes(line));
     const text = this.#line.view();
-    if (!this.#fits(0, text.length)) this.#close();
+    if (!this.#fits(0, text.length)) this.#closeBatch();
     const start = this.#writer.size;
     this.#writer.add(time, text, metadata);
     this.#recordEntries(labels, start, 1, text.length);
@@ -90,19 +93,22 @@ export class Batcher {
         this.#writer.addLines(lines, first, end, time + BigInt(first));
         this.#recordEntries(labels, start, end - first, bytes);
       }
-      if (end < count) this.#close();
+      if (end < count) this.#closeBatch();
     }
   }
 
   /** Closes the open batch and returns all completed batches. */
   take(): Batch[] {
-    this.#close();
-    const batches = this.#full;
-    this.#full = [];
+    this.#closeBatch();
+    const batches = this.#closedBatches;
+    this.#closedBatches = [];
     return batches;
   }
 
-  /** Whether one more entry fits after `entries` pending ones; `bytes` includes that entry. */
+  /**
+   * Whether the open batch has room for one more entry, on top of `entries` that are about to be
+   * added. `bytes` is the size of all these new lines.
+   */
   #fits(entries: number, bytes: number): boolean {
     const before = this.#entries + entries;
     return before === 0 || (this.bytes + bytes <= this.#bytesMax && before < ENTRIES_MAX);
@@ -123,10 +129,10 @@ export class Batcher {
     stream.lineBytes += bytes;
     this.#entries += entries;
     this.bytes += bytes;
-    if (this.#streams.size >= STREAMS_MAX) this.#close();
+    if (this.#streams.size >= STREAMS_MAX) this.#closeBatch();
   }
 
-  #close(): void {
+  #closeBatch(): void {
     const tenants = new Map<string, Stream[]>();
     for (const stream of this.#streams.values()) {
       const tenant = stream.labels.get(TENANT_LABEL) ?? "";
@@ -134,7 +140,8 @@ export class Batcher {
       if (streams === undefined) tenants.set(tenant, [stream]);
       else streams.push(stream);
     }
-    for (const [tenant, streams] of tenants) this.#full.push(this.#encodeBatch(tenant, streams));
+    for (const [tenant, streams] of tenants)
+      this.#closedBatches.push(this.#encodeBatch(tenant, streams));
     this.#streams.clear();
     this.#writer.reset();
     [this.bytes, this.#entries] = [0, 0];

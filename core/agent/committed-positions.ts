@@ -1,6 +1,7 @@
 /**
- * Tracks the positions that are safe to save. A position is queued with the lines before it and is
- * committed once every server has accepted them, so a crash can resend lines but never skip any.
+ * Tracks which read positions are safe to save. Each queue record holds some lines and the source
+ * positions just after them. Those positions are committed once every client (push endpoint) has
+ * sent the record, so a crash can resend lines but never skip any.
  */
 import type { Position } from "./positions.ts";
 import type { QueueRecord } from "./queue-record.ts";
@@ -15,19 +16,20 @@ export class CommittedPositions {
   readonly #clients: Map<string, number>;
   readonly #positions: Map<string, Position>;
   /** Positions are committed up to this record. */
-  #seq: number;
+  #committedSeq: number;
+  /** Whether the state has changed since it was last saved. */
   isDirty = false;
 
   /**
-   * A new client starts where the slowest previous one was, since it may be the same server at
-   * another address.
+   * A client without saved progress starts where the slowest client of the last run stopped, since
+   * it may be the same server at a new address.
    */
   constructor(clients: readonly string[], { clients: previous, positions }: CommittedState) {
     const slowest = Math.min(...previous.values());
     const start = Number.isFinite(slowest) ? slowest : 0;
     this.#clients = new Map(clients.map((name) => [name, previous.get(name) ?? start]));
     this.#positions = new Map(positions);
-    this.#seq = this.seq;
+    this.#committedSeq = this.seq;
   }
 
   /** The last record that every client has completed. */
@@ -43,12 +45,15 @@ export class CommittedPositions {
     return { clients: this.#clients, positions: this.#positions };
   }
 
-  /** Each client must report its records in order. */
+  /**
+   * Notes that a client has sent a record, and commits the record's positions if all clients have.
+   * Each client must report its records in order.
+   */
   markSent(client: string, { seq, positions }: QueueRecord): void {
     this.#clients.set(client, seq);
     this.isDirty = true;
-    if (seq <= this.#seq || this.seq < seq) return;
-    this.#seq = seq;
+    if (seq <= this.#committedSeq || this.seq < seq) return;
+    this.#committedSeq = seq;
     for (const [source, position] of positions) {
       if (position.offset === "") this.#positions.delete(source);
       else this.#positions.set(source, position);

@@ -1,6 +1,7 @@
 /**
- * Stores batches that one server rejected with 429 outside the queue, so that other streams can
- * proceed. Each batch is a numbered file: a queue record followed by its CRC-32C in 8 hex digits.
+ * Stores and retries "deferred" batches: those that a server rejected with 429, and that were moved
+ * out of the main queue so that other streams can proceed. Each batch is a numbered file holding a
+ * queue record followed by its CRC-32C in 8 hex digits.
  */
 import { crc32c } from "../lib/bytes/crc32c.ts";
 import { fromUtf8 } from "../lib/bytes/text.ts";
@@ -34,7 +35,9 @@ export interface DeferredFile {
   readonly entries: number;
 }
 
-/** A file counts as at least one disk block, which also bounds their number. */
+/**
+ * Each file counts as at least one disk block, so the size limit also limits the number of files.
+ */
 const BLOCK_BYTES = 4096;
 const CHECKSUM_BYTES = 8;
 
@@ -42,7 +45,7 @@ export class DeferredBatches {
   readonly #options: DeferredOptions;
   #lastNumber = 0;
   #hasWarned = false;
-  /** By number, oldest first. */
+  /** The stored files by file number, oldest first. */
   readonly files = new Map<number, DeferredFile>();
   readonly streams = new Map<string, DeferredStream>();
   readonly added = new ChangeNotifier();
@@ -51,9 +54,9 @@ export class DeferredBatches {
   static async open(options: DeferredOptions): Promise<DeferredBatches> {
     const deferred = new DeferredBatches(options);
     const numbers = (await options.disk.list("")).filter((name) => /^\d+$/.test(name)).map(Number);
-    for (const number of numbers.sort((a, b) => a - b)) {
-      deferred.#lastNumber = number;
-      deferred.#index(number, await deferred.read(number));
+    for (const fileNumber of numbers.sort((a, b) => a - b)) {
+      deferred.#lastNumber = fileNumber;
+      deferred.#updateIndex(fileNumber, await deferred.read(fileNumber));
     }
     return deferred;
   }
@@ -78,28 +81,30 @@ export class DeferredBatches {
     return true;
   }
 
-  /** A damaged file is reported and removed. */
-  async read(number: number): Promise<Batch | undefined> {
+  /**
+   * Reads a stored batch. If the file is damaged, logs an error, removes it and returns undefined.
+   */
+  async read(fileNumber: number): Promise<Batch | undefined> {
     const { disk, logger } = this.#options;
-    const size = await disk.size(`${number}`);
+    const size = await disk.size(`${fileNumber}`);
     if (size > CHECKSUM_BYTES) {
-      const bytes = await disk.read(`${number}`, 0, size);
+      const bytes = await disk.read(`${fileNumber}`, 0, size);
       const record = bytes.subarray(0, -CHECKSUM_BYTES);
       if (checksum(record) === fromUtf8(bytes.subarray(-CHECKSUM_BYTES)))
         return decodeRecord(record).batches[0];
     }
-    logger.log("error", "a deferred batch is damaged, its lines are lost", { file: number });
-    await this.remove(number);
+    logger.log("error", "a deferred batch is damaged, its lines are lost", { file: fileNumber });
+    await this.remove(fileNumber);
     return undefined;
   }
 
-  async replace(number: number, batch: Batch): Promise<void> {
+  async replace(fileNumber: number, batch: Batch): Promise<void> {
     const { disk } = this.#options;
     const out = new ByteWriter();
-    for (const chunk of encodeRecord({ seq: number, positions: new Map(), batches: [batch] }))
+    for (const chunk of encodeRecord({ seq: fileNumber, positions: new Map(), batches: [batch] }))
       out.raw(chunk);
     out.text(checksum(out.view()));
-    const temporary = `${number}.new`;
+    const temporary = `${fileNumber}.new`;
     await disk.remove(temporary);
     const file = await disk.append(temporary);
     try {
@@ -111,18 +116,18 @@ export class DeferredBatches {
     } finally {
       await file.close();
     }
-    await disk.rename(temporary, `${number}`);
-    this.#index(number, batch);
+    await disk.rename(temporary, `${fileNumber}`);
+    this.#updateIndex(fileNumber, batch);
   }
 
-  async remove(number: number): Promise<void> {
-    await this.#options.disk.remove(`${number}`);
-    this.#index(number, undefined);
+  async remove(fileNumber: number): Promise<void> {
+    await this.#options.disk.remove(`${fileNumber}`);
+    this.#updateIndex(fileNumber, undefined);
   }
 
-  #index(number: number, batch: Batch | undefined): void {
-    const before = this.files.get(number);
-    if (batch === undefined) this.files.delete(number);
+  #updateIndex(fileNumber: number, batch: Batch | undefined): void {
+    const before = this.files.get(fileNumber);
+    if (batch === undefined) this.files.delete(fileNumber);
     else {
       const streams = decodeStreams(batch).map(({ key }) => {
         const stream = this.streams.get(key) ?? { key, files: 0, rejections: 0 };
@@ -131,7 +136,7 @@ export class DeferredBatches {
         return stream;
       });
       const size = Math.max(BLOCK_BYTES, batch.body.length);
-      this.files.set(number, { streams, size, entries: batch.entries });
+      this.files.set(fileNumber, { streams, size, entries: batch.entries });
       this.size += size;
     }
     this.size -= before?.size ?? 0;
@@ -144,12 +149,12 @@ function checksum(bytes: Uint8Array): string {
   return crc32c(bytes).toString(16).padStart(CHECKSUM_BYTES, "0");
 }
 
-// Retries deferred batches, oldest first. A rejected stream is paused until the next round, so its
-// lines stay in order.
-
-/** A 429 for some stream of the batch, or for all of its tenant. */
+/** What a 429 response applies to: one of the batch's streams, or the whole tenant. */
 export type LimitScope = "stream-limited" | "tenant-limited";
-/** After `stopped` the batch must be kept. */
+/**
+ * The result of sending a batch. "stopped" means that the sender was aborted or gave up, so the
+ * batch must be kept.
+ */
 export type Outcome = "sent" | "dropped" | "stopped" | LimitScope;
 
 export interface RetryDeps {
@@ -161,10 +166,14 @@ export interface RetryDeps {
   backoffMs(round: number): number;
 }
 
+/**
+ * Retries deferred batches in rounds, oldest first. A stream that is rejected again is paused until
+ * the next round, so its lines stay in order.
+ */
 export class DeferredRetry {
   readonly #deps: RetryDeps;
   readonly #paused = new Set<DeferredStream>();
-  /** Rounds since a stream was newly rejected. */
+  /** The round number, which sets the backoff. It restarts at a stream's first rejection. */
   #round = 1;
   #nextRoundMs = Infinity;
   #isStopped = false;
@@ -186,10 +195,10 @@ export class DeferredRetry {
         await this.#wait(signal);
         continue;
       }
-      for (const [number, { streams }] of [...deferred.files]) {
+      for (const [fileNumber, { streams }] of [...deferred.files]) {
         if (signal.aborted || this.#isStopped) return;
         if (!streams.some(isReady)) continue;
-        await this.#retryFile(number).catch((err) => {
+        await this.#retryFile(fileNumber).catch((err) => {
           logger.log("error", "a deferred batch cannot be read or updated", { err });
           this.#pause(streams);
         });
@@ -208,19 +217,22 @@ export class DeferredRetry {
     controller.abort();
   }
 
-  async #retryFile(number: number): Promise<void> {
+  async #retryFile(fileNumber: number): Promise<void> {
     const { deferred } = this.#deps;
-    const batch = await deferred.read(number);
+    const batch = await deferred.read(fileNumber);
     if (batch === undefined) return;
     const streams = decodeStreams(batch);
     const ready = streams.filter(({ key }) => !this.#paused.has(deferred.streams.get(key)!));
     const done = new Set(await this.#send(batch, ready));
     const remaining = streams.filter((stream) => !done.has(stream));
-    if (remaining.length === 0) await deferred.remove(number);
-    else if (done.size > 0) await deferred.replace(number, subBatch(batch, remaining));
+    if (remaining.length === 0) await deferred.remove(fileNumber);
+    else if (done.size > 0) await deferred.replace(fileNumber, subBatch(batch, remaining));
   }
 
-  /** Returns the streams that are done. A 429 does not say which stream it is for, so each is then tried alone. */
+  /**
+   * Sends the streams, and returns those that were accepted or dropped. A 429 does not say which
+   * stream is limited, so after one the streams are sent individually.
+   */
   async #send(batch: Batch, streams: readonly BatchStream[]): Promise<readonly BatchStream[]> {
     if (this.#isStopped) return [];
     const { deferred, send } = this.#deps;
@@ -232,7 +244,8 @@ export class DeferredRetry {
       for (const stream of streams) done.push(...(await this.#send(batch, [stream])));
       return done;
     }
-    // The count stays, so that a stream past its retry limit is dropped as fast as it comes.
+    // Keep the rejection count, so that further rejected batches of this stream are dropped at once
+    // and do not pile up.
     if (outcome === "dropped") return streams;
     if (outcome === "sent") {
       for (const state of states) state.rejections = 0;

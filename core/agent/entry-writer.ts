@@ -1,7 +1,8 @@
 /**
- * Encodes the entries of a `logproto.Stream` into a reusable buffer:
+ * Encodes log entries as protobuf into a reusable buffer, in the form of the repeated `entries`
+ * field of `logproto.Stream`. The field numbers are:
  *
- * 2: entry { 1: time { 1: seconds, 2: nanos }, 2: line, 3: metadata { 1: name, 2: value }… }
+ *   2: entry { 1: time { 1: seconds, 2: nanos }, 2: line, 3: metadata { 1: name, 2: value }… }
  */
 import { copyBytes, toDataView } from "../lib/bytes/copy.ts";
 import { ProtoWriter } from "../lib/bytes/proto.ts";
@@ -9,6 +10,7 @@ import { uvarintSize, writeUvarint } from "../lib/bytes/varint.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
 import type { Labels } from "../model/labels.ts";
 
+/** Lines in a shared buffer: line `i` is `text` from `starts[i]` up to `ends[i]`. */
 export interface Lines {
   readonly text: Uint8Array;
   readonly starts: Uint32Array;
@@ -27,7 +29,10 @@ const NO_BYTES = new Uint8Array(0);
 export class EntryWriter {
   bytes = new Uint8Array(INITIAL_BYTES);
   size = 0;
-  /** The second of the last entry, in nanoseconds and as a varint: most entries share it. */
+  /**
+   * The last entry's timestamp, in nanoseconds rounded down to the second. It is cached with its
+   * varint encoding, because most entries fall in the same second.
+   */
   #second = 0n;
   #encodedSecond: Uint8Array = Uint8Array.of(0);
 
@@ -67,7 +72,7 @@ export class EntryWriter {
     if (this.bytes.length > RETAINED_BYTES_MAX) this.bytes = new Uint8Array(INITIAL_BYTES);
   }
 
-  /** Returns the offset at which the line must be written. */
+  /** Writes an entry's tags, lengths and timestamp. Returns the offset at which the line goes. */
   #writeHeader(at: number, nanos: number, lineSize: number, metadataSize: number): number {
     const { bytes } = this;
     const seconds = this.#encodedSecond;
@@ -84,14 +89,15 @@ export class EntryWriter {
     return writeUvarint(bytes, at, lineSize);
   }
 
+  /** Updates the cached second for `time`, and returns the nanoseconds within that second. */
   #splitTimestamp(time: bigint): number {
     const since = Number(time - this.#second);
     if (since >= 0 && since < 1e9) return since | 0;
     const nanos = ((time % SECOND_NS) + SECOND_NS) % SECOND_NS;
     this.#second = time - nanos;
-    SECONDS.reset();
-    SECONDS.uvarint64(this.#second / SECOND_NS);
-    this.#encodedSecond = SECONDS.take();
+    SECONDS_SCRATCH.reset();
+    SECONDS_SCRATCH.uvarint64(this.#second / SECOND_NS);
+    this.#encodedSecond = SECONDS_SCRATCH.take();
     return Number(nanos) | 0;
   }
 
@@ -103,7 +109,7 @@ export class EntryWriter {
   }
 }
 
-const SECONDS = new ByteWriter(32);
+const SECONDS_SCRATCH = new ByteWriter(32);
 
 function encodeMetadata(metadata: Labels): Uint8Array {
   const out = new ProtoWriter();

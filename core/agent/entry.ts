@@ -10,11 +10,15 @@ import type { Position } from "./positions.ts";
 export type ExtractedValue = string | number | boolean | null;
 
 /**
- * Where a line was read. It keeps a position from advancing past a line that a stage still buffers.
+ * Where a line was read. The processor uses this to avoid saving a position beyond a line that a
+ * stage is still buffering.
  */
 export interface Origin {
   readonly reader: Reader;
-  /** Increases from line to line. In a file, it is the offset of the line's first byte. */
+  /**
+   * The line's place in its source, which increases with each line. For a file, it is the byte
+   * offset.
+   */
   readonly start: number;
 }
 
@@ -47,7 +51,10 @@ export class Entry {
   readonly origin: Origin | undefined;
   /** The initial labels count as extracted values. Labels added by stages do not. */
   readonly #initialLabels: LabelSet;
-  /** A linked list, newest first, because a Map per line would cost more than most stages. */
+  /**
+   * The extracted values as a linked list, newest first. Allocating a Map for each line would take
+   * longer than running most stages.
+   */
   #extracted: ExtractedNode | undefined;
 
   constructor(labels: LabelSet, time: bigint, line: string, origin?: Origin) {

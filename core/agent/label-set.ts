@@ -5,7 +5,10 @@
 import { byName, printLabels } from "../lib/labels/labels.ts";
 import type { Label, Labels } from "../model/labels.ts";
 
-/** Limits the cached sets per label name, since values may have any cardinality. */
+/**
+ * The maximum number of derived sets cached per label name. A label may have unboundedly many
+ * values.
+ */
 const DERIVED_MAX = 1000;
 
 export class LabelSet {

@@ -1,6 +1,6 @@
 /**
- * The agent's metrics. Promtail's keep their names and labels, so that existing dashboards and
- * alerts work.
+ * The names and help texts of the agent's metrics. Metrics that promtail also has keep the same
+ * names and labels, so that existing dashboards and alerts work.
  */
 import type { FamilyInfo, Kind } from "../server/telemetry/metric-family.ts";
 

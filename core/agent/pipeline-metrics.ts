@@ -1,5 +1,6 @@
 /**
- * The registry for the `metrics` stage. Each label set has its own series, which expires when idle.
+ * Stores the user-defined metrics of the `metrics` pipeline stage and prints them for /metrics.
+ * Each label set has its own series, which expires when idle.
  */
 
 import type { Clock } from "../ports/clock.ts";
@@ -39,7 +40,7 @@ export class PipelineMetrics {
     this.#logger = logger;
   }
 
-  /** Stages that define the same metric name share the metric. */
+  /** Registers a metric. Stages that use the same name share the first definition. */
   add(metric: PipelineMetric): void {
     if (!this.#metrics.has(metric.name)) {
       this.#metrics.set(metric.name, { metric, series: new Map() });
@@ -47,12 +48,12 @@ export class PipelineMetrics {
   }
 
   change(name: string, labels: LabelSet, change: (value: number) => number): void {
-    const series = this.#series(name, labels);
+    const series = this.#getOrCreateSeries(name, labels);
     if (series !== undefined) series.value = change(series.value);
   }
 
   observe(name: string, labels: LabelSet, value: number): void {
-    const series = this.#series(name, labels);
+    const series = this.#getOrCreateSeries(name, labels);
     if (series === undefined) return;
     const { buckets } = this.#metrics.get(name)!.metric;
     let at = 0;
@@ -88,7 +89,7 @@ export class PipelineMetrics {
     return out;
   }
 
-  #series(name: string, labels: LabelSet): Series | undefined {
+  #getOrCreateSeries(name: string, labels: LabelSet): Series | undefined {
     const { metric, series } = this.#metrics.get(name)!;
     const key = formatLabels(labels);
     let found = series.get(key);

@@ -47,7 +47,7 @@ import { TENANT_SHAPE, tenantStage } from "./stages/tenant.ts";
 import { TIMESTAMP_SHAPE, timestampStage } from "./stages/timestamp.ts";
 
 interface StageType {
-  /** The stage's settings, or undefined if it accepts any key. */
+  /** The schema of the stage's settings, or undefined if the stage accepts any key. */
   readonly shape?: StageSchema;
   create(config: YamlValue, deps: StageDeps, nested: CompileStages): Stage;
 }
@@ -87,7 +87,9 @@ export interface Inspector {
   after(stage: string, entry: Entry | undefined): void;
 }
 
-/** Throws GoError with promtail's messages for invalid stages. */
+/**
+ * Compiles a list of stage definitions. Throws GoError with promtail's message for an invalid one.
+ */
 export function compilePipeline(
   stages: YamlValue,
   deps: StageDeps,
@@ -111,18 +113,20 @@ function compileStage(definition: YamlValue, deps: StageDeps, inspector?: Inspec
       `invalid YAML config, make sure each stage of your pipeline is a YAML object (must end with a \`:\`), check stage \`- ${definition ?? "<nil>"}\``,
     );
   }
-  const [first, ...more] = Object.entries(definition);
-  if (more.length > 0) throw new GoError("pipeline stage must contain only one key");
+  const [first, ...extraKeys] = Object.entries(definition);
+  if (extraKeys.length > 0) throw new GoError("pipeline stage must contain only one key");
   const [name, config] = first ?? ["", null];
   try {
-    const kind = Object.hasOwn(STAGE_TYPES, name) ? STAGE_TYPES[name] : undefined;
+    const stageType = Object.hasOwn(STAGE_TYPES, name) ? STAGE_TYPES[name] : undefined;
     if (name === "eventlogmessage") throw new GoError("Windows events are not supported");
-    if (kind === undefined) throw new GoError(`Unknown stage type: ${name}`);
-    for (const setting of kind.shape === undefined ? [] : unknownSettings(config, kind.shape)) {
+    if (stageType === undefined) throw new GoError(`Unknown stage type: ${name}`);
+    for (const setting of stageType.shape === undefined
+      ? []
+      : unknownSettings(config, stageType.shape)) {
       deps.logger.log("warn", `the ${name} stage ignores an unknown setting: ${setting}`);
     }
     const nested: CompileStages = (inner) => compilePipeline(inner, deps, inspector);
-    const stage = kind.create(config, deps, nested);
+    const stage = stageType.create(config, deps, nested);
     if (typeof stage !== "function") return { name, stage };
     return { name, stage: catchStageErrors(stage, { stage: name, otherwise: true }, deps) };
   } catch (error) {

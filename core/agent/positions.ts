@@ -8,7 +8,10 @@ import { GoError } from "../lib/go/go-error.ts";
 export interface Position {
   /** The offset as a string, as promtail saves it. "" means that the source is finished. */
   readonly offset: string;
-  /** Identifies the file, in case another one takes its name. */
+  /**
+   * Source-specific data that promtail's format has no room for. For a file, this is a fingerprint
+   * that tells it apart from a later file with the same name.
+   */
   readonly mark: string;
 }
 
@@ -50,19 +53,19 @@ export function parsePositions(text: string): Map<string, string> {
 const PLAIN_PATH = /^\/[\w./@+=-]{0,1000}$/;
 
 /**
- * Parses the layout that lokits and promtail write. The full YAML parser takes many seconds for
- * 50,000 paths.
+ * A fast path for the exact layout that lokits and promtail write; returns undefined for any other.
+ * The full YAML parser takes many seconds for 50,000 paths.
  */
 function parsePositionsFast(text: string): Map<string, string> | undefined {
   const [head, ...lines] = text.trimEnd().split("\n");
   if (head !== "positions:") return undefined;
   const positions = new Map<string, string>();
-  const others = lines.filter((line) => {
+  const unparsedLines = lines.filter((line) => {
     const [, path = "", offset = ""] = /^ {2}(\S+): "(\d+)"$/.exec(line) ?? [];
     return !(PLAIN_PATH.test(path) && positions.set(path, offset));
   });
   if (positions.size === 0) return undefined;
-  const rest = [head, ...others].join("\n");
+  const rest = [head, ...unparsedLines].join("\n");
   if (readYaml(rest).problems.length > 0) return undefined;
   for (const [source, offset] of parsePositions(rest)) positions.set(source, offset);
   return positions;

@@ -22,9 +22,14 @@ function createProcessor(client = "", limits = "") {
   const config = readAgentConfig(
     `clients: [{url: "http://server/push", ${client}}]\nlimits_config: {${limits}}`,
   );
-  const wall = { ns: 1000n * SECOND - 2n };
+  const wallClock = { ns: 1000n * SECOND - 2n };
   const meter = new Metrics();
-  const clock = { now: () => wall.ns, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
+  const clock = {
+    now: () => wallClock.ns,
+    nowMs: () => 0,
+    ticksMs: () => 0,
+    sleep: async () => {},
+  };
   const job = { name: "t", pipeline: new Pipeline([]), pausedUntilMs: 0 };
   const bodies: Uint8Array[] = [];
   const processor = new EntryProcessor([job], {
@@ -34,7 +39,7 @@ function createProcessor(client = "", limits = "") {
     random: new Random(1),
     put: async (batches) => bodies.push(...batches.map(({ body }) => body)) >= 0,
   });
-  const take = (lines: string, name = "t") => {
+  const processText = (lines: string, name = "t") => {
     const text = rawBytes(lines);
     const bounds = new LineBounds();
     bounds.split(text);
@@ -43,7 +48,7 @@ function createProcessor(client = "", limits = "") {
       ...bounds,
     });
   };
-  const sent = async () => {
+  const flushAndDecode = async () => {
     await processor.end();
     return bodies.map((body) =>
       decodeProto(snappyDecodeBlock(body, 1 << 24)).flatMap(
@@ -55,52 +60,52 @@ function createProcessor(client = "", limits = "") {
       ),
     );
   };
-  return { wall, meter, take, sent };
+  return { wallClock, meter, processText, flushAndDecode };
 }
 
 // A limit forces the per-entry path; without one, lines take the fast path.
 for (const limits of ["", "max_streams: 9"]) {
   test(`a batch is at most batchsize, as in promtail (${limits})`, async () => {
-    const { take, sent } = createProcessor("batchsize: 100", limits);
-    take(`${"x".repeat(30)}\n`.repeat(10));
+    const { processText, flushAndDecode } = createProcessor("batchsize: 100", limits);
+    processText(`${"x".repeat(30)}\n`.repeat(10));
     assert.deepEqual(
-      (await sent()).map(({ length }) => length),
+      (await flushAndDecode()).map(({ length }) => length),
       [3, 3, 3, 1],
     );
   });
 
   test(`lines keep their bytes and stay a nanosecond apart across a second boundary (${limits})`, async () => {
-    const { wall, take, sent } = createProcessor("", limits);
+    const { wallClock, processText, flushAndDecode } = createProcessor("", limits);
     const lines = [
       "",
       "ä💥",
       "broken \udcff",
       ...[113, 127, 128, 16_384].map((size) => "x".repeat(size)),
     ];
-    take(lines.join("\n"));
-    assert.deepEqual(await sent(), [
-      lines.map((line, row) => ({ time: wall.ns + BigInt(row), line })),
+    processText(lines.join("\n"));
+    assert.deepEqual(await flushAndDecode(), [
+      lines.map((line, row) => ({ time: wallClock.ns + BigInt(row), line })),
     ]);
   });
 }
 
-test("a clock that is set back a little keeps the order; a long jump is followed", async () => {
-  const { wall, take, sent } = createProcessor();
+test("timestamps keep increasing after a small backward clock step, but follow a large one", async () => {
+  const { wallClock, processText, flushAndDecode } = createProcessor();
   for (const second of [1000n, 995n, 90_000n, 1001n]) {
-    wall.ns = second * SECOND;
-    take("same\n");
+    wallClock.ns = second * SECOND;
+    processText("same\n");
   }
-  const times = (await sent()).flat().map(({ time }) => time);
+  const times = (await flushAndDecode()).flat().map(({ time }) => time);
   assert.deepEqual(times, [1000n * SECOND, 1000n * SECOND + 1n, 90_000n * SECOND, 1001n * SECOND]);
 });
 
 test("limits drop, truncate or delay lines, and count them", async () => {
   const check = async (limits: string, lines: string, metric: RegExp) => {
-    const { take, sent, meter } = createProcessor("", limits);
-    take("a\nlonger\n");
-    take("b\n", "other");
+    const { processText, flushAndDecode, meter } = createProcessor("", limits);
+    processText("a\nlonger\n");
+    processText("b\n", "other");
     assert.equal(
-      (await sent())
+      (await flushAndDecode())
         .flat()
         .map(({ line }) => line)
         .join(" "),
@@ -121,7 +126,10 @@ test("limits drop, truncate or delay lines, and count them", async () => {
   await check("max_streams: 1", "a longer", /dropped_entries_total.*stream_limited.* 1/);
   const rate = "readline_rate_enabled: true, readline_rate: 1, readline_burst: 1";
   await check(rate, "a", /global_rate_limiter_drop"\} 2/);
-  assert.equal(createProcessor("", `${rate}, readline_rate_drop: false`).take("a\nb\nc\nd\n"), 2);
+  assert.equal(
+    createProcessor("", `${rate}, readline_rate_drop: false`).processText("a\nb\nc\nd\n"),
+    2,
+  );
 });
 
 for (const cause of ["a backlog", "a blocked sink"]) {

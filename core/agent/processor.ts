@@ -17,8 +17,8 @@ import type { Pipeline } from "./pipeline.ts";
 import type { Position } from "./positions.ts";
 
 /**
- * Handles calls in order. Resolves when the lines are durable, or with false if the sink accepts no
- * more. Never rejects.
+ * Hands batches and their source positions to the sink, which handles calls in order. Resolves with
+ * true when the lines are durable, or with false if the sink accepts no more. Never rejects.
  */
 export type Put = (
   batches: readonly Batch[],
@@ -31,7 +31,7 @@ export interface ProcessorOptions {
   readonly random: Random;
   readonly meter: Meter;
   readonly put: Put;
-  /** In a dry run, receives the entries instead of the batcher. */
+  /** Set for a dry run. Entries are passed to this callback for printing and are not batched. */
   readonly show?: ((entry: Entry) => void) | undefined;
 }
 
@@ -64,11 +64,11 @@ export class EntryProcessor {
   readonly #batcher: Batcher;
   readonly #limits: Limits;
   readonly #flushBytes: number;
-  readonly #waitMs: number;
-  readonly #puts = new Set<Promise<void>>();
+  readonly #batchWaitMs: number;
+  readonly #pendingPuts = new Set<Promise<void>>();
   /** Positions that have not been flushed yet. */
   #positions = new Map<string, Position>();
-  #oldestMs: number | undefined;
+  #oldestUnflushedMs: number | undefined;
   #nextTime = 0n;
   #resumedByMs = 0;
   /** Whether the sink has rejected a put. */
@@ -87,7 +87,7 @@ export class EntryProcessor {
     this.#batcher = new Batcher(bytes);
     // Flush early if one more block would overflow into a small extra batch.
     this.#flushBytes = bytes >= 2 * READ_BLOCK_BYTES ? bytes - READ_BLOCK_BYTES : bytes;
-    this.#waitMs = minOr(
+    this.#batchWaitMs = minOr(
       clients.map(({ batchWaitMs }) => batchWaitMs),
       1000,
     );
@@ -95,8 +95,8 @@ export class EntryProcessor {
   }
 
   /**
-   * Reserves timestamps one nanosecond apart and returns the first. A server would deduplicate
-   * equal lines with equal timestamps.
+   * Reserves one timestamp per line, a nanosecond apart, and returns the first. They must differ,
+   * because a server deduplicates identical lines with the same timestamp.
    */
   nextTimestamp(lines = 1): bigint {
     const now = this.#options.clock.now();
@@ -130,7 +130,7 @@ export class EntryProcessor {
     ) {
       // Fast path: the lines are copied without creating entries.
       for (const { labels } of destinations) this.#batcher.addLines(labels, lines, time);
-      this.#oldestMs ??= now;
+      this.#oldestUnflushedMs ??= now;
       return count;
     }
     for (let row = 0; row < count; row++, time++) {
@@ -146,11 +146,12 @@ export class EntryProcessor {
   }
 
   /**
-   * Records how far a source was read. Call it together with the lines, with no await in between.
+   * Records how far a source has been read. Do not await between processing the lines and this
+   * call, so that both end up in the same flush.
    */
   recordPosition(source: string, position: Position): void {
     this.#positions.set(source, position);
-    this.#oldestMs ??= this.#options.clock.ticksMs();
+    this.#oldestUnflushedMs ??= this.#options.clock.ticksMs();
   }
 
   pausedUntilMs(job: Job): number {
@@ -174,9 +175,10 @@ export class EntryProcessor {
   async tick(): Promise<void> {
     const now = this.#options.clock.ticksMs();
     // While the sink blocks the sources, the rest of a buffered entry may be waiting to be read.
-    if (this.#puts.size < PUTS_MAX && now >= this.#resumedByMs)
+    if (this.#pendingPuts.size < PUTS_MAX && now >= this.#resumedByMs)
       for (const { pipeline } of this.#jobs) pipeline.tick(this.#deliver);
-    const isDue = this.#oldestMs !== undefined && now - this.#oldestMs >= this.#waitMs;
+    const isDue =
+      this.#oldestUnflushedMs !== undefined && now - this.#oldestUnflushedMs >= this.#batchWaitMs;
     if (isDue || this.isFull) await this.flush();
   }
 
@@ -186,29 +188,29 @@ export class EntryProcessor {
   async flush(): Promise<void> {
     const { clock, random } = this.#options;
     const startMs = clock.ticksMs();
-    while (this.#puts.size >= PUTS_MAX) await Promise.race(this.#puts);
+    while (this.#pendingPuts.size >= PUTS_MAX) await Promise.race(this.#pendingPuts);
     if (clock.ticksMs() - startMs >= STALL_MS) this.#resumedByMs = clock.ticksMs() + STALL_MS;
     const positions = this.#takePositions();
     const batches = this.#batcher
       .take()
       .map((batch) => ({ ...batch, id: toHex(random.bytes(16)) }));
-    this.#oldestMs = undefined;
+    this.#oldestUnflushedMs = undefined;
     if (batches.length === 0 && positions.size === 0) return;
     const put: Promise<void> = this.#options.put(batches, positions).then((isAccepted) => {
       this.isRejected ||= !isAccepted;
-      this.#puts.delete(put);
+      this.#pendingPuts.delete(put);
     });
-    this.#puts.add(put);
+    this.#pendingPuts.add(put);
   }
 
   /**
-   * Resolves with true once all earlier lines are durable. Callers that arrive during one write
-   * share the next.
+   * Flushes, and resolves with true once all earlier lines are durable. Concurrent callers share
+   * one write.
    */
   async sync(): Promise<boolean> {
-    await Promise.all(this.#puts);
+    await Promise.all(this.#pendingPuts);
     await this.flush();
-    await Promise.all(this.#puts);
+    await Promise.all(this.#pendingPuts);
     return !this.isRejected;
   }
 
@@ -224,12 +226,12 @@ export class EntryProcessor {
     if (!this.#limits.admit(entry, this.#batcher)) return;
     if (show !== undefined) show(entry);
     else this.#batcher.add(entry);
-    this.#oldestMs ??= clock.ticksMs();
+    this.#oldestUnflushedMs ??= clock.ticksMs();
   };
 
   /**
-   * A position must not pass a line that a stage still buffers. It is capped there, and the full
-   * position waits for the next flush.
+   * Removes and returns the positions to flush. If a stage still buffers a line of a source, the
+   * position returned is that line's start, and the real position is kept for the next flush.
    */
   #takePositions(): Map<string, Position> {
     const positions = this.#positions;
@@ -242,10 +244,10 @@ export class EntryProcessor {
       const { source } = reader;
       const position = positions.get(source);
       if (position === undefined || this.#positions.has(source)) continue;
-      const before = reader.positionAt(start);
-      if (before === undefined) continue;
+      const safePosition = reader.positionAt(start);
+      if (safePosition === undefined) continue;
       this.#positions.set(source, position);
-      positions.set(source, before);
+      positions.set(source, safePosition);
     }
     return positions;
   }

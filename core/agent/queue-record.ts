@@ -1,11 +1,12 @@
 /**
- * The protobuf encoding of a queue record:
+ * Encodes and decodes the records of the agent's disk queue. A record is a protobuf message with
+ * these field numbers (… marks a repeated field):
  *
- * record { 1: seq, 2: position…, 3: batch… }
- * position { 1: source, 2: offset, 3: mark }
- * batch { 1: tenant, 2: entries, 3: bytes of lines, 4: body, 5: id }
+ *   record { 1: seq, 2: position…, 3: batch… }
+ *   position { 1: source, 2: offset, 3: mark }
+ *   batch { 1: tenant, 2: entries, 3: line bytes, 4: body, 5: id }
  *
- * The version in the directory's `state.json` also covers this format.
+ * Records carry no version; the version in the queue directory's `state.json` applies to them.
  */
 import { ProtoReader, ProtoWriter } from "../lib/bytes/proto.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";

@@ -7,7 +7,7 @@ import { SimDisk } from "../sim/disk.ts";
 import { Queue } from "./queue.ts";
 import type { QueueRecord } from "./queue-record.ts";
 
-const NEVER = new AbortController().signal;
+const NEVER_ABORTED = new AbortController().signal;
 
 function batch(line: string) {
   return { tenant: "", entries: 1, lineBytes: line.length, body: new TextEncoder().encode(line) };
@@ -17,30 +17,30 @@ function decodeLine(record: QueueRecord | undefined): string | undefined {
   return record && new TextDecoder().decode(record.batches[0]?.body);
 }
 
-async function open(disk: SimDisk, sizeMax = 1 << 20) {
-  const left: QueueRecord[] = [];
+async function openQueue(disk: SimDisk, sizeMax = 1 << 20) {
+  const recovered: QueueRecord[] = [];
   const clock = new SimClock();
   const queue = await Queue.open(
     { disk, clock, logger: NOOP_LOGGER, sizeMax, segmentSize: 200 },
-    (record) => void left.push(record),
+    (record) => void recovered.push(record),
   );
-  return { queue, left, clock };
+  return { queue, recovered, clock };
 }
 
 test("records and their positions survive a power loss", async () => {
   const disk = new SimDisk({ seed: 3 });
-  const { queue } = await open(disk);
+  const { queue } = await openQueue(disk);
   const lines = Array.from({ length: 20 }, (_, index) => `line ${index}`);
   for (const [index, line] of lines.entries()) {
     await queue.put([batch(line)], new Map([["a.log", { offset: `${index}`, mark: "1:2:3" }]]));
   }
   disk.crash("power");
-  const { queue: next, left } = await open(disk);
-  assert.deepEqual(left.map(decodeLine), lines);
-  assert.deepEqual(left.at(-1)!.positions.get("a.log"), { offset: "19", mark: "1:2:3" });
+  const { queue: reopened, recovered } = await openQueue(disk);
+  assert.deepEqual(recovered.map(decodeLine), lines);
+  assert.deepEqual(recovered.at(-1)!.positions.get("a.log"), { offset: "19", mark: "1:2:3" });
   const read: (string | undefined)[] = [];
-  for (let seq = 0; seq < next.seq; ) {
-    const record = await next.after(seq, NEVER);
+  for (let seq = 0; seq < reopened.seq; ) {
+    const record = await reopened.after(seq, NEVER_ABORTED);
     read.push(decodeLine(record));
     seq = record!.seq;
   }
@@ -49,37 +49,37 @@ test("records and their positions survive a power loss", async () => {
 
 test("released records are deleted, and sequence numbers continue after a restart", async () => {
   const disk = new SimDisk();
-  const { queue } = await open(disk);
+  const { queue } = await openQueue(disk);
   for (let index = 0; index < 10; index++) await queue.put([batch(`line ${index}`)], new Map());
   await queue.release(10);
   assert.equal(queue.size, 0);
   await queue.close();
-  const { queue: next, left } = await open(disk);
-  assert.deepEqual(left, []);
-  next.startAfter(10);
-  await next.put([batch("eleven")], new Map());
-  assert.equal(next.seq, 11);
+  const { queue: reopened, recovered } = await openQueue(disk);
+  assert.deepEqual(recovered, []);
+  reopened.startAfter(10);
+  await reopened.put([batch("eleven")], new Map());
+  assert.equal(reopened.seq, 11);
 });
 
 test("puts into a full queue wait for space and complete in order", async () => {
-  const { queue } = await open(new SimDisk(), 300);
+  const { queue } = await openQueue(new SimDisk(), 300);
   const put: number[] = [];
   for (let index = 0; index < 6; index++) {
     void queue.put([batch("x".repeat(100))], new Map()).then(() => put.push(index));
   }
   await settle(5000);
-  const first = put.length;
-  assert.ok(first > 0 && first < 6, `${first} of 6 had room`);
-  queue.markSent(first);
-  await queue.release(first);
+  const completedCount = put.length;
+  assert.ok(completedCount > 0 && completedCount < 6, `${completedCount} of 6 had room`);
+  queue.markSent(completedCount);
+  await queue.release(completedCount);
   await settle(5000);
-  assert.ok(put.length > first);
+  assert.ok(put.length > completedCount);
   assert.deepEqual(put, put.toSorted());
 });
 
 test("stopWaiting() rejects a blocked put and all later ones", async () => {
   const disk = new SimDisk();
-  const { queue } = await open(disk, 150);
+  const { queue } = await openQueue(disk, 150);
   assert.equal(await queue.put([batch("x".repeat(200))], new Map()), true);
   const waiting = queue.put([batch("left out")], new Map());
   await settle();
@@ -91,10 +91,10 @@ test("stopWaiting() rejects a blocked put and all later ones", async () => {
 
 test("on a full disk, a put completes once its record is sent from memory", async () => {
   const disk = new SimDisk({ capacity: 10 });
-  const { queue, clock } = await open(disk);
+  const { queue, clock } = await openQueue(disk);
   const put = queue.put([batch("from memory")], new Map());
   await clock.advance(10);
-  assert.equal(decodeLine(await queue.after(0, NEVER)), "from memory");
+  assert.equal(decodeLine(await queue.after(0, NEVER_ABORTED)), "from memory");
   queue.markSent(1);
   await clock.advance(2000);
   assert.equal(await put, true);

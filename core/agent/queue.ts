@@ -1,7 +1,7 @@
 /**
- * The disk queue of batches that not every server has accepted yet. A record holds the batches of
- * one flush and their source positions, so after a crash the same bytes are resent and reading
- * resumes after them.
+ * The agent's disk queue, which holds batches until every server has accepted them. A record
+ * contains the batches of one flush and their source positions, so after a crash the same bytes are
+ * resent and reading resumes after them.
  *
  * Records are stored in WAL segments. A segment is deleted once every client has sent it and its
  * positions are saved.
@@ -29,7 +29,10 @@ export interface QueueOptions {
   readonly segmentSize?: number;
 }
 
-/** This also bounds memory, which holds the open segment and the one being read. */
+/**
+ * The size at which a segment is closed. It also bounds memory use, since only the open segment and
+ * one closed segment are held in memory.
+ */
 const SEGMENT_SIZE = 2 << 20;
 
 /** A record of the open segment. */
@@ -50,16 +53,16 @@ export class Queue {
   readonly #wal: WalWriter;
   readonly #segments: QueueSegments;
   /** The records of the open segment, in order. */
-  #open: OpenRecord[] = [];
+  #openRecords: OpenRecord[] = [];
   #openSize = 0;
   #seq = 0;
   #size = 0;
-  /** Everything up to here has been sent. */
-  #sent = 0;
+  /** The sequence number up to which every client has sent all records. */
+  #sentSeq = 0;
   /** Chains the writes, so that a position never reaches the disk without the lines before it. */
-  #written = Promise.resolve(true);
+  #lastWrite = Promise.resolve(true);
   readonly #writeBuffer = new ByteWriter();
-  /** Makes puts wait for space in order. */
+  /** Keeps puts in order while they wait for space. */
   readonly #putLock = new Semaphore(1);
   /** Serialises appending records with rolling and releasing segments. */
   readonly #segmentLock = new Semaphore(1);
@@ -67,7 +70,7 @@ export class Queue {
   #hasRejected = false;
   readonly #changes = new ChangeNotifier();
 
-  /** Passes the records of the previous run to `visit`, in order. */
+  /** Opens the queue, and passes the records left by the previous run to `visit`, in order. */
   static async open(options: QueueOptions, visit: (record: QueueRecord) => void): Promise<Queue> {
     const { disk, clock, logger } = options;
     const walOptions = { sync: "commit", segmentSize: 1 << 30, clock, logger } as const;
@@ -78,7 +81,7 @@ export class Queue {
         visit(record);
       }
       const size = await disk.size(segmentName(index));
-      queue.#segments.add({ index, last: queue.#seq, size, records: undefined });
+      queue.#segments.add({ index, lastSeq: queue.#seq, size, records: undefined });
       queue.#size += size;
     }
     return queue;
@@ -125,12 +128,12 @@ export class Queue {
   /** Waits for the record after `seq`. Returns undefined if the signal aborts. */
   async after(seq: number, signal: AbortSignal): Promise<QueueRecord | undefined> {
     while (!signal.aborted) {
-      const open = this.#open;
+      const open = this.#openRecords;
       const found = await this.#segments.after(seq);
       if (found !== undefined) return found;
       // The open segment may have been closed meanwhile.
-      if (open !== this.#open) continue;
-      const next = this.#open.find(({ record }) => record.seq > seq);
+      if (open !== this.#openRecords) continue;
+      const next = this.#openRecords.find(({ record }) => record.seq > seq);
       if (next?.isReady) return next.record;
       await this.#changes.next(signal);
     }
@@ -141,7 +144,7 @@ export class Queue {
    * Records that every client has sent up to `seq`. Failed writes of those records need no retry.
    */
   markSent(seq: number): void {
-    this.#sent = Math.max(this.#sent, seq);
+    this.#sentSeq = Math.max(this.#sentSeq, seq);
     this.#changes.notify();
   }
 
@@ -175,7 +178,10 @@ export class Queue {
     return this.#size < this.#options.sizeMax;
   }
 
-  /** The promise is wrapped in an object so that it is not awaited under the lock. */
+  /**
+   * Appends a record and starts writing it. The write's promise is wrapped in an object, so that
+   * the caller can await it after releasing the lock.
+   */
   async #add(
     batches: readonly Batch[],
     positions: ReadonlyMap<string, Position>,
@@ -185,20 +191,25 @@ export class Queue {
     const chunks = encodeRecord(record);
     const size = chunks.reduce((sum, { length }) => sum + length, 0);
     const pending = { record, size, isReady: false };
-    this.#open.push(pending);
+    this.#openRecords.push(pending);
     this.#openSize += size;
     this.#size += size;
-    this.#written = this.#written.then((succeeded) => succeeded && this.#write(pending, chunks));
-    return { done: this.#written };
+    this.#lastWrite = this.#lastWrite.then(
+      (succeeded) => succeeded && this.#write(pending, chunks),
+    );
+    return { done: this.#lastWrite };
   }
 
-  /** Returns false if the queue closes before the record is written or sent. */
+  /**
+   * Writes a record, retrying until it is on disk or has been sent from memory. Returns false if
+   * the queue closes first.
+   */
   async #write(pending: OpenRecord, chunks: readonly Uint8Array[]): Promise<boolean> {
     this.#writeBuffer.reset();
     for (const chunk of chunks) this.#writeBuffer.raw(chunk);
     const { logger, clock } = this.#options;
-    for (let isLast = false; pending.record.seq > this.#sent; ) {
-      if (isLast) return false;
+    for (let wasLastAttempt = false; pending.record.seq > this.#sentSeq; ) {
+      if (wasLastAttempt) return false;
       const wasFailing = this.#wal.failing;
       try {
         await this.#wal.log(this.#writeBuffer.view());
@@ -207,8 +218,8 @@ export class Queue {
         const text = "the queue cannot be written, sending lines from memory";
         if (!wasFailing) logger.log("error", text, { err: error });
         this.#makeReady(pending);
-        isLast = this.#isClosing;
-        if (pending.record.seq <= this.#sent) break;
+        wasLastAttempt = this.#isClosing;
+        if (pending.record.seq <= this.#sentSeq) break;
         const controller = new AbortController();
         await waitAtMost({ clock, ms: RETRY_MS }, this.#changes.next(controller.signal));
         controller.abort();
@@ -225,38 +236,39 @@ export class Queue {
 
   /** Finishes the open segment. */
   async #roll(): Promise<void> {
-    if (!(await this.#written)) return;
+    if (!(await this.#lastWrite)) return;
     try {
       const index = await this.#wal.roll();
-      const records = this.#open.map(({ record }) => record);
-      this.#segments.add({ index, last: this.#seq, size: this.#openSize, records });
-      [this.#open, this.#openSize] = [[], 0];
+      const records = this.#openRecords.map(({ record }) => record);
+      this.#segments.add({ index, lastSeq: this.#seq, size: this.#openSize, records });
+      [this.#openRecords, this.#openSize] = [[], 0];
     } catch (error) {
       this.#options.logger.log("error", "failed to create a queue segment", { err: error });
-      // On a full disk the records have been sent from memory.
-      this.#open = this.#open.filter(({ record }) => record.seq > this.#sent);
-      const size = this.#open.reduce((sum, pending) => sum + pending.size, 0);
+      // The disk is probably full. Free the records that have already been sent from memory.
+      this.#openRecords = this.#openRecords.filter(({ record }) => record.seq > this.#sentSeq);
+      const size = this.#openRecords.reduce((sum, pending) => sum + pending.size, 0);
       this.#size -= this.#openSize - size;
       this.#openSize = size;
     }
   }
 }
 
-// The closed segments of the queue. Only one is loaded at a time, so a long backlog uses little
-// memory.
-
 interface Segment {
   readonly index: number;
   /** The sequence number of the segment's last record. */
-  readonly last: number;
+  readonly lastSeq: number;
   readonly size: number;
   records: readonly QueueRecord[] | undefined;
 }
 
+/**
+ * The closed segments of the queue. Only one is loaded at a time, so a long backlog uses little
+ * memory.
+ */
 class QueueSegments {
   readonly #disk: WalDisk;
   readonly #logger: Logger;
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   readonly #segments: Segment[] = [];
 
   constructor(disk: WalDisk, logger: Logger) {
@@ -272,7 +284,7 @@ class QueueSegments {
   /** Returns the first record after `seq`. */
   async after(seq: number): Promise<QueueRecord | undefined> {
     for (const segment of [...this.#segments]) {
-      if (segment.last <= seq) continue;
+      if (segment.lastSeq <= seq) continue;
       if (segment.records === undefined) {
         const records = await this.read(segment.index);
         for (const other of this.#segments) other.records = undefined;
@@ -291,7 +303,7 @@ class QueueSegments {
   release(seq: number): { readonly size: number; readonly through: number | undefined } {
     let size = 0;
     let through = undefined as number | undefined;
-    while (this.#segments[0] !== undefined && this.#segments[0].last <= seq) {
+    while (this.#segments[0] !== undefined && this.#segments[0].lastSeq <= seq) {
       const segment = this.#segments.shift()!;
       size += segment.size;
       through = segment.index;

@@ -19,7 +19,7 @@ import { Sender } from "./sender.ts";
 interface Recorded {
   readonly name: string;
   readonly steps: string;
-  /** `429:l1,l2` */
+  /** Each push attempt as `status:lines`, for example `429:l1,l2`. */
   readonly tries?: readonly string[];
   readonly metrics?: readonly string[];
 }
@@ -34,10 +34,10 @@ for (const { name, tries, metrics, steps } of RUNS) {
   if (!Array.isArray(tries) || steps.includes("SIGTERM")) continue;
   test(name, async () => {
     const statuses = tries.map((attempt) => Number(attempt.split(":")[0]));
-    const drops = name.includes("drop_rate_limited");
-    const { requests, printed } = await runSender(statuses, drops);
+    const dropsRateLimited = name.includes("drop_rate_limited");
+    const { requests, printed } = await runSender(statuses, dropsRateLimited);
     if (statuses[0] === 413) {
-      // Promtail drops the batch; here its halves are tried.
+      // Promtail drops the batch, whereas lokits splits it and sends each half.
       assert.deepEqual(requests, ["l1,l2", "l1", "l2", "l3"]);
       return;
     }
@@ -57,7 +57,7 @@ for (const { name, tries, metrics, steps } of RUNS) {
   });
 }
 
-test("a denied tenant blocks no other, and denied credentials lose no lines", async () => {
+test("a forbidden tenant does not block others, and invalid credentials cause no lines to be dropped", async () => {
   for (const [tenants, hasValidCredentials, expected] of [
     [["", "good"], true, ["good"]],
     [["good", "bad", "good", "bad"], true, ["good", "good"]],
@@ -95,11 +95,11 @@ test("a denied tenant blocks no other, and denied credentials lose no lines", as
   }
 });
 
-async function runSender(statuses: readonly number[], drops: boolean) {
+async function runSender(statuses: readonly number[], dropsRateLimited: boolean) {
   const clock = new SimClock();
   const config = readAgentConfig(`clients:
 - url: http://server/push
-  drop_rate_limited_batches: ${drops}
+  drop_rate_limited_batches: ${dropsRateLimited}
   backoff_config: {min_period: 100ms, max_period: 1s, max_retries: 6}`);
   const queue = await Queue.open(
     { disk: new SimDisk(), clock, logger: NOOP_LOGGER, sizeMax: 1 << 20 },

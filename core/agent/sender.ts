@@ -1,7 +1,8 @@
 /**
  * Sends queued batches to one server, one at a time. Temporary failures are retried with jittered
- * exponential backoff; permanent ones are dropped and counted. A batch that gets 429 while other
- * streams wait is deferred, and one that gets 413 is halved.
+ * exponential backoff; after a permanent failure the batch is dropped and counted. A batch that
+ * gets 429 while other streams are waiting is deferred (set aside on disk and retried separately).
+ * A batch that gets 413 is split in half.
  */
 
 import { backoffMs } from "../lib/concurrency/backoff.ts";
@@ -24,7 +25,7 @@ export interface PushResult {
   readonly text: string;
 }
 
-/** Never rejects. */
+/** Performs one HTTP push. Failures are reported in the result; the promise never rejects. */
 export type Post = (
   body: Uint8Array,
   metadata: { readonly tenant: string; readonly id: string },
@@ -49,16 +50,19 @@ interface Attempt {
   readonly signal: AbortSignal;
   /** The record that the batch belongs to. */
   readonly from?: { readonly queue: Queue; readonly seq: number };
-  /** Set for a deferred batch, whose 429s are returned and not retried here. */
+  /**
+   * Set only when retrying a deferred batch: how often it has been rejected. A further 429 is then
+   * returned to the caller and not retried.
+   */
   readonly rejections?: number;
 }
 
 /**
- * The attempts in a finite run, unless `max_retries` is set. This is promtail's default, about
- * eight minutes.
+ * The attempts per batch with `-once` or `-stdin`, unless `max_retries` is set. This is promtail's
+ * default, and takes about eight minutes.
  */
 export const DEFAULT_ATTEMPTS = 10;
-/** A single 429 is not worth a write to the disk. */
+/** Deferring writes to disk, so a batch is retried in place after its first 429. */
 const TRIES_BEFORE_DEFERRING = 2;
 const SPACE_POLL_MS = 100;
 
@@ -69,22 +73,28 @@ const MISCONFIGURED_STATUSES: ReadonlySet<number> = new Set([
   301, 302, 303, 307, 308, 401, 403, 404, 405, 407,
 ]);
 
-/** An empty snappy push, and the statuses which show that it was authorised. Loki 3 returns 422. */
+/**
+ * An empty push, used to test whether a tenant is authorised. The statuses below mean that it is;
+ * Loki 3 responds to an empty push with 422.
+ */
 const EMPTY_PUSH = Uint8Array.of(0);
 const AUTHORIZED_STATUSES: ReadonlySet<number> = new Set([200, 204, 422]);
 
 export class Sender {
   /** The tenant of the last accepted batch. */
   #lastTenant: string | undefined;
-  #hasHalved = false;
-  /** Up to this record, the queue holds only this stream or tenant. */
-  #searched: { key: string | undefined; through: number } = { key: undefined, through: 0 };
+  #hasLoggedSplit = false;
+  /**
+   * The progress of the search for other traffic: up to sequence number `through`, the queue holds
+   * only lines of the rate-limited stream or tenant `key`.
+   */
+  #scanProgress: { key: string | undefined; through: number } = { key: undefined, through: 0 };
   readonly #options: SenderOptions;
   /** The number of dropped entries. */
   dropped = 0;
   /** Whether the last attempt failed. */
   isFailing = false;
-  /** With `isOnce`: nothing more is sent. */
+  /** Set when a `-once` run has stopped retrying. Nothing more is sent afterwards. */
   hasGivenUp = false;
 
   constructor(options: SenderOptions) {
@@ -97,7 +107,8 @@ export class Sender {
   }
 
   /**
-   * Sends the records after `done` until the signal aborts. A record in flight then stays queued.
+   * Sends the records after sequence number `done`, calling `sent` for each, until the signal
+   * aborts. A record that is in flight at that point stays queued.
    */
   async run(
     queue: Queue,
@@ -112,13 +123,13 @@ export class Sender {
       if (record === undefined) return;
       const attempt = { signal, from: { queue, seq: record.seq } };
       for (const batch of record.batches)
-        if ((await this.#route(batch, attempt)) === "stopped") return;
+        if ((await this.#deliverOrDefer(batch, attempt)) === "stopped") return;
       done = record.seq;
       sent(record);
     }
   }
 
-  /** Runs alongside `run` until the signal aborts. */
+  /** Retries deferred batches until the signal aborts. Runs concurrently with `run`. */
   async retryDeferred(signal: AbortSignal): Promise<void> {
     const { deferred, clock, logger } = this.#options;
     if (deferred === undefined) return;
@@ -131,24 +142,26 @@ export class Sender {
     }).run(signal);
   }
 
-  /** Returns false if the signal aborted the attempts. */
+  /** Sends a batch that is not queued, with retries. Returns false if the signal aborts first. */
   async send(batch: Batch, signal: AbortSignal): Promise<boolean> {
     return (await this.#deliver(batch, { signal })) !== "stopped";
   }
 
   /**
-   * New lines of a deferred stream are deferred too, because a server rejects lines that are too
-   * far out of order.
+   * Delivers a batch, but defers any of its streams that already have deferred lines. This keeps
+   * each stream in order; a server rejects lines that arrive too far out of order.
    */
-  async #route(batch: Batch, attempt: Attempt): Promise<Outcome> {
+  async #deliverOrDefer(batch: Batch, attempt: Attempt): Promise<Outcome> {
     const { deferred, clock } = this.#options;
     if (!attempt.from || !deferred?.streams.size) return await this.#deliver(batch, attempt);
     const streams = decodeStreams(batch);
     while (!attempt.signal.aborted && !this.hasGivenUp) {
       const blocked = streams.filter(({ key }) => deferred.streams.has(key));
-      const free = streams.filter(({ key }) => !deferred.streams.has(key));
+      const unblocked = streams.filter(({ key }) => !deferred.streams.has(key));
       if (blocked.length === 0 || (await deferred.add(subBatch(batch, blocked))))
-        return free.length === 0 ? "sent" : await this.#deliver(subBatch(batch, free), attempt);
+        return unblocked.length === 0
+          ? "sent"
+          : await this.#deliver(subBatch(batch, unblocked), attempt);
       await clock.sleep(SPACE_POLL_MS, attempt.signal);
     }
     return "stopped";
@@ -179,8 +192,8 @@ export class Sender {
         status >= 500 ||
         (!isFinal && MISCONFIGURED_STATUSES.has(status));
       if (isRetryable) meter.count("promtail_batch_retries_total", 1, { host, tenant });
-      const isLast = config.triesMax > 0 && tries >= config.triesMax;
-      if (!isRetryable || isLast || (status === 429 && config.dropsRateLimited)) {
+      const isLastAttempt = config.triesMax > 0 && tries >= config.triesMax;
+      if (!isRetryable || isLastAttempt || (status === 429 && config.dropsRateLimited)) {
         logger.log("error", "final error sending batch", fields);
         const reason = status === 429 ? "rate_limited" : "ingester_error";
         const labels = { host, reason, tenant };
@@ -189,7 +202,8 @@ export class Sender {
         this.dropped += batch.entries;
         return "dropped";
       }
-      // Retry once more before dropping, since the credentials may have been fixed just now.
+      // If another tenant is accepted, this tenant's batch will be dropped. Try once more first,
+      // since the credentials may have been fixed between the two requests.
       isOtherAuthorized = isDenied && (await this.#acceptsOtherTenant(tenant, from?.queue, signal));
       if (isOtherAuthorized) continue;
       const isExhausted =
@@ -200,10 +214,10 @@ export class Sender {
         break;
       }
       logger.log("warn", "error sending batch, will retry", fields);
-      const limited = status === 429 ? limitScope(text) : undefined;
-      if (limited && rejections !== undefined) return limited;
+      const scope = status === 429 ? limitScope(text) : undefined;
+      if (scope && rejections !== undefined) return scope;
       this.isFailing = true;
-      if (await this.#waitOrDefer(batch, attempt, tries, limited)) return "sent";
+      if (await this.#waitOrDefer(batch, attempt, tries, scope)) return "sent";
       if (signal.aborted) break;
     }
     return "stopped";
@@ -229,39 +243,37 @@ export class Sender {
   async #sendHalves(batch: Batch, attempt: Attempt): Promise<Outcome> {
     const { config, logger } = this.#options;
     const fields = { host: config.host, bytes: batch.body.length };
-    if (!this.#hasHalved)
+    if (!this.#hasLoggedSplit)
       logger.log(
         "warn",
         "batches are too large for the server and are split; lower batchsize",
         fields,
       );
-    this.#hasHalved = true;
+    this.#hasLoggedSplit = true;
     for (const half of halveBatch(batch)) {
-      const outcome = await this.#route(half, attempt);
+      const outcome = await this.#deliverOrDefer(half, attempt);
       if (outcome !== "sent" && outcome !== "dropped") return outcome;
     }
     return "sent";
   }
 
   /**
-   * Waits for the next try, or returns true once the batch is deferred. While the limit holds for everything that
-   * is queued, the batch stays in place, which slows reading down to the server's pace.
+   * Waits out the backoff and returns false, or defers the batch and returns true. A rate-limited
+   * batch is deferred only if it holds up other streams or tenants. Otherwise it stays queued,
+   * which slows reading down to the server's pace.
    */
   async #waitOrDefer(
     batch: Batch,
     { signal, from }: Attempt,
     tries: number,
-    limited: LimitScope | undefined,
+    scope: LimitScope | undefined,
   ): Promise<boolean> {
     const { deferred, clock } = this.#options;
     const controller = new AbortController();
     const waiting = AbortSignal.any([signal, controller.signal]);
     const backoff = clock.sleep(this.#backoffMs(tries), waiting).then(() => controller.abort());
-    if (deferred && from && limited && tries >= TRIES_BEFORE_DEFERRING) {
-      if (
-        (await this.#blocksOthers(batch, limited, from, waiting)) &&
-        (await deferred.add(batch))
-      ) {
+    if (deferred && from && scope && tries >= TRIES_BEFORE_DEFERRING) {
+      if ((await this.#blocksOthers(batch, scope, from, waiting)) && (await deferred.add(batch))) {
         controller.abort();
         this.isFailing = false;
         return true;
@@ -272,36 +284,36 @@ export class Sender {
   }
 
   /**
-   * Waits until the queue has lines to which the limit may not apply. Returns false if the signal
-   * aborts first.
+   * Resolves with true once the queue holds lines of another stream or tenant than the rate-limited
+   * one, or with false if the signal aborts first.
    */
   async #blocksOthers(
     batch: Batch,
-    limited: LimitScope,
+    scope: LimitScope,
     { queue, seq }: NonNullable<Attempt["from"]>,
     signal: AbortSignal,
   ): Promise<boolean> {
     const keys = (candidate: Batch) =>
-      limited === "tenant-limited"
+      scope === "tenant-limited"
         ? [candidate.tenant]
         : decodeStreams(candidate).map(({ key }) => key);
     const limitedKey = keys(batch)[0];
     const through = Math.max(
       seq - 1,
-      this.#searched.key === limitedKey ? this.#searched.through : 0,
+      this.#scanProgress.key === limitedKey ? this.#scanProgress.through : 0,
     );
-    this.#searched = { key: limitedKey, through };
+    this.#scanProgress = { key: limitedKey, through };
     for (;;) {
-      const record = await queue.after(this.#searched.through, signal);
+      const record = await queue.after(this.#scanProgress.through, signal);
       if (record === undefined) return false;
       if (record.batches.flatMap(keys).some((key) => key !== limitedKey)) return true;
-      this.#searched.through = record.seq;
+      this.#scanProgress.through = record.seq;
     }
   }
 
   /**
-   * Stages can take tenants from lines. If the credentials work and only one tenant is denied,
-   * retrying it would block all others.
+   * Checks with empty pushes whether the server accepts another tenant. If so, the credentials work
+   * and only this tenant is denied, so retrying its batch forever would block all the others.
    */
   async #acceptsOtherTenant(
     denied: string,
@@ -311,10 +323,10 @@ export class Sender {
     const { config, post } = this.#options;
     const newest = await queue?.after(queue.seq - 1, signal);
     const waiting = newest?.batches.map(({ tenant }) => tenant || config.tenant) ?? [];
-    const others = [...new Set([this.#lastTenant ?? denied, ...waiting])].filter(
+    const otherTenants = [...new Set([this.#lastTenant ?? denied, ...waiting])].filter(
       (tenant) => tenant !== denied,
     );
-    for (const tenant of others.slice(0, 3))
+    for (const tenant of otherTenants.slice(0, 3))
       if (AUTHORIZED_STATUSES.has((await post(EMPTY_PUSH, { tenant, id: "" }, signal)).status))
         return true;
     return false;

@@ -40,31 +40,33 @@ export type StageSchema = Readonly<Record<string, keyof SettingTypes>>;
 export type Decoded<S extends StageSchema> = { readonly [K in keyof S]?: SettingTypes[S[K]] };
 
 /** Returns the settings that are present. Throws GoError if any has the wrong type. */
-export function decodeStage<const S extends StageSchema>(config: YamlValue, shape: S): Decoded<S> {
+export function decodeStage<const S extends StageSchema>(config: YamlValue, schema: S): Decoded<S> {
   if (config === null) return {};
-  if (!isMap(config)) throw decodeError([`'' expected a map, got '${typeName(config)}'`]);
+  if (!isMap(config)) throw decodeError([`'' expected a map, got '${goTypeName(config)}'`]);
   const problems: string[] = [];
   const out: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(config)) {
-    const name = Object.keys(shape).find(
+    const name = Object.keys(schema).find(
       (candidate) => candidate.toLowerCase() === key.toLowerCase(),
     );
     if (name === undefined || value === null) continue;
-    out[name] = decode(name, value, shape[name]!, problems);
+    out[name] = decode(name, value, schema[name]!, problems);
   }
   if (problems.length > 0) throw decodeError(problems);
   return out as Decoded<S>;
 }
 
 /** Lists unknown keys for a warning; promtail does not treat them as errors. */
-export function unknownSettings(config: YamlValue, shape: StageSchema): string[] {
+export function unknownSettings(config: YamlValue, schema: StageSchema): string[] {
   if (!isMap(config)) return [];
-  const known = Object.keys(shape);
+  const knownKeys = Object.keys(schema);
   return Object.keys(config)
-    .filter((key) => !known.includes(key.toLowerCase()))
+    .filter((key) => !knownKeys.includes(key.toLowerCase()))
     .map((key) => {
-      const near = nearest(key, known);
-      return near === undefined ? `\`${key}\`` : `\`${key}\`, did you mean \`${near}\`?`;
+      const suggestion = nearest(key, knownKeys);
+      return suggestion === undefined
+        ? `\`${key}\``
+        : `\`${key}\`, did you mean \`${suggestion}\`?`;
     });
 }
 
@@ -82,7 +84,7 @@ export function decodeNames(config: YamlValue): readonly string[] {
   if (config === null) return [];
   if (typeof config === "string") return [config];
   if (!Array.isArray(config)) {
-    throw decodeError([`'': source data must be an array or slice, got ${kindName(config)}`]);
+    throw decodeError([`'': source data must be an array or slice, got ${goKindName(config)}`]);
   }
   const problems: string[] = [];
   const names = config.map((item: YamlValue, index) =>
@@ -101,7 +103,7 @@ function decode(
   if (kind === "any") return value;
   if (kind === "texts") {
     if (!isMap(value)) {
-      problems.push(`'${name}' expected a map, got '${kindName(value)}'`);
+      problems.push(`'${name}' expected a map, got '${goKindName(value)}'`);
       return new Map();
     }
     const entries = Object.entries(value).map(([key, item]) => [
@@ -115,7 +117,7 @@ function decode(
   if (kind === "bool" && actualType === "boolean") return value;
   if (kind === "float64" && actualType === "number") return value;
   if (kind === "int" && actualType === "number") return Math.trunc(value as number);
-  const found = `got unconvertible type '${typeName(value)}', value: '${formatGoValue(value)}'`;
+  const found = `got unconvertible type '${goTypeName(value)}', value: '${formatGoValue(value)}'`;
   problems.push(`'${name}' expected type '${kind}', ${found}`);
   return undefined;
 }
@@ -125,15 +127,15 @@ function decodeError(problems: readonly string[]): GoError {
   return new GoError(`${problems.length} error(s) decoding:\n\n${lines.join("\n")}`);
 }
 
-function typeName(value: YamlValue): string {
+function goTypeName(value: YamlValue): string {
   if (Array.isArray(value)) return "[]interface {}";
   if (typeof value === "number") return Number.isInteger(value) ? "int" : "float64";
   if (typeof value === "boolean") return "bool";
   return typeof value === "string" ? "string" : "map[interface {}]interface {}";
 }
 
-function kindName(value: YamlValue): string {
-  return typeName(value)
+function goKindName(value: YamlValue): string {
+  return goTypeName(value)
     .replace("[]interface {}", "slice")
     .replace(/^map.*/, "map");
 }

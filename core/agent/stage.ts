@@ -1,4 +1,7 @@
-/** The types and dependencies of pipeline stages. */
+/**
+ * The types and helpers shared by the agent's pipeline stages, which parse, rewrite or drop log
+ * entries before they are sent.
+ */
 import type { Functions } from "../lib/template/sprig/sprig.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock, Random } from "../ports/clock.ts";
@@ -48,8 +51,8 @@ export interface StageDeps {
 }
 
 /**
- * Returns `otherwise` if the stage throws, for example on deeply nested JSON, so that one line
- * cannot affect the others.
+ * Wraps a stage so that an exception on one line, for example from deeply nested JSON, does not
+ * stop the agent. The wrapper counts the failure, logs the first one, and returns `otherwise`.
  */
 export function catchStageErrors(
   step: SimpleStage,

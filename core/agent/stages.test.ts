@@ -40,6 +40,7 @@ interface Recorded {
   readonly wait_ms?: number;
   readonly streams?: readonly Stream[];
   readonly metrics?: readonly string[];
+  /** Promtail's error output, if it rejected the configuration. */
   readonly refused?: string;
 }
 
@@ -148,7 +149,10 @@ ${indented.join("\n")}
   return { streams, metrics: metrics.print() + meter.print() };
 }
 
-/** Returns only complete lines. */
+/**
+ * Returns a case's input lines. `{{x*3}}` expands to `xxx`; binary input loses any unterminated
+ * last line.
+ */
 function inputLines({ lines, input_base64: input }: Recorded): string[] {
   if (input !== undefined) return rawText(fromBase64(input)!).split("\n").slice(0, -1);
   const expand = (_: string, char: string, count: string) => char.repeat(Number(count));

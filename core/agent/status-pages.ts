@@ -6,7 +6,7 @@ import { escapeHtml } from "../server/http/html.ts";
 
 export interface TargetStatus {
   readonly job: string;
-  /** `File`, `Journal`, `Syslog`, `Docker`, `Push` */
+  /** The kind of source: `File`, `Journal`, `Syslog`, `Docker` or `Push`. */
   readonly type: string;
   readonly isReady: boolean;
   readonly labels: Iterable<Label>;

@@ -1,4 +1,7 @@
-/** Holds the current active and dropped targets of all scrape configs. */
+/**
+ * Holds the current targets of all scrape configs. A target is a label set from service discovery.
+ * Relabelling either makes it active, with a glob of log files to tail, or drops it.
+ */
 
 import type { TargetLabels } from "../lib/labels/relabel.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -33,7 +36,9 @@ export class TargetTable {
   readonly #host: string;
   readonly #meter: Meter;
   #versions = "";
-  /** Caches relabelling results, so that a new pod does not relabel all others. */
+  /**
+   * Caches relabelling results, so that only new or changed targets are relabelled on a refresh.
+   */
   readonly #cache = new WeakMap<TargetLabels, Target>();
   all: readonly JobTargets[] = [];
 
@@ -43,7 +48,7 @@ export class TargetTable {
     this.#meter = meter;
   }
 
-  /** Returns true if any discovery has changed since the last refresh. */
+  /** Recomputes the targets if any discovery has changed, and returns whether it did. */
   refresh(): boolean {
     const versions = this.#jobs
       .flatMap(({ discoveries }) => discoveries.map(({ version }) => version))
@@ -73,7 +78,7 @@ export class TargetTable {
     return targets;
   }
 
-  /** A container with two ports yields two equal targets. */
+  /** Drops a target that duplicates an earlier one, as happens for a container with two ports. */
   #deduplicate(target: ActiveTarget, seen: Set<string>): Target {
     const key = `${target.path}\n${target.labels.text}`;
     if (!seen.has(key)) {

@@ -16,7 +16,9 @@ export type Target =
     }
   | { readonly kind: "dropped"; readonly discovered: TargetLabels; readonly reason: string };
 
-/** Labels that start with two underscores are removed after relabelling. */
+/**
+ * Applies the relabel rules to a discovered target. Labels that start with `__` are then removed.
+ */
 export function resolveTarget(
   discovered: TargetLabels,
   { rules, host }: { readonly rules: readonly RelabelRule[]; readonly host: string },
@@ -34,8 +36,8 @@ export function resolveTarget(
 }
 
 /**
- * Relabels an entry that carries its own labels, as in syslog. Returns undefined if it is dropped
- * or has none left.
+ * Relabels an entry that carries its own labels, as in syslog. Returns undefined if the rules drop
+ * the entry or leave it without labels.
  */
 export function relabelEntry(
   labels: TargetLabels,

@@ -27,7 +27,7 @@ export function compileStageTemplate(
     const effort = new TemplateBudget();
     const row = { line: "", timeNs: 0n };
     try {
-      return runTemplate(source, data, { row, now, regex, effort, find: functions.find });
+      return runTemplate(source, data, { row, now, regex, budget: effort, find: functions.find });
     } catch (error) {
       if (error instanceof BadRequest) return undefined;
       throw error;

@@ -1,6 +1,6 @@
 /**
- * Pathological queries must succeed or fail with the limit they exceeded. GUARD_MS only catches
- * runaway work; it is not a benchmark.
+ * Tests that pathological queries either succeed or fail with an error that names the exceeded
+ * limit. GUARD_MS only catches runaway work; it is not a benchmark.
  */
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
@@ -72,7 +72,7 @@ async function runQuery(
   }
 }
 
-/** The query ends with the user's error. */
+/** Asserts that the query fails with a 4xx error that matches `message`. */
 async function assertRejected(
   query: string,
   message: RegExp,
@@ -86,7 +86,7 @@ async function assertRejected(
   });
 }
 
-/** The query ends with a limit, named in the error and with the numbers. */
+/** Asserts that the query exceeds the named limit, and that the error message includes a number. */
 async function assertLimitExceeded(
   query: string,
   limit: string,
@@ -100,7 +100,7 @@ async function assertLimitExceeded(
   });
 }
 
-function count(result: QueryResult): number {
+function countResults(result: QueryResult): number {
   if (result.kind === "streams") {
     return result.streams.reduce((sum, { entries }) => sum + entries.length, 0);
   }
@@ -137,9 +137,9 @@ test("deeply nested queries are rejected", async () => {
   );
   await assertRejected(`{app="x"} | a=\`1\`${" or a=`1`".repeat(5000)}`, /query nests too deep/);
   await assertRejected(`{app="x"} | a=\`1\`${",a=`1`".repeat(5000)}`, /query nests too deep/);
-  assert.equal(count(await runQuery(nested("(", rate, ")", 100))), 1);
-  assert.equal(count(await runQuery(`${rate}${` + ${rate}`.repeat(200)}`)), 1);
-  assert.equal(count(await runQuery(`1${"^1".repeat(900)}`)), 1);
+  assert.equal(countResults(await runQuery(nested("(", rate, ")", 100))), 1);
+  assert.equal(countResults(await runQuery(`${rate}${` + ${rate}`.repeat(200)}`)), 1);
+  assert.equal(countResults(await runQuery(`1${"^1".repeat(900)}`)), 1);
 });
 
 test("long pipelines run, up to the stage limit", async () => {
@@ -162,36 +162,44 @@ test("long pipelines run, up to the stage limit", async () => {
   ];
   for (const chain of chains) {
     const result = await runQuery(`{app="x"} ${chain}`, { lines: [line, line] });
-    assert.equal(count(result), 2, chain.slice(0, 30));
+    assert.equal(countResults(result), 2, chain.slice(0, 30));
   }
   await assertRejected(`{app="x"} ${"| json ".repeat(1001)}`, /too many stages \(1001 > 1000\)/);
 });
 
-/** Patterns that make backtracking engines stop for years, and a text for them of about a length. */
-const CATASTROPHES: readonly (readonly [pattern: string, text: (size: number) => string])[] = [
-  ["(a+)+$", (size) => `${"a".repeat(size)}!`],
-  ["(a*)*b", (size) => "a".repeat(size)],
-  ["(a|a)*b", (size) => "a".repeat(size)],
-  ["(a|aa)+$", (size) => `${"a".repeat(size)}!`],
-  ["(.*a){20}b", (size) => "a".repeat(size)],
-  ["(x+x+)+y", (size) => "x".repeat(size)],
-  ["([a-zA-Z]+)*\\d", (size) => "q".repeat(size)],
-  ["^(([a-z])+.)+[A-Z]([a-z])+$", (size) => "a".repeat(size)],
-  ["(a?){30}a{30}c", (size) => "a".repeat(size)],
-  [".*.*.*=.*", (size) => "x".repeat(size)],
-  ["(?:\\s*\\S+\\s*)*;", (size) => "a ".repeat(size / 2)],
-  ['<(\\w+)(?:\\s+\\w+="[^"]*")*>$', (size) => '<a b="c" '.repeat(size / 9)],
-  ["(\\w+\\s?)*:$", (size) => "word ".repeat(size / 5)],
-  ["^(\\d+\\.?)+x$", (size) => "1.".repeat(size / 2)],
-  ["(é|é)*ü", (size) => "é".repeat(size / 2)],
-  ["[ab]*a[ab]{12}c", (size) => "abaabbab".repeat(size / 8)],
-];
+/**
+ * Patterns that cause catastrophic backtracking, each with a function that builds a triggering text
+ * of about `size` bytes.
+ */
+const BACKTRACKING_CASES: readonly (readonly [pattern: string, text: (size: number) => string])[] =
+  [
+    ["(a+)+$", (size) => `${"a".repeat(size)}!`],
+    ["(a*)*b", (size) => "a".repeat(size)],
+    ["(a|a)*b", (size) => "a".repeat(size)],
+    ["(a|aa)+$", (size) => `${"a".repeat(size)}!`],
+    ["(.*a){20}b", (size) => "a".repeat(size)],
+    ["(x+x+)+y", (size) => "x".repeat(size)],
+    ["([a-zA-Z]+)*\\d", (size) => "q".repeat(size)],
+    ["^(([a-z])+.)+[A-Z]([a-z])+$", (size) => "a".repeat(size)],
+    ["(a?){30}a{30}c", (size) => "a".repeat(size)],
+    [".*.*.*=.*", (size) => "x".repeat(size)],
+    ["(?:\\s*\\S+\\s*)*;", (size) => "a ".repeat(size / 2)],
+    ['<(\\w+)(?:\\s+\\w+="[^"]*")*>$', (size) => '<a b="c" '.repeat(size / 9)],
+    ["(\\w+\\s?)*:$", (size) => "word ".repeat(size / 5)],
+    ["^(\\d+\\.?)+x$", (size) => "1.".repeat(size / 2)],
+    ["(é|é)*ü", (size) => "é".repeat(size / 2)],
+    ["[ab]*a[ab]{12}c", (size) => "abaabbab".repeat(size / 8)],
+  ];
 
 test("patterns with catastrophic backtracking finish on long lines", async () => {
-  for (const [pattern, text] of CATASTROPHES) {
+  for (const [pattern, text] of BACKTRACKING_CASES) {
     const line = text(100_000);
     for (const stage of [`|~ \`${pattern}\``, `| logfmt a | a=~\`${pattern}\``]) {
-      assert.equal(count(await runQuery(`{app="x"} ${stage}`, { lines: [line] })), 0, pattern);
+      assert.equal(
+        countResults(await runQuery(`{app="x"} ${stage}`, { lines: [line] })),
+        0,
+        pattern,
+      );
     }
     await runQuery(`{app="x"} | regexp \`(?P<a>${pattern})\``, { lines: [line] });
     await runQuery(
@@ -202,7 +210,7 @@ test("patterns with catastrophic backtracking finish on long lines", async () =>
 });
 
 test("catastrophic patterns match in linear time", () => {
-  for (const [pattern, text] of CATASTROPHES) {
+  for (const [pattern, text] of BACKTRACKING_CASES) {
     const regex = compileRegex(pattern);
     const bytes = (size: number) => new TextEncoder().encode(text(size));
     assertLinearTime(pattern, 100_000, (size) => {
@@ -213,9 +221,9 @@ test("catastrophic patterns match in linear time", () => {
 });
 
 /**
- * Each doubling takes at most 2.5 times as long. Three doublings are measured at once, for one is easily
- * blurred, and work that grows with the square would take 64 times as long. What counts is the time of
- * the processor: on a machine that others use too, long work waits more often than short work.
+ * Asserts that doubling the input multiplies the time by at most 2.5. It compares across three
+ * doublings to reduce noise; quadratic work would take 64 times as long. It measures CPU time,
+ * because wall time is unreliable on a busy machine.
  */
 function assertLinearTime(
   name: string,
@@ -256,19 +264,22 @@ test("oversized patterns are rejected", async () => {
   );
   const words = Array.from({ length: 10_000 }, (_, index) => `w${index}`).join("|");
   assert.equal(
-    count(await runQuery(`{app="x"} |~ "${words}"`, { lines: ["x".repeat(100_000)] })),
+    countResults(await runQuery(`{app="x"} |~ "${words}"`, { lines: ["x".repeat(100_000)] })),
     0,
   );
-  assert.equal(count(await runQuery(`{app=~"${words}|x"}`)), 1);
+  assert.equal(countResults(await runQuery(`{app=~"${words}|x"}`)), 1);
 });
 
 test("repeated wildcards stay within limits", async () => {
   const line = "a.b=c ".repeat(20_000);
   const stages = `|~ ".*" |~ ".*.*.*" !~ ".*x.*x.*" |~ "(.*)(.*)(.*)" | regexp "(?P<a>.*)(?P<b>.*)" | a=~".*" | b!~".+"`;
-  assert.equal(count(await runQuery(`{app=~".*", app=~".+"} ${stages}`, { lines: [line] })), 1);
+  assert.equal(
+    countResults(await runQuery(`{app=~".*", app=~".+"} ${stages}`, { lines: [line] })),
+    1,
+  );
   await assertRejected('{app=~".*"}', /at least one regexp or equality matcher/);
   const replaced = `label_replace(count_over_time({app="x"}[1m]), "a", "${"$0".repeat(1000)}", "app", ".*")`;
-  assert.equal(count(await runQuery(replaced)), 1);
+  assert.equal(countResults(await runQuery(replaced)), 1);
   let doubled = 'count_over_time({app="x"}[1m])';
   for (let times = 0; times < 40; times++) {
     doubled = `label_replace(${doubled}, "app", "$0$0", "app", ".*")`;
@@ -286,11 +297,11 @@ test("tiny steps over years exceed the resolution limit", async () => {
   await assertRejected("vector(1)", message, { params: { ...years, step: SECOND } });
   const many = { ...years, step: YEAR / 100n };
   for (const range of ["1ms", "100y", "0"]) {
-    assert.ok(count(await runQuery(`rate({app="x"}[${range}])`, { params: many })) <= 1);
+    assert.ok(countResults(await runQuery(`rate({app="x"}[${range}])`, { params: many })) <= 1);
   }
   const quantile = 'quantile_over_time(0.5, {app="x"} | logfmt | unwrap a [100y])';
   const lines = Array.from({ length: 5000 }, (_, index) => `a=${index}`);
-  assert.ok(count(await runQuery(quantile, { params: many, lines })) >= 1);
+  assert.ok(countResults(await runQuery(quantile, { params: many, lines })) >= 1);
 });
 
 test("unbounded templates hit their limits", async () => {
@@ -330,7 +341,7 @@ test("unbounded templates hit their limits", async () => {
   );
   // The templates of a row share one budget.
   const work = `| label_format a=\`{{ count "x" (repeat 50000 "x") }}\` `;
-  assert.equal(count(await runQuery(`{app="x"} ${work.repeat(5)}`)), 1);
+  assert.equal(countResults(await runQuery(`{app="x"} ${work.repeat(5)}`)), 1);
   await assertLimitExceeded(`{app="x"} ${work.repeat(7)}`, "template_matches");
   const many = { lines: Array.from({ length: 2000 }, () => "x") };
   await assertLimitExceeded(`{app="x"} ${work}`, "template_work", many);
@@ -338,7 +349,7 @@ test("unbounded templates hit their limits", async () => {
   const long = { lines: Array.from({ length: 200 }, () => "x y ".repeat(10_000)) };
   const usual =
     '| line_format `{{ count "x" __line__ }} {{ regexReplaceAll "x (y)" __line__ "$1" }}`';
-  assert.equal(count(await runQuery(`{app="x"} ${usual}`, long)), 200);
+  assert.equal(countResults(await runQuery(`{app="x"} ${usual}`, long)), 200);
   const doubling = "| label_format a=`{{.a}}{{.a}}x` ".repeat(60);
   await assertLimitExceeded(`{app="x"} ${doubling}`, "template_growth");
   const lines = Array.from({ length: 2000 }, () => "x");
@@ -375,10 +386,10 @@ test("100,000 label sets hit the series and memory limits", async () => {
     limits: memory,
   });
   assert.equal(
-    count(await runQuery('{app="x"} | json', { entries, params: { limit: 5000 } })),
+    countResults(await runQuery('{app="x"} | json', { entries, params: { limit: 5000 } })),
     5000,
   );
-  assert.equal(count(await runQuery(`count(${counted})`, { entries, params: at })), 1);
+  assert.equal(countResults(await runQuery(`count(${counted})`, { entries, params: at })), 1);
 });
 
 test("large group_left joins hit the series and memory limits", async () => {
@@ -404,17 +415,17 @@ test("parsers handle very wide and very deep lines", async () => {
   const numbers = Array.from({ length: 20_000 }, (_, index) => index);
   const json = `{${numbers.map((number) => `"k${number}":${number}`).join(",")}}`;
   const logfmt = numbers.map((number) => `k${number}=${number}`).join(" ");
-  assert.equal(count(await runQuery('{app="x"} | json', { lines: [json] })), 1);
-  assert.equal(count(await runQuery('{app="x"} | logfmt', { lines: [logfmt] })), 1);
+  assert.equal(countResults(await runQuery('{app="x"} | json', { lines: [json] })), 1);
+  assert.equal(countResults(await runQuery('{app="x"} | logfmt', { lines: [logfmt] })), 1);
   assert.equal(
-    count(
+    countResults(
       await runQuery('{app="x"} | json | logfmt | unpack | keep k1', { lines: [json, logfmt] }),
     ),
     2,
   );
   const deep = '{"a":'.repeat(100_000);
   assert.equal(
-    count(await runQuery('{app="x"} | json | unpack | json b="a.a.a"', { lines: [deep] })),
+    countResults(await runQuery('{app="x"} | json | unpack | json b="a.a.a"', { lines: [deep] })),
     1,
   );
 });
@@ -423,7 +434,11 @@ test("parsers handle keys with long runs of whitespace", async () => {
   const blanks = " ".repeat(300_000);
   const lines = [`{"a${blanks}b":1}`, `{"${blanks}":1}`, `a${"\u00a0".repeat(100_000)}b=1`];
   for (const stage of ["| json", "| logfmt", "| unpack", '| json x="a"', '| logfmt x="a"']) {
-    assert.equal(count(await runQuery(`{app="x"} ${stage} | keep app`, { lines })), 3, stage);
+    assert.equal(
+      countResults(await runQuery(`{app="x"} ${stage} | keep app`, { lines })),
+      3,
+      stage,
+    );
   }
 });
 
@@ -433,8 +448,11 @@ test("filters and unwrap handle million-digit numbers", async () => {
     `${"9".repeat(1_000_000)}s`,
     `0.${"0".repeat(1_000_000)}1`,
   ].map((text) => `a=${text}`);
-  for (const than of ["1", "1s", "1KB"]) {
-    assert.equal(count(await runQuery(`{app="x"} | logfmt | a > ${than}`, { lines })) > 0, true);
+  for (const threshold of ["1", "1s", "1KB"]) {
+    assert.equal(
+      countResults(await runQuery(`{app="x"} | logfmt | a > ${threshold}`, { lines })) > 0,
+      true,
+    );
   }
   for (const unwrap of ["a", "duration(a)", "bytes(a)"]) {
     await runQuery(`sum_over_time({app="x"} | logfmt | unwrap ${unwrap} | __error__="" [1m])`, {

@@ -7,7 +7,10 @@ import type { Labels } from "./labels.ts";
 export interface Block {
   /** Number of entries. They are in ascending time order; entries of equal time keep arrival order. */
   readonly rows: number;
-  /** Unix nanoseconds, one per row. Hot paths look at it through 32-bit lanes: a BigInt costs 40 times as much. */
+  /**
+   * The timestamp of each row in Unix nanoseconds. Hot paths read it as 32-bit halves, since BigInt
+   * arithmetic is 40 times slower.
+   */
   readonly times: BigInt64Array;
   /**
    * The buffer that contains the lines, possibly with other bytes of the storage format between
@@ -32,7 +35,10 @@ export function lineBytes({ rows, starts, ends }: Block): number {
   return bytes;
 }
 
-/** Structured metadata of the rows of a block: pairs of indexes into a table of symbols. */
+/**
+ * The structured metadata of a block's rows. Names and values are stored as indexes into `symbols`,
+ * a table of strings.
+ */
 export interface MetadataColumn {
   readonly symbols: readonly string[];
   /**
@@ -41,7 +47,10 @@ export interface MetadataColumn {
   readonly symbolSizes?: readonly number[];
   /** Row r has the pairs `firsts[r]` up to, not including, `firsts[r + 1]`; length is rows + 1. */
   readonly firsts: Uint32Array;
-  /** Pair p is `symbols[pairs[2p]]` = `symbols[pairs[2p + 1]]`. An index past the table reads as "". */
+  /**
+   * Pair p has the name `symbols[pairs[2p]]` and the value `symbols[pairs[2p + 1]]`. An index past
+   * the table reads as "".
+   */
   readonly pairs: Uint32Array;
 }
 
@@ -59,7 +68,7 @@ export interface StreamId {
   /** XXH64 of the labels (without `__name__`), or the number that a collision was mapped to. */
   readonly fingerprint: bigint;
   /** The number that `StreamNumbering` caches here, shared by equal streams; 0 if unassigned. */
-  known?: number;
+  cachedNumber?: number;
 }
 
 /** A single log entry, used where there are few: tail, ingest, tests, replay. */

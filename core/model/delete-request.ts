@@ -8,7 +8,7 @@ export interface DeleteRequest {
   readonly tenant: Tenant;
   /** Eight hex digits, shared by all parts of a request. */
   readonly id: string;
-  /** Number of this part, from 0. */
+  /** The zero-based index of this part. */
   readonly part: number;
   /** The LogQL log query as submitted. The lines that it matches are deleted. */
   readonly query: string;
@@ -25,7 +25,7 @@ export interface DeleteRequest {
 
 /** The record of what a deletion matched and removed. */
 export interface DeleteReceipt {
-  /** Unix milliseconds of the run's end. */
+  /** When processing finished, in Unix milliseconds. */
   readonly processedMs: number;
   readonly linesMatched: number;
   readonly linesRemoved: number;
@@ -39,6 +39,6 @@ export interface DeleteReceipt {
 export interface UnreadableDeleteRequest {
   readonly tenant: Tenant;
   readonly id: string;
-  /** Its location and the error. */
+  /** Where the request is stored and why it cannot be read. */
   readonly why: string;
 }

@@ -1,17 +1,17 @@
 /**
- * Detects whether chunks have the same entries in a time range without reading their text. It holds
- * sums of entry hashes over time cells that are aligned across chunks. Times are whole
- * milliseconds, as in an index segment.
+ * Digests show whether two chunks have the same entries in a time range, without reading their
+ * lines. Time is divided into fixed-width intervals (cells) that are aligned across chunks, and the
+ * hashes of the entries in each cell are summed. Times are whole milliseconds.
  */
 export interface Digests {
   /** The width of a cell, a power of two. Cell c starts at c × widthMs. */
   readonly widthMs: number;
   readonly firstCell: number;
-  /** Prefix sums: for each cell boundary, two 32-bit lanes with the sum of all earlier cells. */
+  /** Prefix sums: for each cell boundary, the two halves of the digest of all earlier cells. */
   readonly sums: Int32Array;
 }
 
-/** 64 bits. Sums are taken lane by lane. */
+/** A 64-bit sum of hashes, as two 32-bit halves that are added independently. */
 export interface Digest {
   readonly a: number;
   readonly b: number;
@@ -38,14 +38,14 @@ export function digestRange(
 }
 
 /** Combines digests, at the largest cell width among them. */
-export function mergeDigests(all: readonly Digests[]): Digests {
-  if (all.length === 1) return all[0]!;
-  const widthMs = Math.max(...all.map((digests) => digests.widthMs));
-  const times = all.map(coveredRange);
-  const firstCell = Math.floor(Math.min(...times.map(({ fromMs }) => fromMs)) / widthMs);
-  const endCell = Math.ceil(Math.max(...times.map(({ endMs }) => endMs)) / widthMs);
+export function mergeDigests(inputs: readonly Digests[]): Digests {
+  if (inputs.length === 1) return inputs[0]!;
+  const widthMs = Math.max(...inputs.map((digests) => digests.widthMs));
+  const ranges = inputs.map(coveredRange);
+  const firstCell = Math.floor(Math.min(...ranges.map(({ fromMs }) => fromMs)) / widthMs);
+  const endCell = Math.ceil(Math.max(...ranges.map(({ endMs }) => endMs)) / widthMs);
   const sums = new Int32Array(2 * (endCell - firstCell + 1));
-  for (const digests of all) {
+  for (const digests of inputs) {
     for (let at = 2; at < digests.sums.length; at++) {
       const fromMs = (digests.firstCell + (at >> 1) - 1) * digests.widthMs;
       const cell = Math.floor(fromMs / widthMs) - firstCell;

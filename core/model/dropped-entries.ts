@@ -23,8 +23,8 @@ export class DroppedEntries<T> {
   }
 
   /** Removes and returns up to `limit` listed drops, and the count of unlisted ones. */
-  take(limit = Infinity): { named: T[]; more: number } {
-    const taken = { named: this.#listed.splice(0, limit), more: this.#unlisted };
+  take(limit = Infinity): { listed: T[]; unlistedCount: number } {
+    const taken = { listed: this.#listed.splice(0, limit), unlistedCount: this.#unlisted };
     this.#unlisted = 0;
     return taken;
   }

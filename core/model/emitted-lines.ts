@@ -1,6 +1,7 @@
 /**
- * Deduplicates lines where one read starts at the timestamp at which another ended. It is a
- * multiset, because distinct lines can be identical: each emitted line suppresses one duplicate.
+ * Remembers the lines that a read has emitted, so that a following read that overlaps it at one
+ * timestamp can skip them. Occurrences are counted, because a log may contain identical lines: each
+ * emitted line suppresses only one repeat.
  */
 export class EmittedLines {
   readonly #counts = new Map<string, number>();

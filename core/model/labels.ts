@@ -3,7 +3,7 @@
 /** One label pair: name, value. */
 export type Label = readonly [name: string, value: string];
 
-/** Label pairs in ascending byte order of their names, no name twice. */
+/** Label pairs with unique names, sorted by name in byte order. */
 export type Labels = readonly Label[];
 
 /** Loki's chunk header sets this label to `logs`. It is never part of a stream. */

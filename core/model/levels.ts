@@ -14,14 +14,14 @@ export const LEVELS: readonly string[] = [
   "fatal",
 ];
 
-/** Words that name a level in the text of a line, in lower case, and the level of each. */
+/** Maps the lower-case keywords that indicate a level in free text to that level. */
 export const LEVEL_WORDS: ReadonlyMap<string, string> = new Map([
   ...LEVELS.map((level) => [level, level] as const),
   ["warning", "warn"],
   ["err", "error"],
 ]);
 
-/** The same, with the short forms that count only as the value of a label or field. */
+/** LEVEL_WORDS plus further spellings that are recognized only as the value of a label or field. */
 export const LEVEL_NAMES: ReadonlyMap<string, string> = new Map([
   ...LEVEL_WORDS,
   ["trc", "trace"],

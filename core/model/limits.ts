@@ -52,7 +52,7 @@ export interface Limits {
   readonly maxQueryLengthMs: number;
   readonly maxQueryRangeMs: number;
   readonly maxQueryParallelism: number;
-  /** Queriers that work for the tenant; 0 is all. */
+  /** The number of queriers that may serve the tenant; 0 means all. */
   readonly maxQueriersPerTenant: number;
   /** The index gateways that serve the tenant; 0 means the replication factor. */
   readonly indexGatewayShardSize: number;

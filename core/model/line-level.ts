@@ -1,6 +1,7 @@
 /**
- * The level of a line at query time, for lines stored without `detected_level`. The web UI, the `logLevel` template
- * function and the counting API share it, so that a level filter selects exactly the lines that were counted.
+ * Detects the level of a line at query time, for lines stored without `detected_level`. The web UI,
+ * the `logLevel` template function and the counting API all use this code, so that a level filter
+ * selects exactly the lines that were counted.
  */
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVEL_WORDS } from "./levels.ts";
 
@@ -19,10 +20,13 @@ const WORD = new RegExp(
   "i",
 );
 
-/** The first non-empty label value decides, then a level field in the text, then the first level word. */
+/**
+ * Returns the level from the first non-empty label value, else from a level field in the line, else
+ * from its first level keyword.
+ */
 export function lineLevel(line: string, labelValues: readonly (string | undefined)[]): string {
-  const stated = labelValues.find(Boolean);
-  if (stated !== undefined) return normalizeLevel(stated);
+  const labelLevel = labelValues.find(Boolean);
+  if (labelLevel !== undefined) return normalizeLevel(labelLevel);
   const text = line.slice(0, INSPECTED_LENGTH).replace(/\x1b\[[\d;]*m/g, "");
   return normalizeLevel(FIELD.exec(text)?.[1] ?? WORD.exec(text)?.[1] ?? "");
 }

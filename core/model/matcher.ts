@@ -10,8 +10,8 @@ export interface Matcher {
 }
 
 /**
- * The label of the match-all selector. It is in no index: `=~".*"` also matches streams without the
- * label.
+ * A dummy label for the selector that matches every stream. No stream needs to have it, because
+ * `=~".*"` also matches a missing label.
  */
 export const ALL_LABEL = "__all__";
 export const ALL_STREAMS = `{${ALL_LABEL}=~".*"}`;

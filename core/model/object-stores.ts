@@ -1,6 +1,9 @@
 /** Loki's names for object store types and S3 storage classes. */
 
-/** The store types, in the order of Loki's messages. A named store may not use one as its name. */
+/**
+ * The store types, in the order that Loki's messages list them. They are reserved and cannot be
+ * used as the names of named stores.
+ */
 export const OBJECT_STORES: readonly string[] = [
   "aws",
   "s3",

@@ -18,7 +18,7 @@ export interface SchemaPeriod {
   readonly objectStore: string;
   /** Table name prefix such as `index_` or `loki_index_`. */
   readonly indexPrefix: string;
-  /** Length of a table, milliseconds: 24 h for tsdb. */
+  /** The time span of one index table in milliseconds, which is 24 hours for TSDB. */
   readonly tableMs: number;
   /** The number of row shards in a BoltDB index; 16 by default. */
   readonly rowShards?: number;
@@ -29,7 +29,7 @@ export interface SchemaPeriod {
   readonly late?: { readonly indexPrefix: string; readonly home: SchemaPeriod };
 }
 
-/** The whole schema, oldest period first, at least one. */
+/** A non-empty list of periods, oldest first. */
 export type Schema = readonly SchemaPeriod[];
 
 export const DAY_MS = 86_400_000;
@@ -66,7 +66,10 @@ export function isBolt(period: SchemaPeriod | undefined): boolean {
   return period?.store === "boltdb-shipper";
 }
 
-/** Chunk format written in a period: 4 (structured metadata) from v13 on, 3 before. */
+/**
+ * Returns the chunk format of a period: 4, which supports structured metadata, for schema v13, and
+ * otherwise 3.
+ */
 export function getChunkFormat(period: SchemaPeriod | undefined): 3 | 4 {
   return period?.schema === "v13" ? 4 : 3;
 }

@@ -1,3 +1,4 @@
+/** Tests that errors survive being sent to another thread. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest, Bug, Corrupt, LimitExceeded, TooLarge, Unavailable } from "./errors.ts";

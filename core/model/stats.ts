@@ -5,7 +5,7 @@
 export interface ScanStats {
   /** The number of streams scanned, for `explain`. */
   streams: number;
-  /** Chunk references that the index gave. */
+  /** The number of chunks that the index lookup returned. */
   chunksRef: number;
   chunksDownloaded: number;
   /** Milliseconds spent waiting for chunks. */
@@ -41,7 +41,7 @@ export interface ScanStats {
   duplicates: number;
   /** Entries left after the pipeline. */
   postFilterLines: number;
-  /** Objects that were damaged or missing and skipped: key and what was wrong. */
+  /** A message for each damaged or missing object that was skipped, with its key and the error. */
   warnings: string[];
 }
 

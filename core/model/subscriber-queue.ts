@@ -33,7 +33,7 @@ export class SubscriberQueue {
 
   /** Drains the queue without waiting. Both lists may be empty. */
   take(): { rows: StreamBlock[]; dropped: Dropped[]; droppedMore: number } {
-    const { named: dropped, more: droppedMore } = this.#dropped.take();
+    const { listed: dropped, unlistedCount: droppedMore } = this.#dropped.take();
     const batch = { rows: this.#rows, dropped, droppedMore };
     this.#rows = [];
     this.#bytes = 0;

@@ -1,7 +1,7 @@
 /**
- * Tenant ids. An id becomes a path and a key prefix, so it is validated here first, and only these
- * functions create the type. Any id that `literalTenant` accepts can be stored, so storage code
- * uses that rule. `checkTenant` is the stricter rule for headers that may name several tenants.
+ * Validates tenant IDs, which become folder names and key prefixes. Only the functions here create
+ * the Tenant type. Storage code accepts any ID that passes `literalTenant`; `checkTenant` is the
+ * stricter rule for headers that may list several tenants.
  */
 import { BadRequest } from "./errors.ts";
 
@@ -10,7 +10,7 @@ declare const checked: unique symbol;
 /** A tenant id that has passed one of the checks below. */
 export type Tenant = string & { readonly [checked]: true };
 
-/** Longest id that Loki takes, in characters. */
+/** The maximum length of an ID in Loki, in characters. */
 const TENANT_LENGTH_MAX = 150;
 
 /** The tenant of a server without `auth_enabled`. */
@@ -31,7 +31,7 @@ export function checkTenant(id: string): Tenant {
   return id as Tenant;
 }
 
-/** Longest id that may name a folder. */
+/** The maximum length of a folder name, and therefore of any stored ID. */
 const FOLDER_NAME_MAX = 255;
 
 /** Printable ASCII, which is safe in a header, except for path separators. */

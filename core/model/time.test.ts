@@ -1,3 +1,4 @@
+/** Tests the formatting of nanosecond timestamps. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { printNanos } from "./time.ts";
@@ -11,9 +12,9 @@ const TIMES: readonly (readonly [bigint, string])[] = [
 ];
 
 test("printNanos() writes RFC 3339 without trailing zeros, regardless of its cached second", () => {
-  for (const [before] of TIMES) {
+  for (const [previous] of TIMES) {
     for (const [time, text] of TIMES) {
-      printNanos(before);
+      printNanos(previous);
       assert.equal(printNanos(time), text);
     }
   }

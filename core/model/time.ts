@@ -17,12 +17,12 @@ export function msToNs(ms: number): bigint {
   return BigInt(ms) * NS_PER_MS;
 }
 
-/** `2026-11-23T06:34:59Z`: whole seconds, UTC. */
+/** Formats as RFC 3339 in UTC with whole seconds, such as `2026-11-23T06:34:59Z`. */
 export function printSeconds(ns: bigint): string {
   return `${formatDateTime(ns).replace(" ", "T")}Z`;
 }
 
-/** `2026-11-23T06:34:59.000000005Z`: trailing zeros of the fraction left out. */
+/** Formats as RFC 3339 in UTC without trailing zeros, such as `2026-11-23T06:34:59.000000005Z`. */
 export function printNanos(ns: bigint): string {
   let nanos = Number(ns - lastSecond.start);
   if (nanos < 0 || nanos >= 1e9) {
@@ -35,7 +35,7 @@ export function printNanos(ns: bigint): string {
 /** Caches the last formatted second, which consecutive lines usually share. */
 let lastSecond = { start: 0n, text: "1970-01-01T00:00:00" };
 
-/** `2026-11-23 06:34:59.000000005 +0000 UTC`, as Go prints a time by default. */
+/** Formats like Go's Time.String, such as `2026-11-23 06:34:59.000000005 +0000 UTC`. */
 export function printGoTime(ns: bigint): string {
   return `${formatDateTime(ns)}${formatFraction(subsecondNanos(ns))} +0000 UTC`;
 }

@@ -20,18 +20,23 @@ export interface TokenVerifier {
 
 export type TokenVerification =
   | { readonly ok: true; readonly claims: Readonly<Record<string, unknown>> }
-  /** `why` is for the log: it names the check that failed and nothing of the token. */
+  /** `why` names the failed check for the log. It never includes any part of the token. */
   | { readonly ok: false; readonly why: string };
 
 /** The identity in a verified client certificate. */
 export interface ClientCertificate {
   /** The common names of the subject. */
   readonly commonNames: readonly string[];
-  /** `DNS:agent.example`, `URI:spiffe://example/agent`, `email:a@b.example`, `IP:10.0.0.1` */
+  /**
+   * The subject alternative names, such as `DNS:agent.example`, `URI:spiffe://example/agent`,
+   * `email:a@b.example` or `IP:10.0.0.1`.
+   */
   readonly altNames: readonly string[];
   /** The digest of the DER encoding, in lower-case hex. */
   readonly sha256: string;
-  /** Unix milliseconds. A connection may live longer than the certificate that opened it. */
+  /**
+   * When the certificate expires, in Unix milliseconds. A connection may outlive its certificate.
+   */
   readonly expiresMs: number;
 }
 
@@ -44,7 +49,7 @@ export interface HashOptions {
 /** The fields by which the configuration can identify a client certificate. */
 export const CERTIFICATE_FIELDS = ["common_name", "alt_name", "sha256"] as const;
 
-/** Accepts a digest with or without openssl's colons. */
+/** Converts a hex digest to lower case and removes the colons that openssl prints. */
 export function normalizeDigest(text: string): string {
   return text.replaceAll(":", "").toLowerCase();
 }

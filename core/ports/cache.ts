@@ -5,6 +5,9 @@
 export interface Cache {
   /** Returns the values in the order of the keys, undefined for a miss. Do not modify the bytes. */
   get(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** Resolves when the value has been sent, stored or not. It is copied before the first await. */
+  /**
+   * Resolves once the value has been sent, which does not guarantee that it was stored. The value
+   * is copied before the first await.
+   */
   put(key: string, value: Uint8Array): Promise<void>;
 }

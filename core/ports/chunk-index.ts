@@ -1,6 +1,10 @@
 /**
- * What index segments tell the query engine about stored chunks. A correct result never depends on
- * them: the engine reads the text of every chunk, row group or row that they cannot describe.
+ * The query engine's interface to index segments: optional files that describe the lines of stored
+ * chunks in columns, so that queries can avoid reading the chunks. The rows of many chunks form a
+ * row group, and lines with the same field layout share a "shape".
+ *
+ * Results never depend on the index for correctness. The engine reads the text of any chunk, row
+ * group or row that the index cannot describe.
  */
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Digests } from "../model/digests.ts";
@@ -27,15 +31,15 @@ export interface ChunkIndex {
 }
 
 /**
- * A chunk as consecutive rows of a row group: block after block, each in its stored order.
- * A chunk that is empty, or whose timestamps do not ascend in that order, is not indexed.
+ * The position of a chunk's rows in a row group. They are consecutive and in stored order. A chunk
+ * is not indexed if it is empty or its timestamps do not ascend in that order.
  */
 export interface IndexedChunk {
   readonly group: RowGroup;
   readonly firstRow: number;
   readonly rows: number;
   readonly blocks: number;
-  /** Decoded rows of each block in the chunk's block table. */
+  /** The number of rows in each of the chunk's blocks. */
   readonly blockRows: ArrayLike<number>;
   /** Exact first and last timestamp, Unix nanoseconds. */
   readonly minTime: bigint;
@@ -51,20 +55,23 @@ export interface IndexedChunk {
 export interface RowGroup {
   readonly rows: number;
   timestamps(access: IndexAccess): Promise<Timestamps>;
-  /** Bytes of each line. */
+  /** Returns the length of each line in bytes. */
   lengths(access: IndexAccess): Promise<Codes>;
   /** Every structured metadata name in the group, normalized; undefined if there are too many to list. */
   metadataNames(access: IndexAccess): Promise<readonly string[] | undefined>;
-  /** Undefined if no row has the name. A row that has it twice is UNKNOWN. */
+  /**
+   * Returns the column of a metadata name, or undefined if no row has it. A row that has it twice
+   * gets the code UNKNOWN.
+   */
   metadata(name: string, access: IndexAccess): Promise<Column | undefined>;
   jsonShapes(access: IndexAccess): Promise<Shapes<JsonShape>>;
   logfmtShapes(access: IndexAccess): Promise<Shapes<LogfmtShape>>;
   /** The column that a shape refers to. Defined only for rows whose shape has the field. */
   field(column: number, access: IndexAccess): Promise<Column>;
   /**
-   * Rows whose line contains these bytes, at least one. With `ignoreCase` they are lower-case ASCII,
-   * and `certain` folds ASCII letters only, while `possible` also allows for U+212A as `k` and
-   * U+017F as `s`.
+   * Finds the rows whose line contains a non-empty literal. With `ignoreCase`, the literal must be
+   * lower-case ASCII; `certain` then folds only ASCII letters, while `possible` also accepts U+212A
+   * for `k` and U+017F for `s`.
    */
   searchLines(literal: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch>;
   /** A superset of the rows that have this metadata pair. */
@@ -108,14 +115,16 @@ export interface Shapes<Shape> {
 }
 
 /**
- * What the `json` stage meets in a line, without the values. No shape describes a line with white
- * space before its brace, a repeated path, an error inside a nested object, or a number with other
- * characters than `0-9 + - . e E`.
+ * The field layout of a line as the `json` stage parses it, without the values. A line has no shape
+ * if it has whitespace before its opening brace, a repeated path, an error inside a nested object,
+ * or a number with characters other than `0-9 + - . e E`.
  */
 export interface JsonShape {
-  /** By the first byte: `{`, `[`, `"`, none, or any other. Only an object has fields or an error. */
+  /** The kind of line, judged by its first byte. Only an object has fields or an error. */
   readonly start: "object" | "array" | "string" | "empty" | "other";
-  /** In line order, an object before its members. Arrays are not entered. */
+  /**
+   * The fields in line order, with each object before its members. Array elements are not listed.
+   */
   readonly fields: readonly JsonField[];
   /** The error details with which the stage fails after these fields, as on a truncated line. */
   readonly error: string | undefined;
@@ -125,13 +134,14 @@ export interface JsonField {
   /** Unescaped keys, outermost first. */
   readonly path: readonly string[];
   readonly type: "scalar" | "null" | "object" | "array";
-  /** For `RowGroup.field`; -1 unless it is a scalar. */
+  /** The column to pass to `RowGroup.field`, or -1 if the field is not a scalar. */
   readonly column: number;
 }
 
 /**
- * What the `logfmt` stage meets in a line, without the values. No shape describes a line that has
- * `=` and also an invalid key or escape, a name twice, or a bare word that repeats a field's name.
+ * The field layout of a line as the `logfmt` stage parses it, without the values. A line that
+ * contains `=` has no shape if it also has an invalid key or escape, a repeated name, or a bare
+ * word equal to a field's name.
  */
 export interface LogfmtShape {
   /** Every `key=value` in line order, under its sanitized name. Values may be empty. */
@@ -140,10 +150,16 @@ export interface LogfmtShape {
   readonly isLoose: boolean;
 }
 
-/** A bitmap has row r in bit `r & 31` of word `r >> 5`. Bits past the last row mean nothing. */
+/**
+ * A set of rows. In a bitmap, row r is bit `r & 31` of word `r >> 5`, and bits past the last row
+ * are unspecified.
+ */
 export type RowSet = Int32Array | "all" | "none";
 
-/** Every `certain` row matches, and every matching row is `possible`. One object if they are equal. */
+/**
+ * The result of an inexact search: every `certain` row matches, and every matching row is
+ * `possible`. If the two sets are equal, they are the same object.
+ */
 export interface RowMatch {
   readonly possible: RowSet;
   readonly certain: RowSet;

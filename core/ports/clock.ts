@@ -1,4 +1,7 @@
-/** The Clock port. Core never reads the system time directly, so tests can control it. */
+/**
+ * The ports for time, scheduling and randomness. Core never uses the system's clock or random
+ * numbers directly, so tests can control them.
+ */
 export interface Clock {
   /** Unix nanoseconds. */
   now(): bigint;
@@ -20,11 +23,11 @@ export type WorkClass = "ingest" | "query" | "background";
 /** The unit of scheduling: one query, one push or one maintenance task. */
 export interface Job {
   readonly workClass: WorkClass;
-  /** The time it has been granted, on the event loop and on worker threads together. */
+  /** The total run time granted to the job, on the event loop and on worker threads. */
   serviceMs: number;
 }
 
-/** Divides the time of the event loop. Callers use it through a `Pacer`. */
+/** Shares the event loop's time among jobs. Callers use it through a `Pacer`. */
 export interface Scheduler {
   /** Whether this iteration of the loop has used its time slice, whichever jobs ran in it. */
   isSliceOver(ticksMs: number): boolean;
@@ -36,6 +39,6 @@ export interface Scheduler {
 export interface Random {
   /** Returns an integer in [low, high). */
   int(low: number, high: number): number;
-  /** `size` random bytes. */
+  /** Returns `size` random bytes. */
   bytes(size: number): Uint8Array;
 }

@@ -25,18 +25,18 @@ export function codecsContract(
   { writes = NAMES, undetectedTruncation = [] }: ContractOptions = {},
 ): void {
   for (const encoding of writes) {
-    const number = ENCODINGS[encoding];
+    const encodingId = ENCODINGS[encoding];
     const decompress = async (bytes: Uint8Array, sizeMax = SIZE_MAX) =>
-      new Uint8Array(await codecs.decompress(number, bytes, { sizeMax }));
+      new Uint8Array(await codecs.decompress(encodingId, bytes, { sizeMax }));
 
     test(`${name}: ${encoding} round-trips`, async () => {
       for (const [title, text] of Object.entries(samples())) {
-        const compressed = await codecs.compress(number, text);
+        const compressed = await codecs.compress(encodingId, text);
         assert.deepEqual(await decompress(compressed), text, title);
-        // The limit is inclusive, and a hint is only a hint.
+        // The size limit is inclusive, and a wrong size hint must not change the result.
         assert.deepEqual(await decompress(compressed, text.length), text, title);
         for (const sizeHint of [0, 1, SIZE_MAX]) {
-          const hinted = await codecs.decompress(number, compressed, {
+          const hinted = await codecs.decompress(encodingId, compressed, {
             sizeMax: SIZE_MAX,
             sizeHint,
           });
@@ -46,24 +46,24 @@ export function codecsContract(
     });
 
     test(`${name}: ${encoding} encodes empty input like Loki, and decodes no bytes as empty`, async () => {
-      const compressed = await codecs.compress(number, new Uint8Array(0));
+      const compressed = await codecs.compress(encodingId, new Uint8Array(0));
       assert.equal(compressed.length === 0, EMPTY_OUTPUT_ENCODINGS.includes(encoding));
       assert.equal((await decompress(compressed, 0)).length, 0);
       assert.equal((await decompress(new Uint8Array(0), 0)).length, 0);
     });
 
     test(`${name}: ${encoding} rejects a decompression bomb and output one byte over the limit`, async () => {
-      const bomb = await codecs.compress(number, new Uint8Array(16 << 20));
+      const bomb = await codecs.compress(encodingId, new Uint8Array(16 << 20));
       await assert.rejects(decompress(bomb), Corrupt);
       const text = samples().lines;
-      const compressed = await codecs.compress(number, text);
+      const compressed = await codecs.compress(encodingId, text);
       await assert.rejects(decompress(compressed, text.length - 1), Corrupt);
     });
 
     if (encoding === "none") continue;
     test(`${name}: ${encoding} throws Corrupt for truncated input`, async () => {
       if (undetectedTruncation.includes(encoding)) return;
-      const compressed = await codecs.compress(number, samples().short);
+      const compressed = await codecs.compress(encodingId, samples().short);
       for (let size = 1; size < compressed.length; size++) {
         if (encoding === "snappy" && size === SNAPPY_IDENTIFIER_SIZE) continue; // A valid empty stream.
         await assert.rejects(decompress(compressed.subarray(0, size)), Corrupt, `${size} bytes`);
@@ -71,7 +71,7 @@ export function codecsContract(
     });
 
     test(`${name}: ${encoding} throws no error but Corrupt for damaged input`, async () => {
-      const compressed = await codecs.compress(number, samples().short);
+      const compressed = await codecs.compress(encodingId, samples().short);
       for (let bit = 0; bit < 8 * compressed.length; bit++) {
         const damaged = compressed.slice();
         damaged[bit >> 3]! ^= 1 << (bit & 7);

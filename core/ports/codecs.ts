@@ -1,9 +1,9 @@
 /**
- * The compression port. Each runtime has its own fast codecs, and core/compress has portable
- * fallbacks. A result may be synchronous or a promise; callers await only promises.
+ * The compression port. Each runtime has its own fast codecs, and core/lib/compress has portable
+ * fallbacks. A method may return its result directly or as a promise.
  */
 
-/** Encoding byte of a chunk. */
+/** The byte that identifies each compression format in a chunk's header. */
 export const ENCODINGS = {
   none: 0,
   gzip: 1,

@@ -7,17 +7,17 @@ export type CountRequest = CountKind & {
   readonly end: bigint;
 };
 
-/** Each kind is named after its route. */
+/** What to count. Each kind is named after its HTTP endpoint. */
 export type CountKind =
   | { readonly kind: "top_values"; readonly field: string; readonly limit: number }
   | { readonly kind: "field_counts" }
-  /** By step, by level, and by the value of a label unless `by` is "". */
+  /** Counts lines per time step and level, and per value of the label `by` unless that is "". */
   | { readonly kind: "line_counts"; readonly by: string; readonly stepMs: number };
 
 export type Counts = TopValues | FieldCounts | LineCounts;
 
 export interface TopValues {
-  /** Lines that have the field. */
+  /** The number of lines that have the field. */
   readonly lines: number;
   readonly distinct: number;
   readonly values: readonly { readonly value: string; readonly lines: number }[];
@@ -26,7 +26,7 @@ export interface TopValues {
 export interface FieldCounts {
   readonly lines: number;
   readonly truncated: boolean;
-  /** The most frequent first. */
+  /** The fields, most frequent first. */
   readonly fields: readonly FieldCount[];
 }
 
@@ -39,7 +39,7 @@ export interface FieldCount {
 export type FieldSource = "stream" | "metadata" | "parsed";
 
 export interface LineCounts {
-  /** False if the level of any line had to be detected. */
+  /** True if every line had a stored level, so that none had to be detected from the text. */
   readonly storedLevels: boolean;
   readonly series: readonly CountSeries[];
 }
@@ -47,6 +47,6 @@ export interface LineCounts {
 export interface CountSeries {
   readonly value: string;
   readonly level: string;
-  /** The start of a step in Unix milliseconds, and its lines. */
+  /** Pairs of a step's start in Unix milliseconds and its number of lines. */
   readonly counts: readonly (readonly [number, number])[];
 }

@@ -41,7 +41,7 @@ export function deleteRequestsContract(
     return fixture;
   }
 
-  /** `id part status`, in the order of the list. */
+  /** Formats the stored request parts as comma-separated `id part status` entries. */
   async function formatList(store: DeleteRequestList, tenant?: Tenant): Promise<string> {
     const list = await store.list(tenant);
     return list.map(({ id, part, status }) => `${id} ${part} ${status}`).join(", ");
@@ -50,12 +50,12 @@ export function deleteRequestsContract(
   test(`${name}: list() returns added requests oldest first, with their parts in order`, async () => {
     const { store } = await setUp();
     assert.deepEqual(await store.list(), []);
-    const young = createRequest(A, "1", 2, 2000);
-    const old = createRequest(A, "2", 1, 1000);
+    const newer = createRequest(A, "1", 2, 2000);
+    const older = createRequest(A, "2", 1, 1000);
     const other = createRequest(B, "3", 1, 1500);
-    for (const parts of [young, old, other]) await store.add(parts);
-    assert.deepEqual(await store.list(A), [...old, ...young]);
-    assert.deepEqual(await store.list(), [...old, ...other, ...young]);
+    for (const parts of [newer, older, other]) await store.add(parts);
+    assert.deepEqual(await store.list(A), [...older, ...newer]);
+    assert.deepEqual(await store.list(), [...older, ...other, ...newer]);
     assert.deepEqual(await store.list("tenant" as Tenant), []);
     await store.close();
   });

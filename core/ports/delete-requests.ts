@@ -10,7 +10,8 @@ import type {
 import type { Tenant } from "../model/tenant.ts";
 
 /**
- * A `received` part whose lines are no longer indexed, while the replaced chunks await the sweep.
+ * A request part whose chunks have been rewritten. It keeps the status `received` until the old
+ * chunks are deleted.
  */
 export type RewrittenRequest = DeleteRequest & { readonly receipt: DeleteReceipt };
 
@@ -20,7 +21,7 @@ export interface DeleteRequests extends DeleteRequestList {
 
   rewritten(tenant?: Tenant): Promise<RewrittenRequest[]>;
 
-  /** Reads the cancellation itself, which a listing or a local copy may not have yet. */
+  /** Checks the stored cancellation directly, since a listing or a local copy may be stale. */
   isCancelled(request: DeleteRequest): Promise<boolean>;
 }
 
@@ -41,7 +42,10 @@ export interface DeleteRequestList {
   /** Removes the unprocessed parts of a request. Returns whether there were any. */
   cancel(tenant: Tenant, id: string): Promise<boolean>;
 
-  /** Changes with every add, process and cancel of the tenant: decimal Unix nanoseconds, "" when there was none. */
+  /**
+   * Returns a version that changes whenever the tenant's requests do. It is a decimal Unix time in
+   * nanoseconds, or "" if they never changed.
+   */
   generation(tenant: Tenant): Promise<string>;
 
   close(): Promise<void>;

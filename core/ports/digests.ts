@@ -1,4 +1,7 @@
-/** The hashes of a request to an object store. They are synchronous: a WebCrypto call costs more than the hash. */
+/**
+ * The hash functions used to sign and checksum object store requests. They are synchronous, because
+ * the overhead of a WebCrypto call exceeds the cost of the hash.
+ */
 export interface Digests {
   md5(bytes: Uint8Array): Uint8Array;
   sha256Hex(data: Uint8Array | string): string;

@@ -9,26 +9,26 @@ export type OpenTransport = () => Promise<GossipTransport & { readonly address: 
 /** `sizeMax` is the size in bytes of the largest packet that is reliably delivered. */
 export function gossipTransportContract(name: string, open: OpenTransport, sizeMax: number): void {
   test(`${name} delivers packets intact, with the sender's address`, async () => {
-    const one = await open();
-    const other = await open();
+    const sender = await open();
+    const receiver = await open();
     for (const size of [1, sizeMax]) {
       const received = new Promise<[string, Uint8Array]>((resolve) => {
-        other.listen({ packet: (...packet) => resolve(packet), stream: () => {} });
+        receiver.listen({ packet: (...packet) => resolve(packet), stream: () => {} });
       });
       const packet = new Uint8Array(size).fill(7);
-      one.send(other.address, packet.slice());
+      sender.send(receiver.address, packet.slice());
       const [from, bytes] = await received;
-      assert.equal(from, one.address);
+      assert.equal(from, sender.address);
       assert.deepEqual(Uint8Array.from(bytes), packet);
     }
-    await Promise.all([one.close(), other.close()]);
+    await Promise.all([sender.close(), receiver.close()]);
   });
 
   test(`${name} carries streams of any length`, async () => {
-    const one = await open();
-    const other = await open();
+    const sender = await open();
+    const receiver = await open();
     const long = new Uint8Array(3_000_000).map((_, at) => at);
-    other.listen({
+    receiver.listen({
       packet: () => {},
       stream: async (stream) => {
         const size = (await readAtLeast(stream, long.length)).length;
@@ -36,33 +36,33 @@ export function gossipTransportContract(name: string, open: OpenTransport, sizeM
         stream.close();
       },
     });
-    const stream = await one.dial(other.address);
+    const stream = await sender.dial(receiver.address);
     await stream.write(long);
     assert.deepEqual(Uint8Array.from(await readAtLeast(stream, 13)), utf8("3000000 bytes"));
     assert.equal(await stream.read(), undefined);
     stream.close();
-    await Promise.all([one.close(), other.close()]);
+    await Promise.all([sender.close(), receiver.close()]);
   });
 
   test(`${name} rejects a dial to a closed address`, async () => {
-    const one = await open();
+    const sender = await open();
     const closed = await open();
     await closed.close();
-    one.send(closed.address, utf8("lost"));
-    await assert.rejects(one.dial(closed.address), { name: "Unavailable" });
-    await one.close();
+    sender.send(closed.address, utf8("lost"));
+    await assert.rejects(sender.dial(closed.address), { name: "Unavailable" });
+    await sender.close();
   });
 
   test(`${name} drops an unsendable packet without throwing`, async () => {
-    const one = await open();
-    const other = await open();
+    const sender = await open();
+    const receiver = await open();
     for (const port of ["0", "65536", ""]) {
-      const to = other.address.replace(/\d+$/, port);
-      assert.doesNotThrow(() => one.send(to, utf8("to no port")));
+      const to = receiver.address.replace(/\d+$/, port);
+      assert.doesNotThrow(() => sender.send(to, utf8("to no port")));
     }
-    await one.close();
-    assert.doesNotThrow(() => one.send(other.address, utf8("too late")));
-    await other.close();
+    await sender.close();
+    assert.doesNotThrow(() => sender.send(receiver.address, utf8("too late")));
+    await receiver.close();
   });
 }
 

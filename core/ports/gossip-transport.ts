@@ -1,4 +1,7 @@
-/** The network transport of memberlist. Addresses have the form `10.0.0.1:7946`. */
+/**
+ * The network transport of memberlist, the gossip protocol through which cluster members find each
+ * other. Addresses have the form `10.0.0.1:7946`.
+ */
 
 export interface GossipTransport {
   /** Sends a packet, best effort and unacknowledged. The transport takes ownership of the bytes. */
@@ -23,6 +26,6 @@ export interface GossipStream {
   /** Returns the next bytes, or undefined at the end. Rejects if the connection breaks. */
   read(): Promise<Uint8Array | undefined>;
   write(bytes: Uint8Array): Promise<void>;
-  /** Idempotent. */
+  /** Closes the stream. It is safe to call more than once. */
   close(): void;
 }

@@ -3,14 +3,14 @@
  * enforces.
  */
 
-/** Fails if the address is in use. */
+/** Starts a server. It fails if the address is in use. */
 export type Listen = (options: ListenOptions) => HttpListener | Promise<HttpListener>;
 
 export interface ListenOptions {
   readonly hostname: string;
   readonly port: number;
   readonly fetch: (request: Request, env: Connections) => Response | Promise<Response>;
-  /** The largest request body, bytes. */
+  /** The maximum size of a request body in bytes. */
   readonly bodyBytesMax: number;
   /**
    * Timeouts for an idle connection, and for a client that stops reading a response. 0 disables
@@ -48,11 +48,11 @@ export type SocketHandler = (socket: ServerSocket) => Promise<void>;
  * Runtime features beyond the standard Request. A server passes the same object with every request.
  */
 export interface Connections {
-  /** The other end of a request's connection. */
+  /** Returns the remote address of a request's connection. */
   peerOf(request: Request): { readonly address: string; readonly port: number } | undefined;
   /**
-   * Returns a placeholder response that is never sent, or undefined if this is not a WebSocket
-   * request.
+   * Upgrades the request to a WebSocket. Returns a placeholder response that is never sent, or
+   * undefined if this is not a WebSocket request.
    */
   upgrade(request: Request, run: SocketHandler): Response | undefined;
 }
@@ -62,7 +62,7 @@ export function upgrade(request: Request, env: unknown, run: SocketHandler): Res
   return (env as Connections).upgrade(request, run);
 }
 
-/** WebSocket's close code of a server that stops. */
+/** The WebSocket close code for a server shutdown. */
 export const GOING_AWAY = 1001;
 
 /** The close code of a connection that ended without a close frame. Grafana resumes a tail only after this one. */

@@ -1,8 +1,8 @@
 /**
- * The read interface of every source of log lines: ingesters, the store, remote members and files. A
- * source returns spans, whose bounds are known before their bytes are fetched, so a reader can sort
- * them, prefetch and stop early. core/query/engine/scan/ordered-scan.ts orders and deduplicates their
- * blocks.
+ * The read interface of every source of log lines: ingesters, the store, remote members and files.
+ * A source returns spans, which are sections of a stream (usually chunks) whose time bounds are
+ * known before their bytes are fetched. A reader can therefore sort them, prefetch and stop early.
+ * core/query/engine/scan/ordered-scan.ts orders and deduplicates their blocks.
  */
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -17,13 +17,13 @@ import type { Encoding } from "./codecs.ts";
 
 export interface Select {
   readonly tenant: Tenant;
-  /** All must hold; none means every stream. */
+  /** A stream must satisfy all matchers. An empty list selects every stream. */
   readonly matchers: readonly Matcher[];
-  /** Unix nanoseconds, inclusive. */
+  /** The inclusive start of the time range, in Unix nanoseconds. */
   readonly from: bigint;
-  /** Exclusive. */
+  /** The exclusive end of the time range. */
   readonly through: bigint;
-  /** Counts what the query touched; every source adds its own. */
+  /** The query's statistics, which each source adds to. */
   readonly stats?: ScanStats;
   readonly signal?: AbortSignal;
   /** For volumes: a chunk that is partly out of range counts in whole KiB, as in Loki. */
@@ -32,15 +32,18 @@ export interface Select {
   readonly uploadedOnly?: boolean;
   /** A source may leave out a line unless it contains one literal of each list. */
   readonly literals?: readonly (readonly string[])[];
-  /** The pipeline as a plan message: another process may leave out the rows that it drops. */
+  /**
+   * Returns the query's encoded pipeline, so that a remote source can omit the rows that it would
+   * drop.
+   */
   readonly encodedPipeline?: (() => Uint8Array) | undefined;
-  /** A source may omit the streams that this rejects. */
+  /** A stream filter. A source may omit the streams for which it returns false. */
   readonly wants?: (stream: StreamId) => boolean;
-  /** The same filter as text, for another process: store/index/shard.ts parses it. */
+  /** The stream filter as shard names, such as `3_of_16`, for sending to another process. */
   readonly shards?: readonly string[];
   /**
-   * Spans may have `pushdown`. The caller must retry without it after ReaderLost, and abort the signal
-   * when done.
+   * Allows remote spans to offer `pushdown`. After a ReaderLost error the caller must retry without
+   * this option, and it must abort the signal when done.
    */
   readonly allowsPushdown?: boolean;
   /** Streams are read one after another, not interleaved by time. */
@@ -77,7 +80,7 @@ interface BaseSpan {
   readonly maxTime: bigint;
   /** The estimated memory that `open` takes, which bounds prefetching. */
   readonly bytes: number;
-  /** Roughly how many bytes of lines there are to read. `bytes` when left out. */
+  /** The approximate size of the span's lines. It defaults to `bytes`. */
   readonly lineBytes?: number | undefined;
   /** Fetches the span and lists its blocks. Damage adds a query warning and gives no blocks. */
   open(): Promise<readonly BlockHandle[]>;
@@ -88,9 +91,9 @@ export interface StoredSpan extends BaseSpan {
   readonly kind: "stored";
   /** The chunk's key, and the index that may cover it. */
   readonly chunk: ChunkKey & { readonly index?: ChunkIndex | undefined };
-  /** Pending deletes hide some of its rows, which the index still has. */
+  /** Whether pending delete requests hide rows that the index still contains. */
   readonly hasDeletes: boolean;
-  /** The actual memory that it takes once it is open. */
+  /** Returns the memory that the span uses once it is open. */
   heldBytes(): number;
   open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
   /**
@@ -105,7 +108,10 @@ export interface MemorySpan extends BaseSpan {
   readonly kind: "memory";
   /** The stored chunk with the same lines, once it has been flushed. */
   readonly storedAs?: ChunkRef | undefined;
-  /** Still being appended to: blocks that share a timestamp may hold duplicates. */
+  /**
+   * Whether the chunk is still being appended to. Its blocks may then contain duplicates at shared
+   * timestamps.
+   */
   readonly isFilling?: boolean | undefined;
   /** The blocks as plain data. Without it, they are decoded before they go to another thread. */
   readonly data?: (() => Promise<SpanData | undefined>) | undefined;
@@ -117,8 +123,8 @@ export interface RemoteSpan extends BaseSpan {
   /** The stored chunk with the same lines, once it has been flushed. */
   readonly storedAs?: ChunkRef | undefined;
   /**
-   * Spans of one slice are fetched together and retained until the last is opened. Best read in
-   * ascending order.
+   * The number of the batch in which this span is fetched. A batch stays in memory until its last
+   * span is opened, so read batches in ascending order.
    */
   readonly slice?: number | undefined;
   /** Digests for detecting duplicate spans; undefined if unavailable. */
@@ -127,7 +133,10 @@ export interface RemoteSpan extends BaseSpan {
   readonly pushdown?: { readonly reader: RemoteReader; readonly stream: number } | undefined;
 }
 
-/** A copy with some members replaced. Stored spans are class instances, which a spread would strip. */
+/**
+ * Copies a span with some members replaced. Object spread would lose the methods of a class
+ * instance.
+ */
 export function deriveStoredSpan(span: StoredSpan, changes: Partial<StoredSpan>): StoredSpan {
   return {
     kind: "stored",
@@ -144,7 +153,7 @@ export function deriveStoredSpan(span: StoredSpan, changes: Partial<StoredSpan>)
   };
 }
 
-/** The chunks of the stored spans among these. */
+/** Returns the chunk keys of the spans that are stored. */
 export function storedChunks(spans: readonly Span[]): StoredSpan["chunk"][] {
   return spans.filter((span) => span.kind === "stored").map(({ chunk }) => chunk);
 }
@@ -162,7 +171,7 @@ export interface RemoteReader {
   windowSpan(window: StreamWindow, bytes: number): RemoteSpan;
 }
 
-/** Unix nanoseconds, both inclusive. */
+/** A time range of one remote stream. Both bounds are inclusive Unix nanoseconds. */
 export interface StreamWindow {
   readonly stream: number;
   readonly minTime: bigint;
@@ -215,11 +224,11 @@ export interface BlockHandle {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly rows: number;
-  /** Decoded bytes, roughly. */
+  /** The approximate decoded size in bytes. */
   readonly bytes: number;
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(): Block | Promise<Block>;
-  /** What `read` decodes, where that is in memory. */
+  /** Returns the block's data without decoding it. Only in-memory blocks have this method. */
   readonly content?: () => Block | CompressedRows;
 }
 

@@ -2,7 +2,9 @@
 export type Level = "debug" | "info" | "warn" | "error";
 
 export interface Logger {
-  /** `logger.log("info", "flushing stream", { user: "fake", reason: "full" })` */
+  /**
+   * Writes one log line, for example `logger.log("info", "flushing stream", { reason: "full" })`.
+   */
   log(level: Level, message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 

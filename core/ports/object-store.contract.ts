@@ -8,9 +8,9 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
   const bytes = (text: string) => new TextEncoder().encode(text);
 
   /** Creates a store in which each object contains its own key. */
-  async function createStore(...keys: string[]): Promise<ObjectStore> {
+  async function createStore(...initialKeys: string[]): Promise<ObjectStore> {
     const store = await create();
-    for (const key of keys) await store.put(key, bytes(key));
+    for (const key of initialKeys) await store.put(key, bytes(key));
     return store;
   }
 
@@ -20,7 +20,7 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
     return found === undefined ? undefined : new TextDecoder().decode(found);
   }
 
-  async function keys(store: ObjectStore, prefix: string, options?: ListOptions) {
+  async function listKeys(store: ObjectStore, prefix: string, options?: ListOptions) {
     const found: string[] = [];
     for await (const { key } of store.list(prefix, options)) found.push(key);
     return found;
@@ -35,7 +35,7 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
     assert.equal(await text(store, "nothing"), undefined);
   });
 
-  test(`${name}: put() replaces an object, by a shorter and by an empty one`, async () => {
+  test(`${name}: put() replaces an object with longer, shorter or empty content`, async () => {
     const store = await createStore("key");
     for (const value of ["longer than before", "short", ""]) {
       assert.equal(await store.put("key", bytes(value)), true);
@@ -43,12 +43,12 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
     }
   });
 
-  test(`${name}: put() with ifAbsent leaves an object alone`, async () => {
+  test(`${name}: put() with ifAbsent does not overwrite an existing object`, async () => {
     const store = await createStore();
     assert.equal(await store.put("a/key", bytes("first"), { ifAbsent: true }), true);
     assert.equal(await store.put("a/key", bytes("second"), { ifAbsent: true }), false);
     assert.equal(await text(store, "a/key"), "first");
-    assert.deepEqual(await keys(store, ""), ["a/key"]);
+    assert.deepEqual(await listKeys(store, ""), ["a/key"]);
   });
 
   test(`${name}: exactly one of several concurrent ifAbsent puts succeeds`, async () => {
@@ -82,10 +82,10 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
 
   test(`${name}: keys may contain the special characters of Loki's keys`, async () => {
     const key = "fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54";
-    const odd = "it's (a) tenant!/ü b+c=d&e%20f#g?h";
-    const store = await createStore(key, odd);
-    assert.deepEqual(await keys(store, ""), [key, odd]);
-    assert.equal(await text(store, odd), odd);
+    const unusualKey = "it's (a) tenant!/ü b+c=d&e%20f#g?h";
+    const store = await createStore(key, unusualKey);
+    assert.deepEqual(await listKeys(store, ""), [key, unusualKey]);
+    assert.equal(await text(store, unusualKey), unusualKey);
   });
 
   test(`${name}: list() gives the keys that start with a prefix, in byte order`, async () => {
@@ -94,13 +94,13 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
       (key) => key !== "a" && key !== "a/b",
     );
     const store = await createStore(...sorted.toReversed());
-    assert.deepEqual(await keys(store, ""), sorted);
-    assert.deepEqual(await keys(store, "a"), ["a-b", "a.b", "a/b.c", "a/b/c", "a0"]);
-    assert.deepEqual(await keys(store, "a/"), ["a/b.c", "a/b/c"]);
-    assert.deepEqual(await keys(store, "a/b"), ["a/b.c", "a/b/c"]);
-    assert.deepEqual(await keys(store, "a/b/c"), ["a/b/c"]);
-    assert.deepEqual(await keys(store, "a/b/c/d"), []);
-    assert.deepEqual(await keys(store, "nothing/here/"), []);
+    assert.deepEqual(await listKeys(store, ""), sorted);
+    assert.deepEqual(await listKeys(store, "a"), ["a-b", "a.b", "a/b.c", "a/b/c", "a0"]);
+    assert.deepEqual(await listKeys(store, "a/"), ["a/b.c", "a/b/c"]);
+    assert.deepEqual(await listKeys(store, "a/b"), ["a/b.c", "a/b/c"]);
+    assert.deepEqual(await listKeys(store, "a/b/c"), ["a/b/c"]);
+    assert.deepEqual(await listKeys(store, "a/b/c/d"), []);
+    assert.deepEqual(await listKeys(store, "nothing/here/"), []);
   });
 
   test(`${name}: list() resumes after a key, whether or not it exists`, async () => {
@@ -108,7 +108,7 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
     const store = await createStore(...all);
     for (const startAfter of ["", ...all, "a", "a/", "a/2x", "a/3", "a/3/", "a/3/xx", "z"]) {
       const expected = all.filter((key) => key > startAfter);
-      assert.deepEqual(await keys(store, "", { startAfter }), expected, `after ${startAfter}`);
+      assert.deepEqual(await listKeys(store, "", { startAfter }), expected, `after ${startAfter}`);
     }
   });
 
@@ -132,17 +132,20 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
       "index/d",
       "other",
     );
-    const below = async (prefix: string) => {
+    const listFolder = async (prefix: string) => {
       const { folders, objects } = await store.folders(prefix);
       return { folders, objects: objects.map(({ key, size }) => `${key} ${size}`) };
     };
-    assert.deepEqual(await below(""), { folders: ["index"], objects: ["other 5"] });
-    assert.deepEqual(await below("index/"), { folders: ["t_1", "t_2"], objects: ["index/d 7"] });
-    assert.deepEqual(await below("index/t_1/"), {
+    assert.deepEqual(await listFolder(""), { folders: ["index"], objects: ["other 5"] });
+    assert.deepEqual(await listFolder("index/"), {
+      folders: ["t_1", "t_2"],
+      objects: ["index/d 7"],
+    });
+    assert.deepEqual(await listFolder("index/t_1/"), {
       folders: ["fake"],
       objects: ["index/t_1/a 11"],
     });
-    assert.deepEqual(await below("nothing/"), { folders: [], objects: [] });
+    assert.deepEqual(await listFolder("nothing/"), { folders: [], objects: [] });
   });
 
   test(`${name}: folders() lists a folder that has only subfolders, like a compacted table`, async () => {
@@ -157,11 +160,11 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
     await store.delete("a/b/c");
     await store.delete("x/y");
     assert.equal(await text(store, "a/b/c"), undefined);
-    assert.deepEqual(await keys(store, ""), ["a/b/d", "a/e"]);
+    assert.deepEqual(await listKeys(store, ""), ["a/b/d", "a/e"]);
     await store.delete("a/b/d");
     assert.deepEqual((await store.folders("a/")).folders, []);
     await store.put("a/b", bytes("an object where a folder was"));
-    assert.deepEqual(await keys(store, ""), ["a/b", "a/e"]);
+    assert.deepEqual(await listKeys(store, ""), ["a/b", "a/e"]);
   });
 
   test(`${name}: concurrent puts and deletes in one folder all take effect`, async () => {
@@ -174,7 +177,7 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
           await store.delete(key);
         }),
       );
-      assert.deepEqual(await keys(store, ""), []);
+      assert.deepEqual(await listKeys(store, ""), []);
     }
   });
 

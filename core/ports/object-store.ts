@@ -49,7 +49,7 @@ export interface CallOptions {
 
 export interface ObjectInfo {
   readonly key: string;
-  /** Bytes. */
+  /** The object's size in bytes. */
   readonly size: number;
   /** Unix milliseconds of the last write, where the store knows it. */
   readonly modifiedMs?: number;
@@ -62,7 +62,7 @@ export interface GetOptions extends CallOptions {
    * miss.
    */
   readonly named?: boolean;
-  /** The bytes will go to a worker thread, so return them in shared memory if that is free. */
+  /** Requests the bytes in shared memory, for a worker thread, if that needs no extra copy. */
   readonly shared?: boolean;
 }
 

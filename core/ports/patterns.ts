@@ -7,12 +7,14 @@ export interface PatternRequest {
   /** Unix milliseconds, both inclusive. */
   readonly startMs: number;
   readonly endMs: number;
-  /** Counts are summed over steps of this length, which begin at its multiples. */
+  /**
+   * The length of the time steps that counts are summed over. Steps are aligned to multiples of it.
+   */
   readonly stepMs: number;
 }
 
 export interface PatternSeries {
-  /** The pattern in the syntax of `|>`, with `<_>` where lines differ. */
+  /** The pattern in the syntax of LogQL's `|>` filter, with `<_>` for the parts that vary. */
   readonly pattern: string;
   /** The `detected_level` of its lines, or "unknown". */
   readonly level: string;
@@ -23,7 +25,7 @@ export interface PatternSeries {
 }
 
 export interface PatternSource {
-  /** The patterns of matching streams in that time, the most frequent first. */
+  /** Returns the patterns of the matching streams in the time range, most frequent first. */
   patterns(
     tenant: Tenant,
     request: PatternRequest,

@@ -30,7 +30,7 @@ export interface SampledStack {
 
 export interface Frame {
   readonly name: string;
-  /** "" for native code. */
+  /** The source file, or "" for native code. */
   readonly file: string;
   /** One-based; 0 if unknown. */
   readonly line: number;
@@ -39,6 +39,6 @@ export interface Frame {
 export interface HeapProfile {
   /** Statistics under the runtime's own names: `heapSize: 1234`. */
   readonly sizes: Readonly<Record<string, number>>;
-  /** Objects by their kind, in any order. */
+  /** The number of objects of each kind, in any order. */
   readonly objects: readonly (readonly [kind: string, count: number])[];
 }

@@ -25,7 +25,10 @@ export interface QueryService {
    * batches throw those of `run`. The timeout counts only the time spent waiting for a batch.
    */
   lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesOutput;
-  /** Only in a frontend: has one querier compute a count that cannot be split. */
+  /**
+   * Forwards a count request that cannot be split to a single querier. Only a frontend has this
+   * method.
+   */
   forwardCount?(
     tenants: readonly Tenant[],
     request: CountRequest,
@@ -62,7 +65,10 @@ export interface QueryService {
     request: SelectorRequest,
     signal: AbortSignal,
   ): Promise<readonly string[]>;
-  /** Label sets of the streams that match one of the groups, each once. No group means every stream. */
+  /**
+   * Returns the distinct label sets of the streams that match any matcher group, or of all streams
+   * if there are no groups.
+   */
   series(
     tenants: readonly Tenant[],
     request: SeriesRequest,
@@ -73,7 +79,9 @@ export interface QueryService {
     request: SelectorRequest,
     signal: AbortSignal,
   ): Promise<IndexStats>;
-  /** A vector at `end`, or with `stepMs` a matrix; the largest volumes first. */
+  /**
+   * Returns the volumes, largest first, as a vector at `end`, or as a matrix if `stepMs` is set.
+   */
   volume(
     tenants: readonly Tenant[],
     request: VolumeRequest,
@@ -115,7 +123,10 @@ export interface RangeRequest {
   readonly end: bigint;
   /** Whole milliseconds, at least 1. Log queries ignore it. */
   readonly stepMs: number;
-  /** Nanoseconds, 0 for every entry. Metric queries ignore it. */
+  /**
+   * The minimum time between returned entries in nanoseconds; 0 returns all. Metric queries ignore
+   * it.
+   */
   readonly interval: bigint;
   readonly limit: number;
   readonly direction: Direction;
@@ -130,7 +141,9 @@ export interface RangeRequest {
 /** `limit` may be infinite. */
 export type LinesRequest = RangeRequest & Pick<QueryHints, "tags">;
 
-/** Numbers of lines, earlier and later in time whatever the direction. */
+/**
+ * The number of context lines before and after a line in time, regardless of the query's direction.
+ */
 export interface ContextSize {
   readonly before: number;
   readonly after: number;
@@ -184,15 +197,17 @@ export interface LineEntry {
   readonly line: string;
   /** One object for all lines of equal labels, so identity may serve as a cache key. */
   readonly labels: EntryLabels;
-  /** With `around`: lines of the same group are consecutive in their stream. */
+  /**
+   * Set if context lines were requested. Lines of the same group are consecutive in their stream.
+   */
   readonly group?: number;
-  /** With `around`: false for a context line. */
+  /** Set if context lines were requested: true for a match, and false for a context line. */
   readonly match?: boolean;
 }
 
-/** Final labels, and what of them came from structured metadata and from parsers. */
+/** An entry's final labels, and the subsets that came from structured metadata and from parsers. */
 export interface EntryLabels {
-  /** `labels` as printed, if the producer has that. */
+  /** The formatted text of `labels`, if it is already available. */
   readonly key?: string;
   readonly labels: Labels;
   readonly metadata: Labels;
@@ -202,7 +217,10 @@ export interface EntryLabels {
 export interface Explanation {
   /** The human-readable form. */
   readonly text: string;
-  /** The same for programs: `plan`, `estimates` by scan, any `lokiDifferences` and, analyzed, `analysis`; plain JSON. */
+  /**
+   * The machine-readable form, with `plan`, `estimates` for each scan, any `lokiDifferences`, and
+   * `analysis` if that was requested.
+   */
   readonly json: Readonly<Record<string, unknown>>;
 }
 

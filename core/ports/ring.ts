@@ -25,7 +25,7 @@ export interface RingInstance {
   readonly id: string;
   /** `host:port` of its gRPC server. */
   readonly address: string;
-  /** "" where there are no zones. */
+  /** The availability zone, or "" if zones are not used. */
   readonly zone: string;
   readonly state: InstanceState;
   /** Integers below 2^32, ascending. */
@@ -34,15 +34,15 @@ export interface RingInstance {
   readonly heartbeatSeconds: number;
   /** Unix seconds; 0 if unknown. */
   readonly registeredSeconds: number;
-  /** Takes no new work for as long as it is set; Loki 3.x only. */
+  /** Whether the instance accepts no new work. Only Loki 3.x has this flag. */
   readonly isReadOnly?: boolean;
 }
 
 /** The operation determines in which states an instance counts as healthy. */
 export type RingOperation =
-  /** Only ACTIVE ones. */
+  /** Only ACTIVE instances. */
   | "write"
-  /** ACTIVE, PENDING and LEAVING ones. */
+  /** ACTIVE, PENDING and LEAVING instances. */
   | "read"
   /** All instances with a recent heartbeat. */
   | "reporting";

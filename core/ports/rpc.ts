@@ -5,7 +5,7 @@
  *   await peer.unary("/logproto.Pusher/Push", request, { metadata, timeoutMs: 5000 });
  */
 
-/** Names in lower case, values in ASCII. */
+/** The headers of a call. Names must be lower case and values ASCII. */
 export type Metadata = Readonly<Record<string, string>>;
 
 export interface CallOptions {
@@ -61,7 +61,9 @@ export type RpcHandler =
       ) => AsyncIterable<Uint8Array>;
     };
 
-/** By path, `/package.Service/Method`. Others are UNIMPLEMENTED. */
+/**
+ * Handlers keyed by path, `/package.Service/Method`. Calls to other paths fail with UNIMPLEMENTED.
+ */
 export type RpcHandlers = Readonly<Record<string, RpcHandler>>;
 
 export interface RpcListener {
@@ -83,14 +85,14 @@ export const RPC_CODES = {
   unauthenticated: 16,
 } as const;
 
-/** A message of any type inside a status, google.protobuf.Any. */
+/** An error detail attached to a gRPC status, as a google.protobuf.Any. */
 export interface RpcDetail {
-  /** `type.googleapis.com/httpgrpc.HTTPResponse`. */
+  /** The type URL, such as `type.googleapis.com/httpgrpc.HTTPResponse`. */
   readonly type: string;
   readonly value: Uint8Array;
 }
 
-/** A call that ended with another status than OK. */
+/** The error of a call whose status is not OK. */
 export class RpcFailure extends Error {
   override readonly name = "RpcFailure";
   readonly code: number;

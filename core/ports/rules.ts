@@ -1,6 +1,7 @@
 /**
- * The ruler as the HTTP API sees it. Groups are YAML and their state is JSON. Invalid requests
- * throw BadRequest with Loki's messages.
+ * The ports of the ruler, which evaluates alerting and recording rules: its interface to the HTTP
+ * API, and its file storage. Rule groups are exchanged as YAML and their state as JSON. Invalid
+ * requests throw BadRequest with Loki's messages.
  */
 import type { Tenant } from "../model/tenant.ts";
 

@@ -1,12 +1,15 @@
 /**
- * The disk under a WAL: few files, appended to and synced. Paths are relative, `/`-separated:
- * "00000003", "checkpoint.000002/00000000".
+ * The file system operations that the write-ahead log (WAL) needs. Paths are relative and
+ * `/`-separated, such as "00000003" or "checkpoint.000002/00000000".
  */
 export interface WalDisk {
-  /** Names directly inside a folder ("" is the root), any order; none when there is no such folder. */
+  /**
+   * Lists the names directly inside a folder ("" for the root), in any order. A missing folder is
+   * empty.
+   */
   list(folder: string): Promise<string[]>;
 
-  /** Bytes of a file, 0 when there is none. */
+  /** Returns the size of a file in bytes, or 0 if it does not exist. */
   size(path: string): Promise<number>;
 
   /** Reads a range, truncated at the end of the file. The caller owns the bytes. */
@@ -15,7 +18,7 @@ export interface WalDisk {
   /** The total and available bytes of the disk, or undefined if unknown. */
   space(): Promise<{ readonly total: number; readonly free: number } | undefined>;
 
-  /** Opens a file for appending, making it and its folders when absent. */
+  /** Opens a file for appending, creating it and its parent folders if necessary. */
   append(path: string): Promise<WalFile>;
 
   /** Renames a file or folder, replacing an empty target. It is durable once this resolves. */

@@ -1,3 +1,4 @@
+/** Tests the simulated clock and the seeded random generator. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "./clock.ts";

@@ -1,7 +1,7 @@
 /** A simulated clock that only a test advances. Sleepers wake in order, each at its deadline. */
 import type { Clock } from "../ports/clock.ts";
 
-const MS = 1_000_000n;
+const NS_PER_MS = 1_000_000n;
 
 interface Sleeper {
   readonly wakeMs: number;
@@ -16,8 +16,9 @@ export class SimClock implements Clock {
   readonly #sleepers: Sleeper[] = [];
 
   /**
-   * Starts at `startNs`, in Unix nanoseconds. Fewer `microtasks` per wakeup speed up simulations with many short tasks.
-   * Instead of a number, it may be a function that resolves when the microtask queue is empty.
+   * `startNs` is the initial Unix time in nanoseconds. `microtasks` is the number of microtasks to
+   * run after each timer fires; a lower number speeds up simulations with many short tasks. It may
+   * instead be a function that resolves when the microtask queue is empty.
    */
   constructor(
     startNs = 1_700_000_000_000_000_000n,
@@ -32,7 +33,7 @@ export class SimClock implements Clock {
   }
 
   nowMs(): number {
-    return Number(this.#startNs / MS) + this.#elapsedMs;
+    return Number(this.#startNs / NS_PER_MS) + this.#elapsedMs;
   }
 
   ticksMs(): number {
@@ -92,7 +93,7 @@ export class SimClock implements Clock {
   }
 }
 
-/** Enough for chains of awaits on resolved promises. */
+/** The default number of microtasks to run, which is enough for long chains of awaits. */
 const MICROTASKS = 1000;
 
 /** Runs the tasks that wait only for resolved promises. */

@@ -1,3 +1,4 @@
+/** Tests the simulated disk against the WalDisk contract, and its crashes and injected faults. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../model/errors.ts";
@@ -29,16 +30,16 @@ test("a power loss keeps synced bytes intact, and a random part of the rest", as
     await file.sync();
     await file.write(bytes(100, 2));
     disk.crash("power");
-    const back = await disk.read("file", 0, 1000);
-    assert.deepEqual(back.subarray(0, 100), bytes(100, 1), `seed ${seed}`);
-    sizes.add(back.length);
-    if (back.subarray(100).some((byte) => byte !== 2)) damaged++;
+    const content = await disk.read("file", 0, 1000);
+    assert.deepEqual(content.subarray(0, 100), bytes(100, 1), `seed ${seed}`);
+    sizes.add(content.length);
+    if (content.subarray(100).some((byte) => byte !== 2)) damaged++;
   }
   assert.ok(sizes.size > 50 && damaged > 20, `${sizes.size} sizes, ${damaged} damaged`);
 });
 
 test("after a power loss an unsynced file may vanish, and a removed one may reappear", async () => {
-  const seen = new Set<string>();
+  const outcomes = new Set<string>();
   for (let seed = 1; seed <= 50; seed++) {
     const disk = new SimDisk({ seed });
     const old = await disk.append("old");
@@ -46,9 +47,9 @@ test("after a power loss an unsynced file may vanish, and a removed one may reap
     await disk.append("new");
     await disk.remove("old");
     disk.crash("power");
-    seen.add((await disk.list("")).sort().join());
+    outcomes.add((await disk.list("")).sort().join());
   }
-  assert.deepEqual([...seen].sort(), ["", "new", "new,old", "old"]);
+  assert.deepEqual([...outcomes].sort(), ["", "new", "new,old", "old"]);
 });
 
 test("a fault can cause a partial write and stop the disk until a restart", async () => {

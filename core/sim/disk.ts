@@ -33,7 +33,7 @@ export class SimDisk implements WalDisk {
     this.faults = options.faults ?? new Faults();
   }
 
-  /** Stops the machine, if a fault has not done so, and starts it again. */
+  /** Simulates a crash and a restart. It also revives a disk that a fault has stopped. */
   crash(kind: "process" | "power"): void {
     this.#boot++;
     this.#stopped = false;
@@ -165,7 +165,7 @@ export class SimDisk implements WalDisk {
     const synced = file.synced ?? 0;
     file.size = this.#random.int(synced, file.size + 1);
     if (file.size === synced || this.#random.chance(0.5)) return;
-    // Sectors reach the disk in any order: one that did not reads as zeros or as what was there before.
+    // Sectors are written in any order, so an unwritten one reads as zeros or as stale data.
     const start = this.#random.int(synced, file.size);
     const end = Math.min(file.size, start + this.#random.int(1, 4096));
     const stale = this.#random.chance(0.5) ? this.#random.bytes(end - start) : undefined;

@@ -11,13 +11,15 @@ export interface Fault {
   readonly op: string;
   /** A glob that the path or key must match; `*` matches any text. */
   readonly path?: string;
-  /** Only the nth such operation, counted from 1; absent means every one. */
+  /** Fails only the nth matching operation, counting from 1. By default all of them fail. */
   readonly nth?: number;
   /** The error code in the message; EIO by default. */
   readonly error?: string;
   /** The fraction of the data, in [0, 1], that is written despite the failure. */
   readonly part?: number;
-  /** The machine stops here: every later operation fails until it is started again. */
+  /**
+   * Simulates a crash at this operation: all later ones fail until the disk or store is restarted.
+   */
   readonly stop?: boolean;
 }
 

@@ -1,14 +1,14 @@
 /** The clock of one simulated process. It can be skewed, paused and terminated. */
 import type { Clock } from "../ports/clock.ts";
 
-const MS = 1_000_000n;
+const NS_PER_MS = 1_000_000n;
 
 export class MemberClock implements Clock {
   readonly #base: Clock;
   #isTerminated = false;
   #isPaused = false;
   #waiting: (() => void)[] = [];
-  /** How far its wall clock is off. */
+  /** The offset of this process's wall clock from the simulation's clock. */
   skewMs = 0;
 
   constructor(base: Clock) {
@@ -16,7 +16,7 @@ export class MemberClock implements Clock {
   }
 
   now(): bigint {
-    return this.#base.now() + BigInt(this.skewMs) * MS;
+    return this.#base.now() + BigInt(this.skewMs) * NS_PER_MS;
   }
 
   nowMs(): number {
@@ -45,6 +45,7 @@ export class MemberClock implements Clock {
     for (const wake of this.#waiting.splice(0)) wake();
   }
 
+  /** Terminates the process, so that its timers never fire. */
   end(): void {
     this.#isTerminated = true;
   }

@@ -51,7 +51,7 @@ export class SimRpc {
     this.#listeners.get(address)?.crash();
   }
 
-  /** The network as the member at `from` sees it. */
+  /** Returns a dialer whose calls originate at the address `from`. */
   dialer(from: string): RpcDialer {
     return { connect: (to) => new SimPeer(from, to, this) };
   }

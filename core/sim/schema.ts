@@ -1,6 +1,8 @@
 import { DAY_MS, type Schema } from "../model/schema.ts";
 
-/** A schema of one period, for stores in memory. */
+/**
+ * A storage schema for tests with an in-memory object store: one TSDB period that covers all time.
+ */
 export const SIM_SCHEMA: Schema = [
   {
     fromMs: 0,

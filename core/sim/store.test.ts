@@ -1,3 +1,4 @@
+/** Tests the in-memory object store against the ObjectStore contract, and its fault injection. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../model/errors.ts";
@@ -40,7 +41,7 @@ test("objects have a modification time if the store has a clock", async () => {
   ]);
 });
 
-test("a fault that stops fails every operation until the restart", async () => {
+test("after a fault with `stop`, every operation fails until restart()", async () => {
   const faults = new Faults([{ op: "*", nth: 2, stop: true }]);
   const store = new MemoryObjectStore({ faults });
   await store.put("a", BYTES);

@@ -23,7 +23,7 @@ export class MemoryObjectStore implements ObjectStore {
   readonly #objects = new Map<string, StoredObject>();
   /** The sorted keys, computed on demand. */
   #keys: readonly string[] | undefined;
-  /** May be added to while the store is in use. */
+  /** The injected faults. Tests may add more while the store is in use. */
   readonly faults: Faults;
   readonly #nowMs: (() => number) | undefined;
   #stopped = false;
@@ -34,7 +34,7 @@ export class MemoryObjectStore implements ObjectStore {
     this.#nowMs = options.nowMs;
   }
 
-  /** Recovers from a fault with `stop`, after which every operation fails. */
+  /** Makes the store work again after a fault with `stop`. */
   restart(): void {
     this.#stopped = false;
   }

@@ -45,11 +45,11 @@ function formatRows({ positionals, options }: CommandDescription): string[] {
 }
 
 function formatOption(option: OptionDescription): string {
-  const { name, short, summary, takesValue, valueHint, choices, fallback = "" } = option;
+  const { name, short, summary, takesValue, valueHint, choices, defaultValue = "" } = option;
   const alias = short === undefined ? "" : `-${short}, `;
   const value = takesValue ? ` ${valueHint}` : "";
   const description = choices.length > 0 ? `${summary}. One of: ${choices.join(", ")}` : summary;
-  return formatRow(`${alias}--${name}${value}`, fallback, description);
+  return formatRow(`${alias}--${name}${value}`, defaultValue, description);
 }
 
 function formatRow(syntax: string, fallback: string, description: string): string {

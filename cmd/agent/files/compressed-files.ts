@@ -1,4 +1,7 @@
-/** Reads each compressed log once, from its start. As in promtail, positions are line counts. */
+/**
+ * Reads the compressed log files of targets that have `decompression` enabled. Each file is read
+ * once and is not tailed. As in promtail, the saved position is a line count.
+ */
 import { createReadStream, type Stats } from "node:fs";
 import { pipeline } from "node:stream";
 import { createInflate } from "node:zlib";
@@ -21,8 +24,11 @@ export class CompressedFiles {
   /** The files that have been opened, by name. */
   readonly files = new Map<string, FileProgress & { readonly changedMs: number }>();
   /** Lines read, keyed by file identity because logrotate renames files. */
-  readonly #lines = new Map<string, number>();
-  /** Promtail's positions. Each applies only to the first file with that name. */
+  readonly #linesReadByFile = new Map<string, number>();
+  /**
+   * Line counts saved by promtail, by file name. Each is used only for the first file opened under
+   * that name.
+   */
   readonly #promtailOffsets = new Map<string, number>();
   readonly #pending = new Map<string, { targets: readonly FileTarget[]; dueMs: number }>();
   #running: Promise<void> | undefined;
@@ -32,7 +38,10 @@ export class CompressedFiles {
     for (const [name, { offset, mark }] of deps.saved) {
       if (mark === "") this.#promtailOffsets.set(name, Number(offset) || 0);
       else if (mark.startsWith("packed:"))
-        this.#lines.set(mark, Math.max(Number(offset), this.#lines.get(mark) ?? 0));
+        this.#linesReadByFile.set(
+          mark,
+          Math.max(Number(offset), this.#linesReadByFile.get(mark) ?? 0),
+        );
     }
   }
 
@@ -50,7 +59,8 @@ export class CompressedFiles {
   }
 
   /**
-   * Resolves when no files are pending. Reads one at a time, because decompression occupies a core.
+   * Starts reading the queued files, and resolves when the queue is empty. Files are read one at a
+   * time, because decompression occupies a whole CPU core.
    */
   start(signal: AbortSignal): Promise<void> {
     this.#running ??= this.#run(signal).finally(() => (this.#running = undefined));
@@ -79,12 +89,12 @@ export class CompressedFiles {
     const file = { name, offset: 0, size: stat.size, lines: 0, changedMs: stat.mtimeMs };
     this.files.set(name, file);
     const mark = identifyFile(name, stat);
-    const skipped = this.#lines.get(mark) ?? this.#promtailOffsets.get(name) ?? 0;
+    const skipped = this.#linesReadByFile.get(mark) ?? this.#promtailOffsets.get(name) ?? 0;
     this.#promtailOffsets.delete(name);
     const reader = { source: name, positionAt: (lines: number) => ({ offset: `${lines}`, mark }) };
     const onProgress = (lines: number) => {
       file.lines = lines - skipped;
-      this.#lines.set(mark, lines);
+      this.#linesReadByFile.set(mark, lines);
       processor.recordPosition(name, reader.positionAt(lines));
     };
     onProgress(skipped);
@@ -103,6 +113,7 @@ export class CompressedFiles {
   }
 }
 
+/** Returns an ID that survives renames: the inode and a checksum of the first bytes. */
 function identifyFile(name: string, stat: Stats): string {
   const file = new TailedFile(name, stat);
   try {
@@ -112,7 +123,10 @@ function identifyFile(name: string, stat: Stats): string {
   }
 }
 
-/** zlib's header could also be text, so it is detected by the file extension. */
+/**
+ * Opens the logs inside a compressed file. Plain text can begin with the same bytes as a zlib
+ * header, so zlib is detected by the `.z` extension.
+ */
 async function openLogs(name: string): Promise<Pick<LogFile, "open">[]> {
   if (!/\.z$/i.test(name)) return await logFilesAt(name);
   const inflate = () => pipeline(createReadStream(name), createInflate(), () => {});

@@ -1,6 +1,10 @@
 /**
- * Finishes logs that were compressed before they were read to the end. The compressed file is recognised by the
- * checksums of the saved position, and progress is saved in the same form, so a restart finds it the same way.
+ * Recovers the unread lines of logs that were rotated and compressed before the agent reached their
+ * end.
+ *
+ * A saved position includes checksums of the file's first bytes (`head`) and of the bytes just
+ * before the offset (`trail`). Each candidate is decompressed until one matches both, and reading
+ * continues there. Progress is saved in the same form, so recovery survives a restart.
  */
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { HEAD_BYTES, TRAIL_BYTES } from "../../../adapters/disk/tailed-file.ts";
@@ -15,16 +19,17 @@ import type { CompressedFile } from "./rotated-files.ts";
 import { type FilePosition, toPosition } from "./saved-offsets.ts";
 import { buildDestinations, type FileTarget } from "./tailer.ts";
 
+/** The recovery work for one log, whose original path is `name`. */
 export interface Recovery {
   readonly name: string;
   readonly targets: readonly FileTarget[];
-  /** Positions whose plain file was not found. */
+  /** The saved positions for which no uncompressed file was found. */
   readonly positions: readonly FilePosition[];
   /** The position whose file was truncated, if any. */
   readonly truncated: FilePosition | undefined;
-  /** Oldest first. */
+  /** The compressed rotations to search, oldest first. */
   readonly candidates: readonly CompressedFile[];
-  /** Newer files of the log wait for this. */
+  /** Set when the recovery has finished. Newer files of the same log are not read until then. */
   hasCaughtUp: boolean;
 }
 
@@ -110,19 +115,20 @@ export class CompressedRotations {
     try {
       await text.seek(position.offset, signal);
       const splitter = LineSplitter.of(detectTextEncoding(text.head, targets[0]!.encoding));
-      for (let want = READ_BLOCK_BYTES; !signal.aborted; ) {
-        const ahead = await text.peek(want);
-        const isLast = ahead.length < want;
-        const completeBytes = splitter.lineEnd?.(ahead) ?? ahead.lastIndexOf(10) + 1;
+      for (let readSize = READ_BLOCK_BYTES; !signal.aborted; ) {
+        const upcomingBytes = await text.peek(readSize);
+        const isLast = upcomingBytes.length < readSize;
+        const completeBytes =
+          splitter.lineEnd?.(upcomingBytes) ?? upcomingBytes.lastIndexOf(10) + 1;
         if (completeBytes === 0 && isLast && text.fault !== undefined) throw new Error(text.fault);
-        if (ahead.length === 0) return;
-        if (completeBytes === 0 && !isLast && want < LINE_BYTES_MAX) {
-          want *= 2;
+        if (upcomingBytes.length === 0) return;
+        if (completeBytes === 0 && !isLast && readSize < LINE_BYTES_MAX) {
+          readSize *= 2;
           continue;
         }
-        want = READ_BLOCK_BYTES;
+        readSize = READ_BLOCK_BYTES;
         const start = text.offset;
-        const block = ahead.subarray(0, completeBytes || ahead.length);
+        const block = upcomingBytes.subarray(0, completeBytes || upcomingBytes.length);
         const checksumsAt = text.checksums();
         const reader = {
           source,
@@ -161,14 +167,15 @@ async function findFile(
   const recent = candidates.filter(
     ({ modifiedMs }) => modifiedMs >= position.bornMs - MTIME_SLACK_MS,
   );
-  // A truncated log is older than all of its copies, which may begin alike.
+  // After copy-truncate, several copies may start with the same bytes, and the log's creation time
+  // rules none of them out. Try the newest copy first.
   for (const file of position === truncated ? recent.toReversed() : recent) {
-    if (await hasChecksums(file.path, position, signal).catch(() => false)) return file;
+    if (await matchesChecksums(file.path, position, signal).catch(() => false)) return file;
   }
   return undefined;
 }
 
-async function hasChecksums(
+async function matchesChecksums(
   path: string,
   position: FilePosition,
   signal: AbortSignal,
@@ -208,7 +215,7 @@ class DecompressedWindow {
     return this.#stream.fault;
   }
 
-  /** Stops early if the text ends before the offset. */
+  /** Skips forward to `offset`, or to the end of the text if that comes first. */
   async seek(offset: number, signal: AbortSignal): Promise<void> {
     if (this.offset === 0) this.head = (await this.peek(HEAD_BYTES)).slice();
     while (this.offset < offset && !signal.aborted) {
@@ -225,16 +232,17 @@ class DecompressedWindow {
     const window = new Uint8Array(Math.max(retained.length, before + size));
     window.set(retained);
     let filled = retained.length;
-    for (let got = 1; got > 0 && filled < window.length; filled += got)
-      got = await this.#stream.read(window.subarray(filled));
+    for (let bytesRead = 1; bytesRead > 0 && filled < window.length; filled += bytesRead)
+      bytesRead = await this.#stream.read(window.subarray(filled));
     this.#window = window.subarray(0, filled);
     this.#windowStart = this.offset - before;
     return this.#window.subarray(before, before + size);
   }
 
   /**
-   * Covers offsets within the last peek. The result stays valid after later peeks, since a stage
-   * may hold a line for longer.
+   * Returns a function that computes the checksums for any offset within the last `peek`. The
+   * function stays valid after later peeks, because a pipeline stage may buffer a line and ask for
+   * its position later.
    */
   checksums(): (offset: number) => Pick<FilePosition, "head" | "trail"> {
     const window = this.#window;

@@ -1,11 +1,14 @@
-/** Decoders for the `encoding` setting: those of TextDecoder, and the DOS code pages that it lacks. */
+/**
+ * Text decoders for a scrape config's `encoding` setting. Supports every encoding of TextDecoder,
+ * plus the DOS code pages 437 and 850.
+ */
 
 export interface Decoder {
   readonly encoding: string;
   decode(bytes: Uint8Array): string;
 }
 
-/** The characters of the bytes from 0x80 on. */
+/** For each code page, the characters that the bytes 0x80 to 0xff stand for. */
 const CODE_PAGES: Readonly<Record<string, string>> = {
   437: "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u00a0",
   850: "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u00ad±‗¾¶§÷¸°¨·¹³²■\u00a0",

@@ -6,13 +6,13 @@ import { detectEncoding } from "../../../core/analysis/logfile/encoding.ts";
 /** The number of bytes inspected. */
 export const HEAD_BYTES = 1024;
 
-/** A matched file is binary, compressed or otherwise not readable as lines. */
+/** Thrown when a file is binary, compressed or otherwise not readable as lines. */
 export class NotText extends Error {
   override readonly name = "NotText";
   readonly isCompressed: boolean;
 
-  constructor(text: string, isCompressed: boolean) {
-    super(text);
+  constructor(message: string, isCompressed: boolean) {
+    super(message);
     this.isCompressed = isCompressed;
   }
 }
@@ -23,7 +23,10 @@ export function isCompressedName(path: string): boolean {
   return COMPRESSED_NAME.test(path);
 }
 
-/** The name of the encoding, "" for UTF-8. Throws NotText. */
+/**
+ * Returns the name of the file's encoding, or "" for UTF-8. Detected UTF-16 overrides the
+ * configured encoding. Throws NotText for a binary or compressed file.
+ */
 export function detectTextEncoding(head: Uint8Array, configured: string): string {
   const compression = detectContainerFormat(head);
   if (compression !== undefined) throw new NotText(`it is compressed (${compression})`, true);
@@ -31,22 +34,23 @@ export function detectTextEncoding(head: Uint8Array, configured: string): string
   if (encoding !== "utf-8") return encoding;
   if (configured !== "") return /^utf-?8$/i.test(configured) ? "" : configured.toLowerCase();
   // A writer that keeps its old offset after a truncation leaves leading zeros.
-  const first = head.findIndex((byte) => byte !== 0);
-  if (first < 0 || !head.subarray(first).includes(0)) return "";
+  const firstNonZero = head.findIndex((byte) => byte !== 0);
+  if (firstNonZero < 0 || !head.subarray(firstNonZero).includes(0)) return "";
   // A crash can also leave zeros between lines.
-  const hasControls = head.some((byte) => byte > 0 && byte < 7);
-  if (hasControls || !head.includes(10)) throw new NotText("it is not a text file", false);
+  const hasControlBytes = head.some((byte) => byte > 0 && byte < 7);
+  if (hasControlBytes || !head.includes(10)) throw new NotText("it is not a text file", false);
   return "";
 }
 
 /**
- * Judges a file with zeros in its head by the end of its data. A log with a hole ends in lines; a sparse table such as
- * `lastlog` ends in a record. Throws NotText.
+ * Throws NotText if a file with zeros in its first bytes is binary. The check looks at the end of
+ * the data: a log with a hole ends in text, whereas a sparse table such as `lastlog` ends in a
+ * binary record.
  */
 export function checkSparseFile(file: TailedFile): void {
   const end = file.dataEnd();
-  const last = file.bytesAt(Math.max(0, end - HEAD_BYTES), Math.min(end, HEAD_BYTES));
-  if (last.at(-1) === 10 || !last.includes(0)) return;
-  if (end < file.size || last.some((byte) => byte > 0 && byte < 7))
+  const lastBytes = file.bytesAt(Math.max(0, end - HEAD_BYTES), Math.min(end, HEAD_BYTES));
+  if (lastBytes.at(-1) === 10 || !lastBytes.includes(0)) return;
+  if (end < file.size || lastBytes.some((byte) => byte > 0 && byte < 7))
     throw new NotText("it is not a text file", false);
 }

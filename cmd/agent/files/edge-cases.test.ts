@@ -94,7 +94,9 @@ test("a file_sd target keeps its offset when its labels change", () =>
       async ({ agent }) => {
         await expectLines("l1");
         writeTarget("newer");
-        await until("it is known", () => JSON.stringify(agent.targets()).includes("newer"));
+        await until("the new labels are discovered", () =>
+          JSON.stringify(agent.targets()).includes("newer"),
+        );
         appendFileSync(log, "l2\n");
         await expectLines("l1", "l2");
       },
@@ -108,10 +110,13 @@ for (const scrape of ["", "pipeline_stages: [limit: {rate: 200, burst: 1}]"]) {
     withHarness(async ({ folder, run, server }) => {
       writeFileSync(join(folder, "a.log"), `${"x".repeat(9999)}\n`.repeat(500));
       writeFileSync(join(folder, "b.log"), "short\n");
-      await run(() => until("it came", () => server.received("b.log").length > 0), {
-        path: "*.log",
-        scrape,
-      });
+      await run(
+        () => until("the small file is delivered", () => server.received("b.log").length > 0),
+        {
+          path: "*.log",
+          scrape,
+        },
+      );
       assert.ok(server.received().indexOf("short") < 110);
     }));
 }
@@ -122,11 +127,11 @@ test("a new line does not wait in the queue behind a large old file", () =>
     server.respond = () => new Response(null, { status: 429 });
     await run(
       async ({ agent }) => {
-        await until("some tries", () => server.requests.length > 8);
+        await until("several pushes were attempted", () => server.requests.length > 8);
         writeFileSync(join(folder, "b.log"), "new\n");
-        await until("it is read", () => agent.printMetrics().includes('b.log"} 1\n'));
+        await until("the new line is read", () => agent.printMetrics().includes('b.log"} 1\n'));
         server.respond = () => new Response(null, { status: 204 });
-        await until("all came", () => server.lines.length > 3000);
+        await until("all lines are delivered", () => server.lines.length > 3000);
       },
       { path: "*.log" },
     );

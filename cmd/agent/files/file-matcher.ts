@@ -6,19 +6,17 @@ import { isActive, type TargetTable } from "../../../core/agent/target-table.ts"
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { FileTarget } from "./tailer.ts";
 
-/** The budget for polling idle files and directories. */
+/** The maximum rate at which idle files or directories are checked for changes. */
 export const POLLS_PER_SECOND = 8000;
-/** After matching, pause for this multiple of the time that it took. */
+/** After a refresh, the matcher waits this many times the refresh's duration, to limit CPU use. */
 const PAUSE_FACTOR = 10;
 
 export interface FileMatcherOptions {
   readonly table: TargetTable;
   readonly clock: Clock;
-  /**
-   * `syncMs` is the interval of unconditional matching; `pollMs` is that of checking directories
-   * for changes.
-   */
+  /** The interval at which the patterns are expanded even if no change was detected. */
   readonly syncMs: number;
+  /** The interval at which directories are checked for changes. */
   readonly pollMs: number;
   readonly onError: (path: string, error: unknown) => void;
 }
@@ -28,7 +26,7 @@ export class FileMatcher {
   readonly #watcher = new DirectoryWatcher();
   #nextSyncMs = 0;
   #nextPollMs = 0;
-  #valid: FileTarget[] = [];
+  #validTargets: FileTarget[] = [];
   /** The targets of each file, by its absolute path. */
   files: ReadonlyMap<string, readonly FileTarget[]> = new Map();
 
@@ -41,7 +39,7 @@ export class FileMatcher {
     this.#nextSyncMs = 0;
   }
 
-  /** Returns true if the patterns were matched again. */
+  /** Expands the patterns again if that is due, and returns whether it did. */
   refresh(): boolean {
     const { table, clock, syncMs, pollMs } = this.#options;
     const now = clock.ticksMs();
@@ -60,34 +58,34 @@ export class FileMatcher {
   /** The targets that would read a file of this name. */
   targetsFor(name: string): FileTarget[] {
     const matches = (pattern: string) => pattern !== "" && matchesPattern(resolve(pattern), name);
-    return this.#valid.filter(({ path, exclude }) => matches(path) && !matches(exclude));
+    return this.#validTargets.filter(({ path, exclude }) => matches(path) && !matches(exclude));
   }
 
   #match(): void {
-    const round = new GlobScan({ includesPipes: true });
-    const matching = (path: string) => (path === "" ? [] : round.matching(resolve(path)));
+    const scan = new GlobScan({ includesPipes: true });
+    const expandGlob = (path: string) => (path === "" ? [] : scan.matching(resolve(path)));
     const files = new Map<string, readonly FileTarget[]>();
     const excluded = new Map<string, ReadonlySet<string>>();
-    this.#valid = [];
-    for (const target of this.#targets()) {
+    this.#validTargets = [];
+    for (const target of this.#listActiveTargets()) {
       const { path, exclude } = target;
       const onlyTarget = [target];
       try {
-        const excludedNames = excluded.get(exclude) ?? new Set(matching(exclude));
+        const excludedNames = excluded.get(exclude) ?? new Set(expandGlob(exclude));
         excluded.set(exclude, excludedNames);
-        for (const name of matching(path).sort())
+        for (const name of expandGlob(path).sort())
           if (!excludedNames.has(name))
             files.set(name, files.get(name)?.concat(target) ?? onlyTarget);
-        this.#valid.push(target);
+        this.#validTargets.push(target);
       } catch (error) {
         this.#options.onError(path, error);
       }
     }
     this.files = files;
-    this.#watcher.watch(round.folders);
+    this.#watcher.watch(scan.folders);
   }
 
-  #targets(): FileTarget[] {
+  #listActiveTargets(): FileTarget[] {
     return this.#options.table.all.flatMap(({ job, scrape, targets }) =>
       targets.filter(isActive).map(({ labels, path, exclude }) => {
         const { encoding, decompression } = scrape;

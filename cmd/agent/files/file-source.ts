@@ -31,18 +31,18 @@ export class FileSource implements Source {
   readonly #matcher: FileMatcher;
   /** The poll intervals for an active file (min) and an idle one (max). */
   readonly #pollMs: { readonly min: number; readonly max: number };
-  /** With more files than this, each is open only while it is being read. */
-  readonly #openMax = Math.min(8000, readOpenFileLimit() / 2);
+  /** The limit on open files. Above it, a file is kept open only while it is being read. */
+  readonly #maxOpenFiles = Math.min(8000, readOpenFileLimit() / 2);
   /** The error for each file or pattern that cannot be read. */
-  readonly #failed = new Map<string, string>();
+  readonly #errorsByPath = new Map<string, string>();
   #hasFinishedRotated = false;
 
   constructor(table: TargetTable, settings: Item, deps: SourceDeps) {
-    const poll = (end: string) =>
-      Math.max(1, asMillis(settings[`global.file_watch_config.${end}_poll_frequency`]));
+    const getPollIntervalMs = (bound: string) =>
+      Math.max(1, asMillis(settings[`global.file_watch_config.${bound}_poll_frequency`]));
     this.#deps = deps;
     this.#table = table;
-    this.#pollMs = { min: poll("min"), max: poll("max") };
+    this.#pollMs = { min: getPollIntervalMs("min"), max: getPollIntervalMs("max") };
     this.#compressedRotations = new CompressedRotations(deps);
     this.#tailers = new TailerManager(deps, this.#compressedRotations);
     this.#compressedFiles = new CompressedFiles(deps);
@@ -51,7 +51,7 @@ export class FileSource implements Source {
       clock: deps.clock,
       syncMs: asMillis(settings["target_config.sync_period"]),
       pollMs: this.#pollMs.min,
-      onError: (path, error) => this.#fail(path, [], error),
+      onError: (path, error) => this.#handleError(path, [], error),
     });
   }
 
@@ -59,7 +59,7 @@ export class FileSource implements Source {
     const { clock, isOnce, logger } = this.#deps;
     const tailers = this.#tailers.all;
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      if ((isFirst || !isOnce) && this.#matcher.refresh()) this.#sync();
+      if ((isFirst || !isOnce) && this.#matcher.refresh()) this.#syncTailers();
       this.#compressedFiles.start(signal);
       this.#compressedRotations.start(signal);
       const nextMs = await this.#pollFiles(signal);
@@ -82,19 +82,19 @@ export class FileSource implements Source {
   }
 
   targets(): TargetStatus[] {
-    const read = new Map(this.#files().map((file) => [file.name, file]));
+    const read = new Map(this.#listProgress().map((file) => [file.name, file]));
     return describeFileTargets(this.#table, {
       matched: this.#matcher.files,
       read,
-      failed: this.#failed,
+      failed: this.#errorsByPath,
     });
   }
 
   measure(meter: Meter): void {
-    measureFiles(this.#files(), meter);
+    measureFiles(this.#listProgress(), meter);
   }
 
-  #files(): FileProgress[] {
+  #listProgress(): FileProgress[] {
     const plain = Array.from(this.#tailers.active.values(), ({ name, lines, file }) => ({
       name,
       lines,
@@ -104,7 +104,7 @@ export class FileSource implements Source {
     return [...plain, ...this.#compressedFiles.files.values()];
   }
 
-  #sync(): void {
+  #syncTailers(): void {
     const { files } = this.#matcher;
     const rotations: string[] = [];
     for (const [name, targets] of files) {
@@ -113,13 +113,14 @@ export class FileSource implements Source {
       else if (guessOriginalNames(name).some((log) => files.has(log))) rotations.push(name);
       else this.#startTailing(name, targets);
     }
-    // Shorter names go first, so that a log can claim its own rotated files.
+    // Start shorter names first, so that a log is tailed before its rotated files and can adopt
+    // them.
     for (const name of rotations.sort((a, b) => a.length - b.length))
       this.#startTailing(name, files.get(name)!);
     for (const name of this.#tailers.unclaimed) if (!existsSync(name)) this.#finishRotated(name);
     this.#compressedFiles.retainOnly(files);
-    for (const name of this.#failed.keys())
-      if (!files.has(name) && !/[[\\]/.test(name)) this.#failed.delete(name);
+    for (const name of this.#errorsByPath.keys())
+      if (!files.has(name) && !/[[\\]/.test(name)) this.#errorsByPath.delete(name);
   }
 
   #finishRotated(name: string): void {
@@ -129,7 +130,7 @@ export class FileSource implements Source {
       this.#tailers.finish(name, targets);
       this.#hasFinishedRotated = true;
     } catch (error) {
-      this.#fail(name, [], error);
+      this.#handleError(name, [], error);
     }
   }
 
@@ -145,18 +146,18 @@ export class FileSource implements Source {
     for (const tailer of tailers) {
       if (tailer.dueMs > now + min / 2 || (isOnce && tailer.hasCaughtUp)) continue;
       if (signal.aborted) break;
-      if (tailer.after?.hasCaughtUp === false) continue;
-      tailer.after = undefined;
-      const pausedMs = tailer.targets.reduce(
+      if (tailer.predecessor?.hasCaughtUp === false) continue;
+      tailer.predecessor = undefined;
+      const pausedUntilMs = tailer.targets.reduce(
         (ms, { job }) => Math.max(ms, processor.pausedUntilMs(job)),
         0,
       );
-      if (pausedMs > now) {
-        nextMs = Math.min(nextMs, pausedMs);
+      if (pausedUntilMs > now) {
+        nextMs = Math.min(nextMs, pausedUntilMs);
         continue;
       }
-      // A backlog stays in its file while delivery is behind. In the queue, it would delay every
-      // new line.
+      // While the sink is behind, leave a large backlog unread in its file. Queueing the backlog
+      // would delay the new lines of all other files.
       if (!tailer.hasCaughtUp && this.#deps.isBehind() && tailer.hasBacklog()) {
         tailer.waitMs = Math.min(min, 1.5 * tailer.waitMs + 2);
         nextMs = Math.min(nextMs, now + tailer.waitMs);
@@ -181,6 +182,10 @@ export class FileSource implements Source {
     return nextMs;
   }
 
+  /**
+   * Reads one block. Returns "more" if further data is waiting, "some" if the block reached the end
+   * of the file, and "nothing" if no data was read.
+   */
   #read(tailer: FileTailer): "more" | "some" | "nothing" {
     const { file, name } = tailer;
     const tailers = this.#tailers;
@@ -189,17 +194,17 @@ export class FileSource implements Source {
       const isActive = tailer.drainUntilMs === undefined;
       if (isActive && file.offset === 0 && file.copiedMs > 0 && file.poll())
         tailers.adoptCopies(tailer);
-      if (tailer.after !== undefined) return "more";
+      if (tailer.predecessor !== undefined) return "more";
       const block = tailer.read(isOnce);
       if (block !== undefined && !isActive) tailer.drainUntilMs = clock.ticksMs() + DRAIN_MS;
-      this.#failed.delete(name);
-      if (isActive && file.change === "same" && tailers.all.size > this.#openMax) file.close();
+      this.#errorsByPath.delete(name);
+      if (isActive && file.change === "same" && tailers.all.size > this.#maxOpenFiles) file.close();
       if (block?.isMore) return "more";
       this.#handleEndOfFile(tailer, block === undefined);
       return block === undefined ? "nothing" : "some";
     } catch (error) {
       tailers.end(tailer);
-      this.#fail(name, tailer.targets, error);
+      this.#handleError(name, tailer.targets, error);
       return "nothing";
     }
   }
@@ -224,15 +229,15 @@ export class FileSource implements Source {
     try {
       if (isCompressedName(name)) throw new NotText("it is compressed", true);
       const file = this.#tailers.start(name, targets)?.file;
-      if (this.#matcher.files.size > this.#openMax) file?.close();
+      if (this.#matcher.files.size > this.#maxOpenFiles) file?.close();
       else file?.open();
     } catch (error) {
-      this.#fail(name, targets, error);
+      this.#handleError(name, targets, error);
     }
   }
 
   /** An unreadable file is logged once and retried the next time that patterns are matched. */
-  #fail(name: string, targets: readonly FileTarget[], error: unknown): void {
+  #handleError(name: string, targets: readonly FileTarget[], error: unknown): void {
     const { logger, meter } = this.#deps;
     const isCompressed = error instanceof NotText && error.isCompressed;
     const decompressing = targets.filter(
@@ -241,10 +246,10 @@ export class FileSource implements Source {
     if (error instanceof FileMoved && !this.#deps.isOnce) this.#matcher.expire();
     else if (isCompressed && decompressing.length > 0)
       this.#compressedFiles.add(name, decompressing);
-    else if (!this.#failed.has(name)) {
+    else if (!this.#errorsByPath.has(name)) {
       const reason =
         errorMessage(error) + (isCompressed ? ", and decompression is not enabled" : "");
-      this.#failed.set(name, reason);
+      this.#errorsByPath.set(name, reason);
       const level = error instanceof NotText ? "warn" : "error";
       logger.log(level, "failed to start tailer", { filename: name, error: reason });
       meter.count("promtail_targets_failed_total", 1, { reason: "tailer" });

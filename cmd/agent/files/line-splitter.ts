@@ -39,12 +39,12 @@ export class LineSplitter {
     if (this.#lowByteIndex === undefined) return;
     this.lineEnd = (text) => {
       let end = text.length & ~1;
-      while (end > 0 && !this.#isWideNewline(text, end - 2)) end -= 2;
+      while (end > 0 && !this.#isUtf16Newline(text, end - 2)) end -= 2;
       return end;
     };
   }
 
-  /** The result is valid until the next call. */
+  /** Splits a block into lines. The result shares buffers and is valid only until the next call. */
   split({ text, start }: Piece): SplitLines {
     this.#bounds.count = 0;
     if (this.#decoder !== undefined) return this.#decode(text, this.#decoder);
@@ -54,7 +54,7 @@ export class LineSplitter {
       const end = newline < 0 ? text.length : newline;
       // Skip the zeros left in a truncated file. One run of them may span several blocks.
       while (at < end && text[at] === 0) at++;
-      if (at < end || text[at - 1] !== 0) this.#add(text, at, end);
+      if (at < end || text[at - 1] !== 0) this.#addLine(text, at, end);
       at = end + 1;
     }
     const { starts, ends, count } = this.#bounds;
@@ -66,24 +66,24 @@ export class LineSplitter {
     const offsets: number[] = [];
     for (let at = 0, end = 0; at < text.length; at = end) {
       if (this.#lowByteIndex === undefined) end = text.indexOf(NEWLINE, at) + 1 || text.length;
-      else for (end += 2; end < text.length && !this.#isWideNewline(text, end - 2); ) end += 2;
+      else for (end += 2; end < text.length && !this.#isUtf16Newline(text, end - 2); ) end += 2;
       const from = out.size;
       out.text(decoder.decode(text.subarray(at, end)).replace(/\n$/, ""));
-      this.#add(text, from, out.size);
+      this.#addLine(text, from, out.size);
       offsets.push(at);
     }
     const { starts, ends, count } = this.#bounds;
     return { text: out.view(), starts, ends, count, offsets };
   }
 
-  #isWideNewline(text: Uint8Array, at: number): boolean {
+  #isUtf16Newline(text: Uint8Array, at: number): boolean {
     return text[at + this.#lowByteIndex!] === NEWLINE && text[at + 1 - this.#lowByteIndex!] === 0;
   }
 
-  #add(text: Uint8Array, start: number, end: number): void {
+  #addLine(text: Uint8Array, start: number, end: number): void {
     const bounds = this.#bounds;
     bounds.add(text, start, end);
-    // Promtail leaves a carriage return in the line.
+    // `add` strips a trailing carriage return. Restore it, because promtail keeps it.
     bounds.ends[bounds.count - 1] = end;
   }
 }

@@ -7,8 +7,9 @@ import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { withHarness } from "../testing/harness.ts";
 
 /**
- * `app.log` starts with the line "1", already sent. Each case lists all lines expected after its
- * command.
+ * In each case, `app.log` starts with the line "1", which has already been sent. The shell command
+ * runs while the agent is stopped. `lines` is everything that the server should have after a
+ * restart.
  */
 const WHILE_STOPPED: readonly (readonly [
   name: string,
@@ -16,45 +17,53 @@ const WHILE_STOPPED: readonly (readonly [
   lines: string,
   path?: string,
 ])[] = [
-  ["restored under a new inode", "cp -p app.log .new; mv .new app.log; echo 2 >> app.log", "1 2"],
-  ["a new log begins like the rotated one", "mv app.log app.log.1; seq 2 > app.log", "1 1 2"],
-  ["renamed and not created again", "echo 2 >> app.log; mv app.log app.log.1", "1 2"],
   [
-    "compressed and not created again",
+    "the log is restored under a new inode",
+    "cp -p app.log .new; mv .new app.log; echo 2 >> app.log",
+    "1 2",
+  ],
+  ["a new log begins like the rotated one", "mv app.log app.log.1; seq 2 > app.log", "1 1 2"],
+  ["the log is renamed and not recreated", "echo 2 >> app.log; mv app.log app.log.1", "1 2"],
+  [
+    "the log is compressed and not recreated",
     "echo 2 >> app.log; mv app.log app.log.1; gzip app.log.1",
     "1 2",
   ],
-  ["copied to .old", "echo 2 >> app.log; cp app.log app.log.old; echo 3 > app.log", "1 2 3"],
   [
-    "copied to a date that the path matches",
+    "the log is copied to .old and truncated",
+    "echo 2 >> app.log; cp app.log app.log.old; echo 3 > app.log",
+    "1 2 3",
+  ],
+  [
+    "the log is copied to a dated name that also matches the glob",
     "echo 2 >> app.log; cp app.log app-20240514.log; echo 3 > app.log",
     "1 2 3",
     "*.log",
   ],
   [
-    "copied and compressed",
+    "the log is copied to a gzip file and truncated",
     "echo 2 >> app.log; gzip < app.log > app.log.1.gz; echo 3 > app.log",
     "1 2 3",
   ],
   [
-    "numbered twice",
+    "the log is rotated twice to numbered names",
     "echo 2 >> app.log; mv app.log app.2.log; sleep .02; echo 3 > app.1.log; echo 4 > app.log",
     "1 2 3 4",
   ],
   [
-    "another log has a number",
+    "an unrelated log with a numbered name appears",
     "mv app.log app.log.1; echo other > app-2.log; echo 2 > app.log",
     "1 2",
   ],
   [
-    "compressed twice",
+    "several rotations are compressed",
     "echo old > app.log.4; touch -t 202001010000 app.log.4; echo 2 >> app.log; mv app.log app.log.3; sleep .02; echo 3 > app.log.2; echo 4 > app.log.1; echo 5 > app.log; gzip app.log.[234]",
     "1 2 3 4 5",
   ],
 ];
 
 for (const [name, command, lines, path = "app.log"] of WHILE_STOPPED) {
-  test(`while stopped: ${name}`, () =>
+  test(`each line is sent once if, while the agent is stopped, ${name}`, () =>
     withHarness(async ({ folder, log, once, server }) => {
       writeFileSync(log, "1\n");
       await once({ path });
@@ -67,7 +76,7 @@ for (const [name, command, lines, path = "app.log"] of WHILE_STOPPED) {
     }));
 }
 
-test("a stop in the middle of a compressed rotation repeats and loses nothing", () =>
+test("stopping midway through a compressed rotation neither repeats nor loses lines", () =>
   withHarness(async ({ folder, log, once, run, server }) => {
     const lines = Array.from({ length: 900 }, (_, index) => `${index} `.repeat(300));
     writeFileSync(log, `${lines.slice(0, 300).join("\n")}\n`);
@@ -75,13 +84,16 @@ test("a stop in the middle of a compressed rotation repeats and loses nothing", 
     appendFileSync(log, lines.slice(300).join("\n"));
     execSync("mv app.log app.log.1; gzip -1 app.log.1; echo new > app.log", { cwd: folder });
     const scrape = "pipeline_stages: [limit: {rate: 1, burst: 10}]";
-    await run(() => until("some came", () => server.lines.length > 300), { scrape });
+    await run(
+      () => until("some of the rotated lines are delivered", () => server.lines.length > 300),
+      { scrape },
+    );
     assert.ok(server.lines.length < 900);
     assert.deepEqual(await once(), []);
     assert.deepEqual(server.received(), [...lines, "new"]);
   }));
 
-test("a file that is not found is reported and counted, once", () =>
+test("a rotated file that cannot be found is logged and counted once", () =>
   withHarness(async ({ folder, log, once, run, expectLines }) => {
     writeFileSync(log, "1\n");
     await once();

@@ -116,7 +116,9 @@ test("an invalid positions file fails startup", () =>
 test("a log that was empty at shutdown, then filled and rotated, is read", () =>
   withHarness(async ({ folder, log, run, expectLines }) => {
     writeFileSync(log, "");
-    await run(() => until("it is known", () => existsSync(join(folder, "positions.yaml"))));
+    await run(() =>
+      until("the position is saved", () => existsSync(join(folder, "positions.yaml"))),
+    );
     appendFileSync(log, "l1\n");
     renameSync(log, `${log}.1`);
     writeFileSync(log, "l2\n");
@@ -125,12 +127,12 @@ test("a log that was empty at shutdown, then filled and rotated, is read", () =>
 
 test("a new file that may have the inode of a deleted one is read from its start", () =>
   withHarness(async ({ log, run, expectLines }) => {
-    const same = "x".repeat(100);
-    writeFileSync(log, `l1 ${same}\n`);
-    await run(() => expectLines(`l1 ${same}`));
+    const sharedSuffix = "x".repeat(100);
+    writeFileSync(log, `l1 ${sharedSuffix}\n`);
+    await run(() => expectLines(`l1 ${sharedSuffix}`));
     unlinkSync(log);
-    writeFileSync(log, `l2 ${same}\nl3\n`);
-    await run(() => expectLines(`l1 ${same}`, `l2 ${same}`, "l3"));
+    writeFileSync(log, `l2 ${sharedSuffix}\nl3\n`);
+    await run(() => expectLines(`l1 ${sharedSuffix}`, `l2 ${sharedSuffix}`, "l3"));
   }));
 
 test("a partial line buffered by a stage at shutdown is read again, even in UTF-16", () =>

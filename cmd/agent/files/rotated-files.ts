@@ -1,9 +1,10 @@
 /**
- * Finds the rotated files of a log that may still have unread lines.
+ * Finds the rotated files of a log that may still have unread lines, and "adopts" them: opens them
+ * at the right offset, to be read under the log's name.
  *
- * After a rename, these are the original file, under any name in the directory, and the files that
- * had the log's name after it. After copy-truncate, they are the copy, recognised by content, and
- * any later copies.
+ * After rotation by rename, these are the original file, under any name in the directory, and any
+ * files that held the log's name later. After copy-truncate, they are the copy, recognised by
+ * content, and any later copies.
  */
 
 import { readdirSync, realpathSync, type Stats } from "node:fs";
@@ -23,15 +24,15 @@ export interface CompressedFile {
   readonly path: string;
   readonly modifiedMs: number;
   /** Whether this file's name puts it in the same rotation series as a recognised file. */
-  follows(known: CompressedFile): boolean;
+  follows(confirmedRotation: CompressedFile): boolean;
 }
 
 /**
- * One scan of a log's directory. Methods throw Moved if files are renamed meanwhile; the caller
- * must then scan again.
+ * One scan of a log's directory. Methods throw FileMoved if files are renamed during the scan; the
+ * caller must then scan again.
  */
 export class RotatedFiles {
-  /** Undefined while no file has the name. */
+  /** The file that currently has the log's name, if there is one. */
   readonly #log: TailedFile | undefined;
   readonly #savedOffsets: SavedOffsets;
   readonly #isTailed: (identity: string) => boolean;
@@ -55,39 +56,43 @@ export class RotatedFiles {
     excludes: readonly string[],
   ) {
     this.#excludes = excludes.filter((glob) => glob !== "");
-    const path = orElse(() => realpathSync(name), name);
+    const path = tryOrDefault(() => realpathSync(name), name);
     this.#log = log;
     this.#savedOffsets = savedOffsets;
     this.#isTailed = isTailed;
     this.#folder = dirname(path);
     this.#name = basename(path);
-    this.#siblings = this.#list((name) => isRotationOf(this.#name, name));
+    this.#siblings = this.#listCandidates((name) => isRotationOf(this.#name, name));
   }
 
   /** The adopted files, open and at their offsets, oldest first. */
   get files(): TailedFile[] {
-    const now = this.#list((name) => isRotationOf(this.#name, name));
-    const text = (all: readonly Candidate[]) =>
+    const currentSiblings = this.#listCandidates((name) => isRotationOf(this.#name, name));
+    const toSignature = (all: readonly Candidate[]) =>
       all.map(({ file }) => file.path + file.identity).join();
-    if (text(now) !== text(this.#siblings))
+    if (toSignature(currentSiblings) !== toSignature(this.#siblings))
       throw new FileMoved(`files in ${this.#folder} are being renamed`);
     return [...this.#adopted.values()].sort((a, b) => a.bornMs - b.bornMs);
   }
 
-  /** Compressed rotations, oldest first. One whose plain file still exists may be incomplete. */
+  /**
+   * Lists the compressed rotations, oldest first. A file is skipped while its uncompressed original
+   * exists, because compression may still be in progress.
+   */
   compressed(): CompressedFile[] {
-    const plain = (path: string) => path.slice(0, -extname(path).length);
-    return this.#list((name) => isRotationOf(this.#name, plain(name)), true)
-      .filter(({ file }) => tryStat(plain(file.path)) === undefined)
+    const stripExtension = (path: string) => path.slice(0, -extname(path).length);
+    return this.#listCandidates((name) => isRotationOf(this.#name, stripExtension(name)), true)
+      .filter(({ file }) => tryStat(stripExtension(file.path)) === undefined)
       .map(({ file: { path, identity }, stat }) => {
         const isExcluded =
           this.#isExcluded(identity) ||
-          this.#excludes.some((glob) => matchesPattern(resolve(glob), plain(path)));
+          this.#excludes.some((glob) => matchesPattern(resolve(glob), stripExtension(path)));
         return {
           path,
           modifiedMs: stat.mtimeMs,
-          follows: (known: CompressedFile) =>
-            !isExcluded && this.#isSameSeries(plain(path), plain(known.path)),
+          follows: (confirmedRotation: CompressedFile) =>
+            !isExcluded &&
+            this.#isSameSeries(stripExtension(path), stripExtension(confirmedRotation.path)),
         };
       })
       .sort((a, b) => a.modifiedMs - b.modifiedMs);
@@ -101,7 +106,8 @@ export class RotatedFiles {
   addRenamed(position: FilePosition): boolean {
     if (this.#isTailed(position.identity) || this.#adopted.has(position.identity)) return true;
     const isMatch = ({ stat }: Candidate) => matchesFileId(position, stat);
-    const candidate = this.#siblings.find(isMatch) ?? this.#list(() => true).find(isMatch);
+    const candidate =
+      this.#siblings.find(isMatch) ?? this.#listCandidates(() => true).find(isMatch);
     if (candidate === undefined || compareContent(candidate.file, position) !== "whole")
       return false;
     this.#adopt(candidate, position.offset);
@@ -112,13 +118,13 @@ export class RotatedFiles {
   addBetween(position: FilePosition): void {
     const { bornMs } = position;
     if (bornMs === 0) return;
-    const known = this.#siblings.find(({ stat }) => matchesFileId(position, stat));
+    const confirmedRotation = this.#siblings.find(({ stat }) => matchesFileId(position, stat));
     // File timestamps are coarse, so both bounds are inclusive.
     for (const candidate of this.#siblings)
       if (
         candidate.file.bornMs >= bornMs &&
         candidate.file.bornMs <= (this.#log?.bornMs ?? Infinity) &&
-        this.#mayAdopt(candidate, known)
+        this.#mayAdopt(candidate, confirmedRotation)
       )
         this.#adopt(candidate, 0);
   }
@@ -152,20 +158,26 @@ export class RotatedFiles {
     return matchingCopy !== undefined;
   }
 
-  /** Decides about a file that is tied to the log only by its name. */
-  #mayAdopt({ file }: Candidate, known: Candidate | undefined): boolean {
-    return this.#isSameSeries(file.path, known?.file.path) && !this.#isExcluded(file.identity);
+  /** Whether to adopt a file when its name is the only evidence that it belongs to this log. */
+  #mayAdopt({ file }: Candidate, confirmedRotation: Candidate | undefined): boolean {
+    return (
+      this.#isSameSeries(file.path, confirmedRotation?.file.path) &&
+      !this.#isExcluded(file.identity)
+    );
   }
 
-  /** `app.1.log` could be another log, so it counts only when the file `known` to be the old log got such a name too. */
-  #isSameSeries(path: string, known = ""): boolean {
+  /**
+   * Whether `path` is named like a rotation of this log. A name like `app.1.log` could be an
+   * unrelated log, so it is accepted only if a confirmed rotation follows the same naming scheme.
+   */
+  #isSameSeries(path: string, confirmedRotation = ""): boolean {
     if (!isNumbered(this.#name, basename(path)))
       return hasRotationSuffix(this.#name, basename(path));
-    const shape = (filePath: string) => basename(filePath).replace(/\d{1,3}(?=\.\w+$)/, "");
-    return shape(path) === shape(known);
+    const stripNumber = (filePath: string) => basename(filePath).replace(/\d{1,3}(?=\.\w+$)/, "");
+    return stripNumber(path) === stripNumber(confirmedRotation);
   }
 
-  /** Exclusion goes by identity, because links give a file several paths. */
+  /** Compares files by identity and not by path, because links give a file several paths. */
   #isExcluded(identity: string): boolean {
     this.#excluded ??= new Set(
       this.#excludes
@@ -189,8 +201,8 @@ export class RotatedFiles {
     if (this.#savedOffsets.resume(file, stat) === undefined) file.rewind(offset);
   }
 
-  #list(isWanted: (name: string) => boolean, isCompressed = false): Candidate[] {
-    const names = orElse(() => readdirSync(this.#folder), []);
+  #listCandidates(isWanted: (name: string) => boolean, isCompressed = false): Candidate[] {
+    const names = tryOrDefault(() => readdirSync(this.#folder), []);
     const candidates = names.flatMap((name) => {
       if (!isWanted(name) || isCompressedName(name) !== isCompressed) return [];
       const path = join(this.#folder, name);
@@ -217,7 +229,7 @@ export function guessOriginalNames(path: string): string[] {
   );
 }
 
-/** `app.1.log` or `app-1.log`. */
+/** Whether `name` is `log` with a number before the extension, like `app.1.log` or `app-1.log`. */
 export function isNumbered(log: string, name: string): boolean {
   return name !== log && name.replace(/[.-]\d{1,3}(?=\.\w+$)/, "") === log;
 }
@@ -228,47 +240,63 @@ export function isRotationOf(log: string, name: string): boolean {
   if (name.startsWith(log)) return ROTATION.exec(name.slice(log.length))?.index === 0;
   const extension = extname(log);
   const stem = log.slice(0, log.length - extension.length);
-  const isLike = name.startsWith(stem) && name.endsWith(extension);
-  return isLike && /^[.-]20\d\d-?\d\d-?\d\d/.test(name.slice(stem.length));
+  const hasSameStemAndExtension = name.startsWith(stem) && name.endsWith(extension);
+  return hasSameStemAndExtension && /^[.-]20\d\d-?\d\d-?\d\d/.test(name.slice(stem.length));
 }
 
 /** A counter, a Unix time, or a date with an optional time and counter. */
 const ROTATION_SUFFIX = /^(?:[.-]\d+|[.-]20\d\d[-_.]?\d\d[-_.]?\d\d(?:[T_.-]?\d)*)$/;
 
-/** Stricter than `isRotationOf`: `app.log-10.0.0.7` and `app-2024-05-14-audit.log` are other logs. */
+/**
+ * Whether `name` adds only a counter or date to `log`. Unlike `isRotationOf`, this rejects
+ * `app.log-10.0.0.7` and `app-2024-05-14-audit.log`.
+ */
 function hasRotationSuffix(log: string, name: string): boolean {
   const extension = name.startsWith(log) ? 0 : extname(log).length;
   return ROTATION_SUFFIX.test(name.slice(log.length - extension, name.length - extension));
 }
 
-/** Whether a file starts like the current log, which has then been copied but not yet truncated. */
+/**
+ * Whether a file starts with the same bytes as the current log, as a copy does until the log is
+ * truncated.
+ */
 export function isCopyOf(file: TailedFile, log: TailedFile): boolean {
   const head = peek(file, () => file.bytesAt(0, HEAD_BYTES));
   const logHead = peek(log, () => log.bytesAt(0, HEAD_BYTES));
   return head?.every((byte, at) => byte === logHead?.[at]) ?? false;
 }
 
-/** Checks how much of the content before a position the file contains. */
+/**
+ * Compares a file with the checksums of a saved position. Returns "whole" if both match, "shorter"
+ * if the start matches but the file ends before the offset, and "none" otherwise.
+ */
 export function compareContent(
   file: TailedFile,
   position: FilePosition,
 ): "whole" | "shorter" | "none" {
-  const sums = peek(file, () => file.checksumsAt(position.offset));
-  if (sums?.head !== position.head) return "none";
-  return file.size < position.offset ? "shorter" : sums.trail === position.trail ? "whole" : "none";
+  const checksums = peek(file, () => file.checksumsAt(position.offset));
+  if (checksums?.head !== position.head) return "none";
+  return file.size < position.offset
+    ? "shorter"
+    : checksums.trail === position.trail
+      ? "whole"
+      : "none";
 }
 
-/** Leaves the file open or closed as it was. Returns undefined if it is unreadable. */
+/**
+ * Runs `read`, then closes the file if it was closed before. Returns undefined if the file is
+ * unreadable.
+ */
 function peek<T>(file: TailedFile, read: () => T): T | undefined {
   const { isClosed } = file;
   try {
-    return orElse(read, undefined);
+    return tryOrDefault(read, undefined);
   } finally {
     if (isClosed) file.close();
   }
 }
 
-function orElse<T>(read: () => T, fallback: T): T {
+function tryOrDefault<T>(read: () => T, fallback: T): T {
   try {
     return read();
   } catch (error) {

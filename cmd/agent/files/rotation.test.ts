@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { skipWithout, sleep, withHarness } from "../testing/harness.ts";
 
-test("a line waits for its newline", () =>
+test("a partial line is not sent until its newline is written", () =>
   withHarness(async ({ log, run, expectLines, server }) => {
     writeFileSync(log, "l1\nl2\n");
     await run(async () => {
@@ -44,23 +44,23 @@ test("after rotation by rename, late writes to the old file are read", () =>
     });
   }));
 
-test("a renamed file that the path matches too is not read again", () =>
+test("a renamed file that still matches the glob is not read again", () =>
   withHarness(async ({ log, run, expectLines }) => {
     writeFileSync(log, "l1\nl2\n");
-    const both = { path: "app.log*" };
+    const globConfig = { path: "app.log*" };
     await run(async () => {
       await expectLines("l1", "l2");
       renameSync(log, `${log}.1`);
       writeFileSync(log, "l3\n");
       await expectLines("l1", "l2", "l3");
       await sleep(150);
-    }, both);
+    }, globConfig);
     await run(async () => {
       appendFileSync(`${log}.1`, "l4\n");
       await expectLines("l1", "l2", "l3", "l4");
       await sleep(50);
       await expectLines("l1", "l2", "l3", "l4");
-    }, both);
+    }, globConfig);
   }));
 
 test("truncation is detected even if the file at once grows past its old size", () =>
@@ -131,7 +131,7 @@ for (const path of ["app.log", "app.log*"]) {
 
 for (const mode of ["create", "create\ncompress\ndelaycompress", "copytruncate"]) {
   test(
-    `logrotate with ${mode.replaceAll("\n", ", ")}`,
+    `no lines are lost under logrotate with ${mode.replaceAll("\n", ", ")}`,
     { skip: skipWithout("/usr/sbin/logrotate") },
     () =>
       withHarness(async ({ folder, log, run, expectLines, server }) => {
@@ -140,9 +140,9 @@ for (const mode of ["create", "create\ncompress\ndelaycompress", "copytruncate"]
         writeFileSync(config, `${log} {\nrotate 3\n${mode}\n}\n`, { mode: 0o644 });
         writeFileSync(log, "first\n");
         const writeAndRotate = () => {
-          const more = Array.from({ length: 50 }, (_, index) => `line ${lines.length + index}`);
-          appendFileSync(log, `${more.join("\n")}\n`);
-          lines.push(...more);
+          const newLines = Array.from({ length: 50 }, (_, index) => `line ${lines.length + index}`);
+          appendFileSync(log, `${newLines.join("\n")}\n`);
+          lines.push(...newLines);
           execFileSync("/usr/sbin/logrotate", [
             "--force",
             "--state",

@@ -1,4 +1,8 @@
-/** Tracks where to resume each file, by its identity and content as well as by its name. */
+/**
+ * Remembers the offset at which to resume each log file. Files are looked up by identity (inode) as
+ * well as by name, and verified by checksums, so that an offset follows its file through a
+ * rotation.
+ */
 import type { Stats } from "node:fs";
 import {
   type FileFingerprint,
@@ -54,7 +58,10 @@ export class SavedOffsets {
     }
   }
 
-  /** Pass `name` if this is the last file that had that name. */
+  /**
+   * Remembers a position under the file's identity. Pass `name` as well if this is the most recent
+   * file to have had that name.
+   */
   record(
     { identity, offset, head, trail, bornMs, copiedMs, isFinished = false }: FilePosition,
     name?: string,
@@ -113,6 +120,7 @@ export class SavedOffsets {
     this.#byIdentity.delete(identity);
   }
 
+  /** Sets an entry, and evicts the oldest one if the map is over its size limit. */
   #setBounded(positions: Map<string, FilePosition>, key: string, position: FilePosition): void {
     positions.delete(key);
     positions.set(key, position);

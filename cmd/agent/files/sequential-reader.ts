@@ -18,7 +18,7 @@ import { createDecoder } from "./decoder.ts";
 export interface SequentialReadOptions {
   readonly processor: EntryProcessor;
   readonly destinations: readonly Destination[];
-  /** UTF-8 and UTF-16 are detected from the content. */
+  /** The configured encoding. It may be empty for UTF-8 and UTF-16, which are detected. */
   readonly encoding: string;
   /** The number of leading lines that an earlier run has read. */
   readonly skipped?: number;
@@ -28,7 +28,10 @@ export interface SequentialReadOptions {
   readonly signal: AbortSignal;
 }
 
-/** If an input is truncated, processes its complete lines and then throws. */
+/**
+ * Passes all lines of the inputs to the processor. If an input is truncated, processes its complete
+ * lines and then throws.
+ */
 export async function readSequentially(
   logs: readonly Pick<LogFile, "open">[],
   options: SequentialReadOptions,

@@ -1,6 +1,6 @@
 /**
- * Reports files for the status pages and metrics. Both are computed on demand, so deleted files
- * leave nothing behind.
+ * Reports the read progress of log files for the agent's status pages and metrics. Both are
+ * computed on demand, so a deleted file leaves no stale entry or series.
  */
 import type { LabelSet } from "../../../core/agent/label-set.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
@@ -24,11 +24,11 @@ interface FileStates {
 }
 
 /** The limit on files with per-file metrics. */
-const MEASURED_MAX = 20_000;
+const MAX_FILES_WITH_METRICS = 20_000;
 
 export function measureFiles(files: readonly FileProgress[], meter: Meter): void {
   meter.gauge("promtail_files_active_total", files.length);
-  for (const { name: path, offset, size, lines } of files.slice(0, MEASURED_MAX)) {
+  for (const { name: path, offset, size, lines } of files.slice(0, MAX_FILES_WITH_METRICS)) {
     meter.gauge("promtail_read_bytes_total", offset, { path });
     meter.gauge("promtail_file_bytes_total", size, { path });
     meter.count("promtail_read_lines_total", lines, { path });
@@ -40,9 +40,10 @@ export function describeFileTargets(
   { matched, read, failed }: FileStates,
 ): TargetStatus[] {
   // Each target has its own LabelSet object, so that identifies the target.
-  const names = new Map<LabelSet, string[]>();
+  const filesByTarget = new Map<LabelSet, string[]>();
   for (const [name, targets] of matched)
-    for (const { labels } of targets) names.get(labels)?.push(name) ?? names.set(labels, [name]);
+    for (const { labels } of targets)
+      filesByTarget.get(labels)?.push(name) ?? filesByTarget.set(labels, [name]);
   const describeFile = (name: string): Label => {
     const file = read.get(name);
     const state = file && `at byte ${file.offset} of ${file.size}`;
@@ -50,12 +51,12 @@ export function describeFileTargets(
   };
   return table.all.flatMap(({ job, targets }) =>
     targets.map((target): TargetStatus => {
-      const common = { job: job.name, type: "File", discovered: target.discovered };
+      const baseStatus = { job: job.name, type: "File", discovered: target.discovered };
       if (target.kind === "dropped")
-        return { ...common, isReady: false, labels: [], details: [], dropped: target.reason };
-      const fileNames = names.get(target.labels);
+        return { ...baseStatus, isReady: false, labels: [], details: [], dropped: target.reason };
+      const fileNames = filesByTarget.get(target.labels);
       return {
-        ...common,
+        ...baseStatus,
         isReady: fileNames?.some((name) => read.has(name)) ?? false,
         labels: target.labels.labels,
         details: fileNames?.map(describeFile) ?? [

@@ -1,9 +1,9 @@
 /**
- * Manages the set of tailers across rotations.
+ * Starts and stops file tailers as logs are rotated.
  *
- * A tailer starts as active. If its file is renamed or deleted, it drains until the file has been
- * idle for a while, and then closes. If the file is truncated or no longer matched, it closes at
- * once.
+ * A tailer starts as active. If its file is renamed or deleted, the tailer drains: it keeps reading
+ * until the file has been idle for a while, and then closes. If the file is truncated or no longer
+ * matches a target, the tailer closes at once.
  */
 import { lstatSync, type Stats } from "node:fs";
 import { matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
@@ -32,11 +32,11 @@ const COPY_TRUNCATE_WINDOW_MS = 10_000;
 
 /** A tailer, or only the name and targets of a log that currently has no file. */
 type Log = Pick<FileTailer, "name" | "targets"> &
-  Partial<Pick<FileTailer, "file" | "after" | "save">>;
+  Partial<Pick<FileTailer, "file" | "predecessor" | "save">>;
 
 export class TailerManager {
   readonly active = new Map<string, FileTailer>();
-  /** Active and draining tailers, each after its predecessors. */
+  /** All active and draining tailers. Older files of a log come before newer ones. */
   readonly all = new Set<FileTailer>();
   readonly #byIdentity = new Map<string, FileTailer>();
   readonly #savedOffsets: SavedOffsets;
@@ -51,14 +51,15 @@ export class TailerManager {
     this.#compressed = compressed;
   }
 
-  /** Names with a saved position that nothing reads yet. */
+  /** File names that have a saved position but no tailer yet. */
   get unclaimed(): ReadonlySet<string> {
     return this.#savedOffsets.unclaimed;
   }
 
   /**
-   * Returns undefined if the file is missing or already read under another name. If it throws, no
-   * state has changed.
+   * Starts tailing a file, and any of its rotated files that have unread lines. Returns undefined
+   * if the file is missing or already read under another name. No state changes if this method
+   * throws.
    */
   start(name: string, targets: readonly FileTarget[]): FileTailer | undefined {
     const stat = tryStat(name);
@@ -68,15 +69,19 @@ export class TailerManager {
     const savedOffsets = this.#savedOffsets;
     if (this.#isReadUnderOtherName(file, stat)) return undefined;
     const tailer = new FileTailer(name, file, targets, this.#processor);
-    const last = savedOffsets.getLast(name);
+    const lastPosition = savedOffsets.getLast(name);
     try {
       const position =
-        savedOffsets.resume(file, stat, last) ?? this.#resumeReplacement(tailer, last);
+        savedOffsets.resume(file, stat, lastPosition) ??
+        this.#resumeReplacement(tailer, lastPosition);
       if (position === undefined) savedOffsets.resumeFromPromtail(name, file);
-      const before = position === last ? undefined : last;
-      if (before !== undefined || savedOffsets.getRotated(name).length > 0) {
-        const truncated = before && matchesFileId(before, stat) ? file : undefined;
-        this.#adopt(tailer, (rotated) => this.#findEarlier(rotated, name, before, truncated));
+      const previousFilePosition = position === lastPosition ? undefined : lastPosition;
+      if (previousFilePosition !== undefined || savedOffsets.getRotated(name).length > 0) {
+        const truncated =
+          previousFilePosition && matchesFileId(previousFilePosition, stat) ? file : undefined;
+        this.#adoptRotatedFiles(tailer, (rotated) =>
+          this.#findEarlier(rotated, name, previousFilePosition, truncated),
+        );
       }
     } catch (error) {
       file.close();
@@ -90,19 +95,21 @@ export class TailerManager {
 
   /** Reads the rest of a log that was rotated while the agent was stopped, and not created again. */
   finish(name: string, targets: readonly FileTarget[]): void {
-    const last = this.#savedOffsets.getLast(name);
-    this.#adopt({ name, targets }, (rotated) => this.#findEarlier(rotated, name, last));
+    const lastPosition = this.#savedOffsets.getLast(name);
+    this.#adoptRotatedFiles({ name, targets }, (rotated) =>
+      this.#findEarlier(rotated, name, lastPosition),
+    );
     this.#savedOffsets.claim(name);
-    if (last !== undefined)
-      this.#processor.recordPosition(name, toPosition({ ...last, isFinished: true }));
+    if (lastPosition !== undefined)
+      this.#processor.recordPosition(name, toPosition({ ...lastPosition, isFinished: true }));
   }
 
   /**
-   * A log last seen empty may have been filled, copied and truncated again, which its content
-   * cannot reveal.
+   * Starts reading any new copies of a log that was last seen empty. The log may have been filled,
+   * copied and truncated between two polls, which leaves no trace in the log itself.
    */
   adoptCopies(tailer: FileTailer): void {
-    this.#adopt(tailer, (rotated) => {
+    this.#adoptRotatedFiles(tailer, (rotated) => {
       rotated.addCopies(tailer.file, { ...tailer.file, offset: 0 });
       return [];
     });
@@ -136,46 +143,64 @@ export class TailerManager {
   }
 
   /**
-   * A new file with the bytes that were read is the same log, restored or mirrored, if the old file is gone.
-   * Otherwise it is a new log that begins like the old one.
+   * Resumes at the saved position if the log was replaced by a copy of itself, as a restore or
+   * mirror does. This requires that the content matches and that the old file is gone. If the old
+   * file still exists, the new file is a different log that happens to start with the same bytes.
    */
-  #resumeReplacement(tailer: FileTailer, last: FilePosition | undefined): FilePosition | undefined {
-    if (!last?.offset || last.isFinished || compareContent(tailer.file, last) !== "whole")
+  #resumeReplacement(
+    tailer: FileTailer,
+    lastPosition: FilePosition | undefined,
+  ): FilePosition | undefined {
+    if (
+      !lastPosition?.offset ||
+      lastPosition.isFinished ||
+      compareContent(tailer.file, lastPosition) !== "whole"
+    )
       return undefined;
-    const old = this.#byIdentity.get(last.identity);
+    const oldTailer = this.#byIdentity.get(lastPosition.identity);
     const rotated = this.#scanRotatedFiles(tailer);
     try {
-      const isGone = old
-        ? old.name === tailer.name && old.file.isUnlinked && old.file.offset === last.offset
-        : !rotated.addRenamed(last);
-      if (!isGone || rotated.compressed().some(({ modifiedMs }) => modifiedMs >= last.bornMs))
+      const isGone = oldTailer
+        ? oldTailer.name === tailer.name &&
+          oldTailer.file.isUnlinked &&
+          oldTailer.file.offset === lastPosition.offset
+        : !rotated.addRenamed(lastPosition);
+      if (
+        !isGone ||
+        rotated.compressed().some(({ modifiedMs }) => modifiedMs >= lastPosition.bornMs)
+      )
         return undefined;
     } finally {
       rotated.close();
     }
-    if (old !== undefined) {
-      this.#processor.recordPosition(old.source, FINISHED);
-      this.#remove(old);
+    if (oldTailer !== undefined) {
+      this.#processor.recordPosition(oldTailer.source, FINISHED);
+      this.#remove(oldTailer);
     }
-    tailer.file.rewind(last.offset, last);
-    return last;
+    tailer.file.rewind(lastPosition.offset, lastPosition);
+    return lastPosition;
   }
 
-  /** Returns the positions whose plain files were not found. */
+  /**
+   * Adds the log's earlier files to `rotated`. Returns the saved positions for which no
+   * uncompressed file was found.
+   */
   #findEarlier(
     rotated: RotatedFiles,
     name: string,
-    last: FilePosition | undefined,
+    lastPosition: FilePosition | undefined,
     truncated?: TailedFile,
   ): FilePosition[] {
     const missing = this.#savedOffsets
       .getRotated(name)
       .filter((position) => !rotated.addRenamed(position));
-    if (last === undefined) return missing;
-    const isFound = truncated ? rotated.addCopies(truncated, last) : rotated.addRenamed(last);
-    if (!truncated) rotated.addBetween(last);
-    const isListed = missing.some(({ identity }) => identity === last.identity);
-    return isFound || isListed || last.isFinished ? missing : [...missing, last];
+    if (lastPosition === undefined) return missing;
+    const isFound = truncated
+      ? rotated.addCopies(truncated, lastPosition)
+      : rotated.addRenamed(lastPosition);
+    if (!truncated) rotated.addBetween(lastPosition);
+    const isListed = missing.some(({ identity }) => identity === lastPosition.identity);
+    return isFound || isListed || lastPosition.isFinished ? missing : [...missing, lastPosition];
   }
 
   #scanRotatedFiles({ name, file, targets }: Log): RotatedFiles {
@@ -189,8 +214,11 @@ export class TailerManager {
     );
   }
 
-  /** `find` adds the plain files, and returns the positions that only a compressed file can continue. */
-  #adopt(log: Log, find: (rotated: RotatedFiles) => readonly FilePosition[]): void {
+  /**
+   * Schedules a log's rotated files to be read before the log itself. `find` selects the
+   * uncompressed files, and returns the positions to look for in compressed files.
+   */
+  #adoptRotatedFiles(log: Log, find: (rotated: RotatedFiles) => readonly FilePosition[]): void {
     const { name, targets } = log;
     const rotated = this.#scanRotatedFiles(log);
     const copiedMs = log.file?.copiedMs ?? 0;
@@ -208,11 +236,11 @@ export class TailerManager {
           hasCaughtUp: false,
         };
         this.#compressed.add(recovery);
-        log.after = recovery;
+        log.predecessor = recovery;
       }
       for (const file of files) {
         const earlier = new FileTailer(name, file, targets, this.#processor);
-        [earlier.after, log.after] = [log.after, earlier];
+        [earlier.predecessor, log.predecessor] = [log.predecessor, earlier];
         this.#add(earlier);
         this.#startDraining(earlier);
       }
@@ -222,7 +250,7 @@ export class TailerManager {
       throw error;
     }
     // Save this position with those of the rotated files, so that all or none survive a crash.
-    if (log.after !== undefined) log.save?.();
+    if (log.predecessor !== undefined) log.save?.();
   }
 
   /**
@@ -242,7 +270,8 @@ export class TailerManager {
       .findLast(Boolean)?.file;
     if (log === undefined) return false;
     const wasTruncated = log.offset > 0 && log.checksumsAt(log.offset).trail !== log.trail;
-    // `worker-1.log` may be another log that begins like `worker.log`, and must not wait for ever.
+    // `worker-1.log` may be an unrelated log with the same first bytes as `worker.log`. Treating it
+    // as a fresh copy would keep it from ever being read.
     if (isNumbered(log.path, file.path) || !isRotationOf(log.path, file.path)) return wasTruncated;
     return (
       wasTruncated ||

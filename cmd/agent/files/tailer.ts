@@ -18,6 +18,7 @@ export interface FileTarget extends Destination {
   readonly decompressDelayMs: number | undefined;
 }
 
+/** A file with more unread bytes than this counts as having a backlog. */
 const BACKLOG_BYTES = 16 << 20;
 
 /** Adds the `filename` label, and deduplicates targets with the same job and labels. */
@@ -42,13 +43,15 @@ export class FileTailer implements Reader {
   #destinations: readonly Destination[] | undefined;
   #isSaved = false;
   lines = 0;
+  /** When the file should next be polled. */
   dueMs = 0;
+  /** The current poll interval, which grows while the file is idle. */
   waitMs = 0;
   /** Whether the file has been read to its end at least once. */
   hasCaughtUp = false;
   hasMore = false;
   /** The previous file with this name, whose lines must be read first. */
-  after: { readonly hasCaughtUp: boolean } | undefined;
+  predecessor: { readonly hasCaughtUp: boolean } | undefined;
   /** A renamed or deleted file is still read until this time. Undefined for an active file. */
   drainUntilMs: number | undefined;
 
@@ -64,7 +67,10 @@ export class FileTailer implements Reader {
     this.#processor = processor;
   }
 
-  /** The key of this file's position. The plain name belongs to the file that currently has it. */
+  /**
+   * The key under which this file's position is saved. A rotated file gets a derived key, because
+   * the new file at the same path uses the path as its key.
+   */
   get source(): string {
     return this.drainUntilMs === undefined
       ? this.name

@@ -1,6 +1,6 @@
 /**
- * The sink for `--store`: writes batches as chunks into a bucket. Positions are saved with the
- * index, so a killed run starts over.
+ * The agent's sink for `--store`: writes batches directly to an object store as chunks. The index
+ * and the read positions are saved only on close, so a killed run reads its input again.
  */
 import type { Batch } from "../../../core/agent/batcher.ts";
 import { CommittedPositions } from "../../../core/agent/committed-positions.ts";
@@ -22,12 +22,14 @@ import type { Sink, SinkDeps } from "./sink.ts";
 
 export interface BucketOptions {
   readonly store: string;
-  /** Loki's configuration. */
+  /** The path of a Loki configuration file (`--store-config`). */
   readonly config: string | undefined;
   readonly tenant: string | undefined;
 }
 
-/** Uses the tenant and external labels of the first client. */
+/**
+ * Opens the sink. The default tenant and the external labels come from the first configured client.
+ */
 export async function openBucketSink(
   bucket: BucketOptions,
   { config, logger }: SinkDeps,
@@ -44,9 +46,9 @@ export async function openBucketSink(
   const unlock = location && lockPositions(location);
   const state = location ? loadPositions(location) : { clients: new Map(), positions: new Map() };
   const committed = new CommittedPositions(["bucket"], state);
-  let last = Promise.resolve(true);
+  let lastPut = Promise.resolve(true);
   let failure = undefined as unknown;
-  const store = async ({ tenant, body }: Batch) => {
+  const storeBatch = async ({ tenant, body }: Batch) => {
     if (!sinks.has(tenant)) sinks.set(tenant, defaultSink.of(tenant));
     const labelledBody = client?.externalLabels.length
       ? withExternalLabels(body, client.externalLabels)
@@ -61,7 +63,7 @@ export async function openBucketSink(
   };
   const put: Put = async (batches, positions) => {
     try {
-      for (const batch of batches) await store(batch);
+      for (const batch of batches) await storeBatch(batch);
     } catch (error) {
       failure = error;
       return false;
@@ -72,10 +74,10 @@ export async function openBucketSink(
   return {
     saved: state.positions,
     put: (batches, positions) =>
-      (last = last.then((succeeded) => succeeded && put(batches, positions))),
+      (lastPut = lastPut.then((succeeded) => succeeded && put(batches, positions))),
     close: async () => {
       try {
-        if (!(await last)) throw failure;
+        if (!(await lastPut)) throw failure;
         for (const sink of sinks.values()) await sink.close();
         if (location)
           savePositions(location, { ...committed.state, clients: state.clients }, new Set());

@@ -1,6 +1,6 @@
 /**
- * The sink for standard input: sends without a queue, because a pipe has no position to resume from
- * and its writer can block.
+ * The agent's sink for standard input. It sends batches without a disk queue: a pipe has no
+ * position to resume from, and the writing process can simply be blocked while a push is retried.
  */
 import type { Batch } from "../../../core/agent/batcher.ts";
 import { DEFAULT_ATTEMPTS, Sender } from "../../../core/agent/sender.ts";
@@ -26,28 +26,28 @@ export function createDirectSink({ config, logger, meter }: SinkDeps): Sink {
       isInteractive: true,
     });
   });
-  let last = Promise.resolve(true);
-  let unsent = 0;
+  let lastPut = Promise.resolve(true);
+  let unsentLines = 0;
   const send = async (batches: readonly Batch[]) => {
     for (const batch of batches) {
       const done = await Promise.all(
         senders.map((sender) => sender.send(batch, controller.signal)),
       );
-      if (done.includes(false)) unsent += batch.entries;
+      if (done.includes(false)) unsentLines += batch.entries;
     }
-    return unsent === 0;
+    return unsentLines === 0;
   };
   return {
     saved: new Map(),
-    put: (batches) => (last = last.then(() => send(batches))),
+    put: (batches) => (lastPut = lastPut.then(() => send(batches))),
     beginShutdown: () => {
       const shouldWait = !senders.some(({ isFailing }) => isFailing);
       setTimeout(() => controller.abort(), shouldWait ? SHUTDOWN_GRACE_MS : 0).unref();
     },
     close: async () => {
-      await last;
-      const lost = unsent + Math.max(...senders.map(({ dropped }) => dropped));
-      if (lost > 0) throw new Error(`batches with ${lost} lines were not fully accepted`);
+      await lastPut;
+      const lostLines = unsentLines + Math.max(...senders.map(({ dropped }) => dropped));
+      if (lostLines > 0) throw new Error(`batches with ${lostLines} lines were not fully accepted`);
     },
   };
 }

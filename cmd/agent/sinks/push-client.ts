@@ -13,6 +13,10 @@ export const SHUTDOWN_GRACE_MS = 5000;
 const ERROR_BODY_MAX = 1024;
 const REDIRECTS_MAX = 5;
 
+/**
+ * Returns a function that posts a batch. It reports failures without a usable response as status
+ * -1.
+ */
 export function createPushClient({
   url,
   timeoutMs,
@@ -21,12 +25,13 @@ export function createPushClient({
   http,
 }: ClientConfig): Post {
   const client = new HttpClient(http);
-  const follows = http["follow_redirects"] !== false;
+  const followsRedirects = http["follow_redirects"] !== false;
   const baseHeaders = new Headers(headers);
   baseHeaders.set("Content-Type", "application/x-protobuf");
   baseHeaders.set("User-Agent", `lokits/${VERSION}`);
   return async (body, { tenant, id }, signal) => {
-    // A stage may take the tenant from a line. Retrying such a batch would block all others.
+    // A stage may extract the tenant from a log line, so it can be invalid. Report a permanent
+    // error, because retrying this batch would block all others.
     if (/[^ -~]/.test(tenant))
       return { status: 400, text: "the tenant contains characters that are invalid in a header" };
     const requestSignal =
@@ -42,7 +47,7 @@ export function createPushClient({
     try {
       for (const { name, text, isFile } of httpHeaders) {
         const value = isFile ? readFileSync(text, "utf8").trim() : text;
-        // The error of `append` would quote the secret.
+        // Validate the value here, because the error thrown by `append` would include the secret.
         if (/[^\t -~]/.test(value))
           return { status: -1, text: `http_headers: ${name} has an invalid value` };
         request.headers.append(name, value);
@@ -51,9 +56,11 @@ export function createPushClient({
       for (let hop = 0; ; hop++) {
         const response = await client.fetch(target, request);
         const next = response.headers.get("location");
-        // Other redirects turn the POST into a GET, whose 200 would look like a successful push.
+        // Follow only 307 and 308. Other redirects turn the POST into a GET, whose 200 would look
+        // like a successful push.
         const isRedirect = (response.status === 307 || response.status === 308) && next !== null;
-        if (!isRedirect || !follows || hop === REDIRECTS_MAX) return await toPushResult(response);
+        if (!isRedirect || !followsRedirects || hop === REDIRECTS_MAX)
+          return await toPushResult(response);
         const redirectUrl = new URL(next, target);
         if (redirectUrl.origin !== new URL(target).origin) return await toPushResult(response);
         target = redirectUrl.href;

@@ -28,13 +28,15 @@ test("a full queue blocks reading, and all lines arrive when the server recovers
     server.respond = () => status(503);
     await run(
       async (running) => {
-        await until("it is full", () => running.log.some((line) => line.includes("queue is full")));
+        await until("the queue is full", () =>
+          running.log.some((line) => line.includes("queue is full")),
+        );
         await sleep(200);
         const read = /^promtail_read_lines_total\S* (\d+)/m.exec(running.agent.printMetrics());
         assert.ok(Number(read![1]) < lines.length);
         assert.ok(!existsSync(join(folder, "positions.yaml")));
         server.respond = () => status(204);
-        await until("all came", () => server.lines.length >= lines.length);
+        await until("all lines are delivered", () => server.lines.length >= lines.length);
       },
       { top: "wal: {max_size: 100KB}" },
     );
@@ -45,7 +47,7 @@ test("queued lines survive file deletion and a restart, and keep their idempoten
   withHarness(async ({ log, run, expectLines, server }) => {
     writeFileSync(log, "l1\n");
     server.respond = () => status(500);
-    await run(() => until("a try", () => server.requests.length > 0));
+    await run(() => until("a push was attempted", () => server.requests.length > 0));
     unlinkSync(log);
     server.respond = () => status(204);
     await run(() => expectLines("l1"));
@@ -53,7 +55,7 @@ test("queued lines survive file deletion and a restart, and keep their idempoten
     assert.match([...ids].join(), /^"[0-9a-f]{32}"$/);
   }));
 
-test("a queue of the first version is opened and sent", () =>
+test("a queue in format version 1 is delivered, and an unknown version is rejected", () =>
   withHarness(async ({ folder, run, expectLines, server }) => {
     cpSync(join(import.meta.dirname, "../../../fixtures/promtail/queue-1"), folder, {
       recursive: true,
@@ -86,7 +88,7 @@ test("a push is retried after a timeout, garbage, a closed connection or an HTML
     const url = `http://127.0.0.1:${(faultyServer.address() as AddressInfo).port}/push`;
     await run(
       async ({ meter }) => {
-        await until("it is taken", () => existsSync(join(folder, "positions.yaml")));
+        await until("the push is accepted", () => existsSync(join(folder, "positions.yaml")));
         assert.deepEqual(responses, []);
         assert.match(meter.print(), /promtail_sent_entries_total\S* 1\n/);
       },
@@ -189,7 +191,7 @@ test("lokits stores a batch once when its response is lost", () =>
     });
     try {
       writeFileSync(log, "l1\nl2\n");
-      await run(() => until("the second try", () => pushes > 1), { url: proxy.url.href });
+      await run(() => until("the push is retried", () => pushes > 1), { url: proxy.url.href });
       const metrics = await (await fetch(`${lokits.url}/metrics`)).text();
       assert.match(metrics, /^loki_distributor_lines_received_total\S* 2$/m);
       assert.match(metrics, /^lokits_repeated_batches_total\S* [1-9]$/m);

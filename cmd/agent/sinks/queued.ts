@@ -1,6 +1,6 @@
 /**
- * The default sink: queues batches on disk, sends them to each client and saves the delivered
- * positions.
+ * The agent's default sink. It queues batches on disk, sends them to each configured client (push
+ * endpoint), and saves the read positions of what has been delivered.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -27,20 +27,22 @@ import type { Sink, SinkDeps } from "./sink.ts";
 
 /** The base interval for checking whether a save is due or sending has finished. */
 const POLL_MS = 50;
+/** The sink is behind when even the fastest client has this many unsent queue records. */
 const BEHIND_RECORDS = 6;
-const FORGET_MS = 3_600_000;
+/** How long the position of a missing file is kept. */
+const MISSING_FILE_RETENTION_MS = 3_600_000;
 
 interface SinkState {
   readonly queue: Queue;
   readonly saved: Sink["saved"];
   readonly committed: CommittedPositions;
-  /** One for each client. */
+  /** For each client, the rate-limited batches that were set aside to be retried later. */
   readonly deferred: readonly DeferredBatches[];
   readonly unlock: () => void;
 }
 
 export class QueuedSink implements Sink {
-  /** Includes the positions of records that are still queued. */
+  /** The positions at which sources resume, which are past any lines that are still queued. */
   readonly saved: Sink["saved"];
   readonly put: Put;
   readonly #deps: SinkDeps;
@@ -51,7 +53,7 @@ export class QueuedSink implements Sink {
   /** When each missing source was first found missing. */
   #missingSinceMs: ReadonlyMap<string, number> = new Map();
   #isShuttingDown = false;
-  #isFailing = false;
+  #isSaveFailing = false;
 
   /** Throws if the positions file is invalid or locked by another agent. */
   static async open(deps: SinkDeps): Promise<QueuedSink> {
@@ -100,7 +102,7 @@ export class QueuedSink implements Sink {
         sender.run(queue, { done: committed.getClientSeq(name), sent, signal: senderSignal }),
         sender.retryDeferred(senderSignal),
       ];
-      // Once a sender has stopped, a full queue stays full.
+      // The queue cannot drain once a sender has stopped, so unblock writers that wait for space.
       return loops.map((loop) => loop.then(() => queue.stopWaiting()));
     });
     this.#running = Promise.all([...sending, this.#runSaveLoop(signal)]);
@@ -143,9 +145,9 @@ export class QueuedSink implements Sink {
   async close(): Promise<void> {
     const { clock } = runtime;
     const { queue, committed, unlock } = this.#state;
-    const end = clock.ticksMs() + SHUTDOWN_GRACE_MS;
+    const deadlineMs = clock.ticksMs() + SHUTDOWN_GRACE_MS;
     const shouldWait = () =>
-      clock.ticksMs() < end && this.#senders.some(({ isFailing }) => !isFailing);
+      clock.ticksMs() < deadlineMs && this.#senders.some(({ isFailing }) => !isFailing);
     while (this.#isSending() && (!this.#isShuttingDown || shouldWait()))
       await clock.sleep(POLL_MS / 5);
     this.#controller.abort();
@@ -158,7 +160,10 @@ export class QueuedSink implements Sink {
     await queue.close().finally(unlock);
   }
 
-  /** Runs independently of the sources, which may be blocked until this frees queue space. */
+  /**
+   * Saves positions and frees delivered queue segments periodically. The loop is independent of the
+   * sources, which may be blocked waiting for that space.
+   */
   async #runSaveLoop(signal: AbortSignal): Promise<void> {
     const { clock } = runtime;
     const { queue, committed } = this.#state;
@@ -193,11 +198,11 @@ export class QueuedSink implements Sink {
         committed.state,
         this.#findMissingSources(),
       );
-      [this.#isFailing, committed.isDirty] = [false, false];
+      [this.#isSaveFailing, committed.isDirty] = [false, false];
     } catch (error) {
-      if (!this.#isFailing)
+      if (!this.#isSaveFailing)
         logger.log("error", "error writing positions file", { error: String(error) });
-      this.#isFailing = true;
+      this.#isSaveFailing = true;
     }
     // Release even if the save failed, since the queue may be what fills the disk. A crash then
     // resends lines.
@@ -205,8 +210,8 @@ export class QueuedSink implements Sink {
   }
 
   /**
-   * Returns the names without a file. Their positions are kept for a while, so that a new file of
-   * that name can find its predecessors.
+   * Returns the sources whose file no longer exists. Their positions are kept for a while, so that
+   * the rotated files can be found if the log is recreated.
    */
   #findMissingSources(): ReadonlySet<string> {
     const { committed } = this.#state;
@@ -217,7 +222,7 @@ export class QueuedSink implements Sink {
       if (!exists) missing.set(source, this.#missingSinceMs.get(source) ?? now);
     }
     this.#missingSinceMs = missing;
-    committed.prune((source) => now - (missing.get(source) ?? now) > FORGET_MS);
+    committed.prune((source) => now - (missing.get(source) ?? now) > MISSING_FILE_RETENTION_MS);
     return new Set(missing.keys());
   }
 }
@@ -269,12 +274,10 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
   return { queue, saved, committed, deferred };
 }
 
-// Opens each client's deferred batches, stored in `deferred/<hash of its name>` under the queue
-// directory.
-
 /**
- * A new client inherits the batches of a removed one, as it does in the queue: it may be the same
- * server with another address or password.
+ * Opens each client's deferred batches, stored in `deferred/<hash of its name>` under the queue
+ * directory. A new client inherits the batches of a removed one, because it may be the same server
+ * with another address or password.
  */
 async function openDeferred(
   { config, logger }: SinkDeps,

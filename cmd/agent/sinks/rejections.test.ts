@@ -15,7 +15,7 @@ for (const [scope, text, scrape] of [
     'pipeline_stages: [regex: {expression: "(?P<t>.)"}, tenant: {source: t}]',
   ],
 ] as const) {
-  test(`a ${scope} that gets 429 blocks no other, and is delivered in order after a restart`, () =>
+  test(`a ${scope} that gets 429 does not block others, and is delivered in order after a restart`, () =>
     withHarness(async ({ folder, run, once, server }) => {
       const config = { path: "*.log", scrape };
       server.respond = (_, lines) =>
@@ -23,7 +23,7 @@ for (const [scope, text, scrape] of [
       await run(async () => {
         for (const number of [1, 2, 3]) {
           for (const name of "ab") appendFileSync(`${folder}/${name}.log`, `${name}${number}\n`);
-          await until("the other stream came", () => server.lines.length === number);
+          await until("the other stream is delivered", () => server.lines.length === number);
         }
       }, config);
       server.respond = () => response(204);
@@ -33,7 +33,7 @@ for (const [scope, text, scrape] of [
     }));
 }
 
-test("413 halves a batch, and only a line that is too large alone is dropped", () =>
+test("a batch that gets 413 is split, and only a line that is too large by itself is dropped", () =>
   withHarness(async ({ folder, once, server }) => {
     writeFileSync(`${folder}/a.log`, "1\n2\n3\n");
     writeFileSync(`${folder}/b.log`, "4\nlarge\n5\n6\n7\n");
@@ -48,7 +48,7 @@ test("413 halves a batch, and only a line that is too large alone is dropped", (
   }));
 
 for (const status of [401, 429, 503]) {
-  test(`a single run ends on ${status}, and the next delivers its lines`, () =>
+  test(`a -once run gives up on status ${status}, and the next run delivers the lines`, () =>
     withHarness(async ({ folder, once, expectLines, server }) => {
       for (const name of "ab") writeFileSync(`${folder}/${name}.log`, `${name}\n`);
       server.respond = () => response(status);

@@ -1,7 +1,9 @@
 /**
- * A client for the Docker daemon, over a Unix socket or TCP. Paths are unversioned, so each daemon
- * uses its own API version. It uses node:http because fetch allows only 256 concurrent requests:
- * each container holds one, which would block pushes.
+ * A client for the Docker Engine API, over a Unix socket or TCP. Request paths carry no version, so
+ * the daemon uses its own.
+ *
+ * The client uses node:http because fetch allows only 256 concurrent requests. Every followed
+ * container keeps a request open, which could leave none for pushes.
  */
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
@@ -49,7 +51,7 @@ export class DockerApi {
     );
   }
 
-  /** Rejects unless the status is 200. */
+  /** Sends a GET request and returns the response stream. Rejects unless the status is 200. */
   async open(path: string, signal: AbortSignal): Promise<IncomingMessage> {
     const authorization = await this.#client.authorization(signal);
     const { serverName: servername, ...tls } = this.#client.tls();

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { type Harness, withHarness } from "../testing/harness.ts";
 
-const SECOND = 1767225600;
+const BASE_UNIX_SECONDS = 1767225600;
 
 class FakeDaemon {
   readonly containers = new Map<
@@ -31,7 +31,7 @@ class FakeDaemon {
     frame[0] = stream;
     frame.writeUInt32BE(frame.length - 8, 4);
     this.containers.set(id, container);
-    container.frames.push([BigInt(`${SECOND}${nanos}`), frame]);
+    container.frames.push([BigInt(`${BASE_UNIX_SECONDS}${nanos}`), frame]);
     for (const follower of container.followers) follower.write(frame);
   }
 
@@ -39,7 +39,7 @@ class FakeDaemon {
     if (pathname === "/networks") return response.end('[{"Id":"n1","Scope":"local"}]');
     if (pathname === "/containers/json") {
       this.filters = searchParams.get("filters")!;
-      const common = {
+      const sharedFields = {
         Created: 1,
         Labels: { "com.example": "x" },
         NetworkSettings: { Networks: { bridge: { NetworkID: "n1" } } },
@@ -48,7 +48,7 @@ class FakeDaemon {
         Id,
         State,
         Names: [`/${Id}`],
-        ...common,
+        ...sharedFields,
       }));
       return response.end(JSON.stringify(all.filter(({ Id }) => Id !== this.hidden)));
     }
@@ -107,7 +107,7 @@ test("300 containers are followed at once", () =>
     await run(() => expectLines(...names), { source });
   }));
 
-test("a position survives leaving the filter and is removed with its container", () =>
+test("a container's position is kept while it is filtered out, and removed when it is deleted", () =>
   withDaemon(async (daemon, { folder, run, expectLines }, source) => {
     daemon.write("web", 1, "l1\n");
     const web = daemon.containers.get("web")!;
@@ -119,11 +119,11 @@ test("a position survives leaving the filter and is removed with its container",
         daemon.hidden = "web";
         web.State = "exited";
         web.followers.pop()!.end();
-        await until("it has left the filter", () => agent.targets().length === 0);
+        await until("the container is filtered out", () => agent.targets().length === 0);
         daemon.write("web", 1, "l2\n");
         daemon.hidden = "";
         await expectLines("l1", "l2");
-        // It ran again between two refreshes.
+        // Simulate a container that restarted and exited between two refreshes.
         daemon.write("web", 1, "l3\n");
         await expectLines("l1", "l2", "l3");
         await until(

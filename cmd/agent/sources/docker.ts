@@ -20,13 +20,14 @@ const SECOND_NS = 1_000_000_000n;
 interface ContainerState {
   readonly id: string;
   discovered: ReadonlyMap<string, string>;
-  /** Undefined for a stream that relabelling drops. */
+  /** The labels for stdout and stderr. A stream that relabelling drops has none. */
   labels: Partial<Record<DockerLine["stream"], LabelSet | undefined>>;
   /** Lines at or after this timestamp are unread. */
   since: bigint;
   /** Whether the container may have unread lines even though it is not running. */
   isBehind: boolean;
   reading: Promise<void> | undefined;
+  /** The message of the last read error, or "" if there was none. */
   fault: string;
 }
 
@@ -36,8 +37,8 @@ export class DockerSource implements Source {
   readonly #api: DockerApi;
   readonly #containers = new Map<string, ContainerState>();
   readonly #startSeconds: number;
-  #listed: ReadonlySet<string> = new Set();
-  #count = 0;
+  #listedIds: ReadonlySet<string> = new Set();
+  #entryCount = 0;
 
   constructor(settings: Item, deps: JobSourceDeps) {
     this.#deps = deps;
@@ -64,7 +65,7 @@ export class DockerSource implements Source {
   targets(): TargetStatus[] {
     return Array.from(
       [...this.#containers.values()].filter(
-        ({ id, reading }) => this.#listed.has(id) || reading !== undefined,
+        ({ id, reading }) => this.#listedIds.has(id) || reading !== undefined,
       ),
       ({ id, discovered, labels, since, reading, fault }) => {
         const streamLabels = labels.stdout ?? labels.stderr;
@@ -95,7 +96,8 @@ export class DockerSource implements Source {
       (filters[asString(name)] ??= []).push(...asStrings(values));
     const query = new URLSearchParams({ all: "1", filters: JSON.stringify(filters) });
     const listed = await this.#api.list<Container>(`/containers/json?${query}`, signal);
-    // A socket proxy often allows only container routes, and logs do not depend on networks.
+    // Ignore a failure: a socket proxy often allows only the container routes, and networks are
+    // needed only for labels.
     const networks = await this.#api.list<Network>("/networks", signal).catch(() => []);
     const networkInfo = {
       networks,
@@ -111,7 +113,7 @@ export class DockerSource implements Source {
       }
       const hasEnded = container.State === "exited" || container.State === "dead";
       if (!(state.labels.stdout ?? state.labels.stderr)) continue;
-      // It may have run again between two refreshes.
+      // An exited container may have run again since the last refresh, so probe it for new lines.
       if (
         hasEnded &&
         !state.isBehind &&
@@ -124,18 +126,22 @@ export class DockerSource implements Source {
         state.isBehind = !hasEnded || state.fault !== "";
       });
     }
-    this.#listed = new Set(listed.map(({ Id }) => Id));
+    this.#listedIds = new Set(listed.map(({ Id }) => Id));
     for (const state of this.#containers.values()) {
       const { id, reading } = state;
-      if (this.#listed.has(id) || reading !== undefined) continue;
-      // A container that only left the filter may come back, and its log must not be sent again.
+      if (this.#listedIds.has(id) || reading !== undefined) continue;
+      // Keep the position of a container that still exists but no longer matches the filters. It
+      // may match again, and its log must not be resent.
       if (state.since > 0n && (await this.#probe(state, signal)) !== "gone") continue;
       this.#containers.delete(id);
       processor.recordPosition(`cursor-${id}`, { offset: "", mark: "" });
     }
   }
 
-  /** Checks for a new last line. With `tail`, the daemon need not scan the log. */
+  /**
+   * Checks whether a container has unread lines or has been deleted. `tail=1` saves the daemon from
+   * scanning the whole log.
+   */
   async #probe(
     { id, since }: ContainerState,
     signal: AbortSignal,
@@ -149,7 +155,10 @@ export class DockerSource implements Source {
     }
   }
 
-  /** An exited container is read if it has a saved position or ran between two refreshes. */
+  /**
+   * Starts tracking a container. One that has already exited is still read if it has a saved
+   * position or was created after the agent started.
+   */
   #add({ Id: id, Created = 0 }: Container): ContainerState {
     const saved = this.#deps.saved.get(`cursor-${id}`);
     const timestamp = saved?.mark || `${saved?.offset}000000000`;
@@ -197,23 +206,26 @@ export class DockerSource implements Source {
     const { processor, job, meter } = this.#deps;
     const labels = state.labels[stream];
     const source = `cursor-${state.id}`;
-    const before = state.since;
+    const previousSince = state.since;
     if (time === undefined) meter.count("promtail_docker_target_parsing_errors_total", 1);
-    else if (time >= before) state.since = time + 1n;
+    else if (time >= previousSince) state.since = time + 1n;
     processor.recordPosition(source, toPosition(state.since));
     if (labels === undefined) return;
-    const reader = { source, positionAt: () => toPosition(time ?? before) };
+    const reader = { source, positionAt: () => toPosition(time ?? previousSince) };
     meter.count("promtail_docker_target_entries_total", 1);
     processor.process(
       job,
-      new Entry(labels, time ?? processor.nextTimestamp(), text, { reader, start: this.#count++ }),
+      new Entry(labels, time ?? processor.nextTimestamp(), text, {
+        reader,
+        start: this.#entryCount++,
+      }),
     );
   }
 }
 
 /**
- * Promtail's offset has only seconds, which would resend lines after a restart, so the mark holds
- * nanoseconds.
+ * Promtail's offset is in whole seconds, which would resend lines after a restart, so `mark` stores
+ * the exact time in nanoseconds.
  */
 function toPosition(since: bigint): Position {
   return { offset: String(since / SECOND_NS), mark: String(since) };

@@ -1,4 +1,7 @@
-/** `file_sd_configs`: targets that other programs write into files of YAML or JSON, `[{targets: […], labels: {…}}]`. */
+/**
+ * Implements `file_sd_configs`: discovers targets from YAML or JSON files that other programs
+ * write, in the form `[{targets: […], labels: {…}}]`.
+ */
 import { tryStat } from "../../../adapters/disk/file-identity.ts";
 import { GlobScan } from "../../../adapters/disk/glob.ts";
 import { expandTargetGroup } from "../../../core/agent/config/config.ts";
@@ -40,9 +43,9 @@ export class FileDiscovery implements Discovery {
   }
 
   async #refresh(): Promise<void> {
-    const round = new GlobScan();
+    const scan = new GlobScan();
     const paths = new Set(
-      asStrings(this.#settings["files"]).flatMap((pattern) => round.matching(pattern)),
+      asStrings(this.#settings["files"]).flatMap((pattern) => scan.matching(pattern)),
     );
     for (const path of this.#files.keys())
       if (!paths.has(path) && this.#files.delete(path)) this.version++;

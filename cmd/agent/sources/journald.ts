@@ -1,6 +1,6 @@
 /**
- * The `journal` source. It runs `journalctl`, because systemd's journal files have no stable
- * format.
+ * The agent's `journal` source, which reads the systemd journal. It runs `journalctl`, because the
+ * journal files have no stable format.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -18,17 +18,20 @@ import { relabelEntry } from "../../../core/agent/target.ts";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import { type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
 
-/** The mark of a cursor whose own entry is still to be read. */
+/**
+ * Marks a saved cursor whose own entry must be read again. Reading normally resumes after that
+ * entry.
+ */
 const UNREAD = "unread";
 
 export class JournalSource implements Source {
   readonly #deps: JobSourceDeps;
-  readonly #source: string;
+  readonly #positionKey: string;
   readonly #filters: readonly string[];
   readonly #sinceSeconds: number;
   #position: Position | undefined;
   #followFlags: readonly string[];
-  #count = 0;
+  #entryCount = 0;
   #lastError = "";
 
   /** Throws if the settings are invalid. */
@@ -40,12 +43,12 @@ export class JournalSource implements Source {
     const path = asString(settings["path"]);
     const ageMs = Number(parseGoDuration(asString(settings["max_age"]) || "7h")) / 1e6;
     this.#deps = deps;
-    this.#source = `journal-${deps.job.name}`;
+    this.#positionKey = `journal-${deps.job.name}`;
     this.#filters = [...(path === "" ? [] : [`--directory=${path}`]), ...matches];
-    // A folder may hold the journals of other machines, each with boots of its own.
+    // A directory may hold journals from several machines. `--merge` follows all of their boots.
     this.#followFlags = path === "" ? ["--follow"] : ["--follow", "--merge"];
     this.#sinceSeconds = Math.max(0, Math.floor((deps.clock.nowMs() - ageMs) / 1000));
-    this.#position = deps.saved.get(this.#source);
+    this.#position = deps.saved.get(this.#positionKey);
   }
 
   run(signal: AbortSignal): Promise<void> {
@@ -75,13 +78,16 @@ export class JournalSource implements Source {
     if (!this.#deps.isOnce && !signal.aborted) await this.#read(this.#followFlags, signal);
   }
 
-  async #read(mode: readonly string[], signal: AbortSignal): Promise<void> {
+  async #read(modeFlags: readonly string[], signal: AbortSignal): Promise<void> {
     const { processor, job } = this.#deps;
-    const from = this.#position;
-    // --after-cursor would skip the first entry even if it is not the cursor's.
-    const start = from?.offset ? `--cursor=${from.offset}` : `--since=@${this.#sinceSeconds}`;
-    const args = ["--output=export", "--all", "--quiet", "--no-tail", start, ...this.#filters];
-    const child = spawn("journalctl", [...mode, ...args], {
+    const resumePosition = this.#position;
+    // Use --cursor and skip its entry below. --after-cursor always skips the first entry, even when
+    // that is not the one the cursor points to.
+    const startFlag = resumePosition?.offset
+      ? `--cursor=${resumePosition.offset}`
+      : `--since=@${this.#sinceSeconds}`;
+    const args = ["--output=export", "--all", "--quiet", "--no-tail", startFlag, ...this.#filters];
+    const child = spawn("journalctl", [...modeFlags, ...args], {
       stdio: ["ignore", "pipe", "pipe"],
       signal,
     });
@@ -95,7 +101,7 @@ export class JournalSource implements Source {
     const entries = new JournalExport();
     for await (const chunk of child.pid === undefined ? [] : child.stdout) {
       for (const entry of entries.add(chunk as Uint8Array))
-        if (entry.get("__CURSOR") !== from?.offset || from?.mark === UNREAD)
+        if (entry.get("__CURSOR") !== resumePosition?.offset || resumePosition?.mark === UNREAD)
           this.#processEntry(entry);
       await processor.waitForCapacity(job, signal);
     }
@@ -112,7 +118,7 @@ export class JournalSource implements Source {
     const { settings, labels: staticLabels } = scrape.journal!;
     const offset = fields.get("__CURSOR") ?? "";
     this.#position = { offset, mark: "read" };
-    processor.recordPosition(this.#source, this.#position);
+    processor.recordPosition(this.#positionKey, this.#position);
     const line = settings["json"] === true ? journalJson(fields) : fields.get("MESSAGE");
     const labels = relabelEntry(
       new Map([...journalLabels(fields), ...staticLabels]),
@@ -124,8 +130,8 @@ export class JournalSource implements Source {
       return;
     }
     const time = 1000n * BigInt(fields.get("__REALTIME_TIMESTAMP") ?? 0);
-    const reader = { source: this.#source, positionAt: () => ({ offset, mark: UNREAD }) };
+    const reader = { source: this.#positionKey, positionAt: () => ({ offset, mark: UNREAD }) };
     meter.count("promtail_journal_target_lines_total", 1);
-    processor.process(job, new Entry(labels, time, line, { reader, start: this.#count++ }));
+    processor.process(job, new Entry(labels, time, line, { reader, start: this.#entryCount++ }));
   }
 }

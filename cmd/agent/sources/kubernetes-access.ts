@@ -11,7 +11,7 @@ import { formatAuthority } from "../../../core/ports/http-server.ts";
 
 export interface ApiAccess {
   readonly url: string;
-  /** Keys of Prometheus' `http_config`. */
+  /** Authentication, TLS and proxy settings, keyed as in Prometheus' `http_config`. */
   readonly http: Item;
   /** The namespace that `own_namespace` refers to. */
   readonly namespace: string | undefined;
@@ -44,11 +44,11 @@ export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER):
       "unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined; outside of a pod set api_server or kubeconfig_file",
     );
   }
-  const isOwn = settings["namespaces.own_namespace"] === true;
+  const usesOwnNamespace = settings["namespaces.own_namespace"] === true;
   return {
     url: `https://${formatAuthority(host, Number(port))}`,
     http: { bearer_token_file: `${account}/token`, "tls_config.ca_file": `${account}/ca.crt` },
-    namespace: isOwn ? readFileSync(`${account}/namespace`, "utf8").trim() : undefined,
+    namespace: usesOwnNamespace ? readFileSync(`${account}/namespace`, "utf8").trim() : undefined,
   };
 }
 
@@ -72,20 +72,20 @@ function readKubeconfig(file: string): ApiAccess {
     throw new Error(
       `${file} uses a credential plugin, which is not supported; use a token or a certificate`,
     );
-  const path = (name: string) => name && resolve(dirname(file), name);
-  const pem = (key: string, node: YamlNode | undefined, name: string) => ({
+  const resolvePath = (name: string) => name && resolve(dirname(file), name);
+  const readPemSettings = (key: string, node: YamlNode | undefined, name: string) => ({
     [`tls_config.${key}`]: atob(readString(node, `${name}-data`)),
-    [`tls_config.${key}_file`]: path(readString(node, name)),
+    [`tls_config.${key}_file`]: resolvePath(readString(node, name)),
   });
   const http = {
-    ...pem("ca", cluster, "certificate-authority"),
-    ...pem("cert", user, "client-certificate"),
-    ...pem("key", user, "client-key"),
+    ...readPemSettings("ca", cluster, "certificate-authority"),
+    ...readPemSettings("cert", user, "client-certificate"),
+    ...readPemSettings("key", user, "client-key"),
     "tls_config.server_name": readString(cluster, "tls-server-name"),
     "tls_config.insecure_skip_verify": readString(cluster, "insecure-skip-tls-verify") === "true",
     proxy_url: readString(cluster, "proxy-url"),
     bearer_token: readString(user, "token"),
-    bearer_token_file: path(readString(user, "tokenFile")),
+    bearer_token_file: resolvePath(readString(user, "tokenFile")),
     "basic_auth.username": readString(user, "username"),
     "basic_auth.password": readString(user, "password"),
   };

@@ -1,4 +1,7 @@
-/** Pod discovery against a real kube-apiserver, as a service account with the documented permissions. */
+/**
+ * Tests pod discovery against a real kube-apiserver, using a service account with the documented
+ * permissions.
+ */
 import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -11,7 +14,7 @@ import {
 } from "../../../scripts/integration/kube-apiserver.ts";
 import { type Harness, withHarness } from "../testing/harness.ts";
 
-const SHOP = "/api/v1/namespaces/shop";
+const NAMESPACE_PATH = "/api/v1/namespaces/shop";
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const NODE = "node-a";
 
@@ -24,7 +27,7 @@ test(
       const host = process.env["HOSTNAME"] ?? hostname();
       process.env["HOSTNAME"] = NODE;
       try {
-        await discover(api, harness);
+        await checkDiscovery(api, harness);
       } finally {
         process.env["HOSTNAME"] = host;
         await api.stop();
@@ -32,26 +35,26 @@ test(
     }),
 );
 
-async function discover(
+async function checkDiscovery(
   { url, call }: KubeApiserver,
   { folder, run, expectLines, server }: Harness,
 ): Promise<void> {
   const addPod = async (name: string, nodeName = NODE) => {
     writeFileSync(`${folder}/${name}.log`, `${name}\n`);
-    await call("POST", `${SHOP}/pods`, {
+    await call("POST", `${NAMESPACE_PATH}/pods`, {
       metadata: { name, labels: { version: "1" } },
       spec: { nodeName, containers: [{ name: "app", image: "app" }] },
     });
-    await call("PATCH", `${SHOP}/pods/${name}/status`, {
+    await call("PATCH", `${NAMESPACE_PATH}/pods/${name}/status`, {
       status: { podIP: "10.0.0.9", phase: "Running" },
     });
   };
   const metadata = { name: "agent" };
   await call("POST", "/api/v1/namespaces", { metadata: { name: "shop" } });
   await call("POST", "/api/v1/nodes", { metadata: { name: NODE, labels: { zone: "north" } } });
-  await call("POST", `${SHOP}/serviceaccounts`, { metadata });
+  await call("POST", `${NAMESPACE_PATH}/serviceaccounts`, { metadata });
   const { token } = JSON.parse(
-    await call("POST", `${SHOP}/serviceaccounts/agent/token`, {}),
+    await call("POST", `${NAMESPACE_PATH}/serviceaccounts/agent/token`, {}),
   ).status;
   await addPod("listed");
   const source = `kubernetes_sd_configs:
@@ -77,8 +80,10 @@ async function discover(
       await addPod("elsewhere", "node-b");
       await addPod("watched");
       await expectLines("listed", "watched");
-      await call("PATCH", `${SHOP}/pods/watched`, { metadata: { labels: { version: "2" } } });
-      await call("DELETE", `${SHOP}/pods/listed?gracePeriodSeconds=0`);
+      await call("PATCH", `${NAMESPACE_PATH}/pods/watched`, {
+        metadata: { labels: { version: "2" } },
+      });
+      await call("DELETE", `${NAMESPACE_PATH}/pods/listed?gracePeriodSeconds=0`);
       await until("one target is left", () => agent.targets().length === 1);
       appendFileSync(`${folder}/watched.log`, "relabelled\n");
       await expectLines("listed", "watched", "relabelled");

@@ -9,14 +9,18 @@ import { RetryLater } from "./source.ts";
 
 const PAGE_SIZE = 500;
 /**
- * The server ends a watch after this long. A watch that lasts much longer has lost its connection.
+ * The timeout after which the server is asked to end a watch. If a watch stays open much longer,
+ * its connection is assumed dead.
  */
 const WATCH_SECONDS = 240;
 const RESPONSE_TIMEOUT_MS = 60_000;
 const EVENT_CHARS_MAX = 16 << 20;
-/** A deleted pod may still write, and a short-lived one may not have been read yet. */
+/**
+ * How long a deleted object stays in the cache. A deleted pod may still be writing logs, and a
+ * short-lived pod's logs may not have been read yet.
+ */
 const LINGER_MS = 5000;
-const GONE = 410;
+const HTTP_GONE = 410;
 
 interface List<T> {
   readonly metadata?: { readonly resourceVersion?: string; readonly continue?: string };
@@ -46,10 +50,12 @@ export class KubernetesWatch<T extends KubernetesObject> {
     const objects = new Map<string, T>();
     let page: List<T> = {};
     do {
-      const next = page.metadata?.continue ?? "";
-      // Version 0 is served from the API server's cache and spares etcd. A later list must not go back in time.
-      const resourceVersion = this.version === 0 && next === "" ? "0" : "";
-      const query = { limit: `${PAGE_SIZE}`, continue: next, resourceVersion };
+      const continueToken = page.metadata?.continue ?? "";
+      // The first list asks for version 0, which the API server serves from its cache without
+      // querying etcd. Later lists need current data, because that cache may be older than the
+      // events already seen.
+      const resourceVersion = this.version === 0 && continueToken === "" ? "0" : "";
+      const query = { limit: `${PAGE_SIZE}`, continue: continueToken, resourceVersion };
       page = (await (await this.#request(query, RESPONSE_TIMEOUT_MS, signal)).json()) as List<T>;
       for (const item of page.items ?? []) objects.set(getObjectKey(item), item);
     } while (page.metadata?.continue);
@@ -78,11 +84,11 @@ export class KubernetesWatch<T extends KubernetesObject> {
     }
   }
 
-  /** False when the watch is over. */
+  /** Applies one event to the cache. Returns false if the resource version has expired. */
   #apply({ type, object }: WatchEvent<T>): boolean {
     if (type === "ERROR") {
       this.#resourceVersion = undefined;
-      if (object.code === GONE) return false;
+      if (object.code === HTTP_GONE) return false;
       throw new Error(`the watch failed with ${object.code}: ${object.message}`);
     }
     this.#resourceVersion = object.metadata.resourceVersion;
@@ -113,7 +119,7 @@ export class KubernetesWatch<T extends KubernetesObject> {
       signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
     });
     if (response.ok) return response;
-    if (response.status === GONE) this.#resourceVersion = undefined;
+    if (response.status === HTTP_GONE) this.#resourceVersion = undefined;
     const status = (await response.json().catch(() => undefined)) as
       | { message?: string }
       | undefined;

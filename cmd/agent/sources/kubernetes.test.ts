@@ -60,7 +60,7 @@ for (const [index, { name }] of (JSON.parse(RECORDING) as Recorded[]).entries())
       const count = recorded.streams.flatMap(({ values }) => values).length;
       await run(
         async ({ agent }) => {
-          await until("all came", () => server.lines.length >= count);
+          await until("all lines are delivered", () => server.lines.length >= count);
           const printed = agent.printMetrics().split("\n");
           assert.deepEqual(
             recorded.metrics.filter((line) => !printed.includes(line)),
@@ -108,17 +108,17 @@ users: [{name: u, user: {tokenFile: token}}]`,
   relabel_configs: [{source_labels: [__meta_kubernetes_pod_name], target_label: __path__, replacement: "${folder}/$1.log"}]`;
       await run(
         async ({ agent }) => {
-          await until("a watch", () => api.isWatched);
+          await until("a watch is open", () => api.isWatched);
           assert.equal(api.requests[0]!.searchParams.get("resourceVersion"), "0");
           const first = pod("a");
           api.sendEvent("ADDED", first);
           api.sendEvent("DELETED", first);
           await expectLines("of a");
-          await until("it is gone", () => agent.targets().length === 0);
+          await until("the target is removed", () => agent.targets().length === 0);
           api.sendEvent("BOOKMARK", { metadata: { resourceVersion: "600" } });
           writeFileSync(join(folder, "token"), (api.token = "second"));
           api.endWatch();
-          await until("the next watch", () => api.isWatched);
+          await until("the watch is reopened", () => api.isWatched);
           assert.match(
             api.requests.at(-1)!.href,
             /namespaces\/shop\/pods\?fieldSelector=spec.nodeName.*resourceVersion=600/,

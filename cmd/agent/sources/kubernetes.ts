@@ -18,8 +18,8 @@ import { type JobSourceDeps, runWithBackoff } from "./source.ts";
 export class PodDiscovery implements Discovery {
   readonly #deps: JobSourceDeps;
   readonly #host: string;
-  readonly #pods: readonly KubernetesWatch<Pod>[];
-  readonly #nodes: readonly KubernetesWatch<KubernetesObject>[];
+  readonly #podWatches: readonly KubernetesWatch<Pod>[];
+  readonly #nodeWatches: readonly KubernetesWatch<KubernetesObject>[];
   /** Caches each pod's targets until the pod or its node changes. */
   readonly #cache = new WeakMap<Pod, { node: unknown; targets: Map<string, string>[] }>();
   #hasWarned = false;
@@ -43,37 +43,44 @@ export class PodDiscovery implements Discovery {
         address.searchParams.set("labelSelector", getSelectors("label").join());
       return new KubernetesWatch<Pod>(client, address);
     };
-    const names = new Set(asStrings(settings["namespaces.names"]));
+    const namespaces = new Set(asStrings(settings["namespaces.names"]));
     if (settings["namespaces.own_namespace"] === true) {
       if (namespace === undefined)
         throw new Error("cannot use 'api_server' and 'namespaces.own_namespace' simultaneously");
-      names.add(namespace);
+      namespaces.add(namespace);
     }
-    const paths = [...names].map((name) => `namespaces/${encodeURIComponent(name)}/pods`);
+    const paths = [...namespaces].map((name) => `namespaces/${encodeURIComponent(name)}/pods`);
     this.#deps = deps;
     this.#host = host;
-    this.#pods = (paths.length > 0 ? paths : ["pods"]).map((path) =>
+    this.#podWatches = (paths.length > 0 ? paths : ["pods"]).map((path) =>
       watch(path, "pod", "spec.nodeName"),
     );
-    this.#nodes =
+    this.#nodeWatches =
       settings["attach_metadata.node"] === true ? [watch("nodes", "node", "metadata.name")] : [];
   }
 
   get version(): number {
-    return [...this.#pods, ...this.#nodes].reduce((sum, { version }) => sum + version, 0);
+    return [...this.#podWatches, ...this.#nodeWatches].reduce(
+      (sum, { version }) => sum + version,
+      0,
+    );
   }
 
   targets(): Map<string, string>[] {
-    // Lines that were read before the node is known would lack its labels.
-    if (this.#nodes[0]?.version === 0) return [];
-    const pods = this.#pods.flatMap(({ objects }) => [...objects.values()]);
-    if (pods.length === 0 && !this.#hasWarned && this.#pods.every(({ version }) => version > 0)) {
+    // Report no targets until the node has been listed, or the first lines would lack its labels.
+    if (this.#nodeWatches[0]?.version === 0) return [];
+    const pods = this.#podWatches.flatMap(({ objects }) => [...objects.values()]);
+    if (
+      pods.length === 0 &&
+      !this.#hasWarned &&
+      this.#podWatches.every(({ version }) => version > 0)
+    ) {
       this.#hasWarned = true;
       const text = "no pods were found on this node: HOSTNAME must be its name";
       this.#deps.logger.log("warn", text, { job: this.#deps.job.name, node: this.#host });
     }
     return pods.flatMap((pod) => {
-      const node = this.#nodes[0]?.objects.get(`/${pod.spec?.nodeName}`);
+      const node = this.#nodeWatches[0]?.objects.get(`/${pod.spec?.nodeName}`);
       let cached = this.#cache.get(pod);
       if (cached === undefined || cached.node !== node)
         this.#cache.set(pod, (cached = { node, targets: podTargets(pod, node) }));
@@ -85,7 +92,7 @@ export class PodDiscovery implements Discovery {
     const { logger, job, isOnce } = this.#deps;
     const failed = (error: string) =>
       logger.log("error", "Kubernetes API request failed", { job: job.name, error });
-    const watching = [...this.#pods, ...this.#nodes].map((watch) =>
+    const watching = [...this.#podWatches, ...this.#nodeWatches].map((watch) =>
       runWithBackoff(() => (isOnce ? watch.list(signal) : watch.follow(signal)), this.#deps, {
         signal,
         failed,

@@ -1,6 +1,6 @@
 /**
- * Opens the sources of the scrape configs. Each kind is imported on demand, so an agent that only
- * tails files stays small.
+ * Opens the log sources (files, journal, Docker, syslog, push API, stdin) that the scrape configs
+ * ask for. Most are imported on demand, so an agent that only tails files uses less memory.
  */
 import { hostname } from "node:os";
 import {
@@ -25,7 +25,7 @@ export interface Sources {
   readonly discoveries: readonly Discovery[];
 }
 
-/** If a source fails to open, closes those already listening and rejects. */
+/** Opens all sources. If one fails to open, closes those that are already listening and rejects. */
 export async function openSources(
   jobs: readonly Pick<ScrapeJob, "job" | "scrape">[],
   settings: Item,

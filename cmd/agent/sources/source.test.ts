@@ -1,3 +1,4 @@
+/** Tests the retry loop shared by the agent's log sources. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../../core/sim/clock.ts";

@@ -1,4 +1,7 @@
-/** The `-stdin` source, which uses the first scrape config. */
+/**
+ * The agent's `-stdin` source: reads lines from standard input, with the labels and pipeline of the
+ * first scrape config.
+ */
 import { hostname } from "node:os";
 import { standardInput } from "../../../adapters/disk/log-file.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";

@@ -21,18 +21,18 @@ import {
 } from "../testing/harness.ts";
 
 const RSYSLOG = "/usr/sbin/rsyslogd";
-/** Unpacked by .ci/run: Debian lets only one of the two be installed. */
+/** .ci/run unpacks syslog-ng here, because Debian cannot install it alongside rsyslog. */
 const SYSLOG_NG = join(homedir(), ".cache/lokits/syslog-ng");
 const LINES = Array.from({ length: 40 }, (_, index) => `order ${index}: "päid" [ok]`);
 
 type Transport = "tcp" | "udp" | "tls";
 
-function buildSourceConfig(transport: Transport, folder: string, more = ""): string {
+function buildSourceConfig(transport: Transport, folder: string, extraSettings = ""): string {
   const transportSetting =
     transport === "tls"
       ? `tls_config: ${formatTlsConfig(folder)}`
       : `listen_protocol: ${transport}`;
-  return `syslog: {listen_address: "127.0.0.1:0", use_incoming_timestamp: true, ${transportSetting}, ${more}}
+  return `syslog: {listen_address: "127.0.0.1:0", use_incoming_timestamp: true, ${transportSetting}, ${extraSettings}}
   relabel_configs: [{action: labelmap, regex: "__syslog_message_(app_name|severity|facility|sd_.*)"}]`;
 }
 
@@ -62,7 +62,7 @@ function testSender(
 
 const RFC5424_TEMPLATE = 'template="RSYSLOG_SyslogProtocol23Format"';
 const RSYSLOG_CASES: readonly (readonly [Transport, string, string])[] = [
-  ["tcp", "RFC 5424 with lengths", `${RFC5424_TEMPLATE} TCP_Framing="octet-counted"`],
+  ["tcp", "RFC 5424 with octet counting", `${RFC5424_TEMPLATE} TCP_Framing="octet-counted"`],
   ["tcp", "RFC 3164 with newlines", ""],
   ["udp", "RFC 5424", RFC5424_TEMPLATE],
   [
@@ -161,14 +161,22 @@ test("an invalid message is counted, and the messages around it are delivered", 
 
 test("with a CA, a sender without a certificate is rejected", { skip: WITHOUT_OPENSSL }, () =>
   withHarness(async ({ folder, run, expectLines }) => {
-    const { ca, ...pair } = writeCertificates(folder);
+    const { ca, ...keyPair } = writeCertificates(folder);
     await run(
       async (running) => {
-        const to = { host: "127.0.0.1", port: Number(getListenAddress(running).split(":")[1]), ca };
+        const connectOptions = {
+          host: "127.0.0.1",
+          port: Number(getListenAddress(running).split(":")[1]),
+          ca,
+        };
         await new Promise((done) =>
-          connectTls(to).on("error", done).on("close", done).resume().end("<14>stranger\n"),
+          connectTls(connectOptions)
+            .on("error", done)
+            .on("close", done)
+            .resume()
+            .end("<14>stranger\n"),
         );
-        connectTls({ ...to, ...pair })
+        connectTls({ ...connectOptions, ...keyPair })
           .on("error", () => {})
           .end("<14>known\n");
         await expectLines("known");

@@ -1,4 +1,7 @@
-/** The `syslog` source: turns received bytes into entries. */
+/**
+ * The agent's `syslog` source: listens on TCP, TLS or UDP, parses the messages and passes them to
+ * the job's pipeline.
+ */
 
 import { createSocket } from "node:dgram";
 import { lookupService } from "node:dns/promises";
@@ -26,6 +29,7 @@ const CACHE_SIZE_MAX = 4096;
  * dropped.
  */
 const WAITING_BYTES_MAX = 16 << 20;
+/** The estimated memory overhead of each waiting datagram. */
 const DATAGRAM_COST_BYTES = 512;
 const HOST_LABEL = "__syslog_connection_hostname";
 
@@ -95,13 +99,13 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
     ? createTimeParser("Jan _2 15:04:05", localZone(), clock)
     : () => undefined;
   const labelCache = new Map<string, LabelSet | undefined>();
-  let quietUntilMs = 0;
+  let nextWarningMs = 0;
   return (text: string, sender: readonly Label[]): void => {
     const message = parseSyslog(text, parseRfc3164Time);
     if (message === undefined) {
       meter.count("promtail_syslog_target_parsing_errors_total", 1);
-      if (clock.ticksMs() < quietUntilMs) return;
-      quietUntilMs = clock.ticksMs() + 10_000;
+      if (clock.ticksMs() < nextWarningMs) return;
+      nextWarningMs = clock.ticksMs() + 10_000;
       const error = `got ${JSON.stringify(text.slice(0, 40))}, want a priority such as <13> in front`;
       logger.log("warn", "error parsing syslog stream", {
         job: job.name,
@@ -133,7 +137,10 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
   };
 }
 
-/** Does a reverse DNS lookup only if a relabel rule may use the hostname. */
+/**
+ * Returns a function that builds the labels for a sender's address. It does a reverse DNS lookup
+ * only if a relabel rule may use the hostname.
+ */
 function createSenderResolver({
   scrape,
 }: JobSourceDeps): (peer: string) => Promise<readonly Label[]> {
@@ -160,16 +167,14 @@ function createSenderResolver({
   };
 }
 
-// Listens for syslog over TCP, TLS or UDP.
-
 export interface SyslogListener {
   readonly address: AddressInfo;
-  /** Also closes all open connections. */
+  /** Stops listening and closes all open connections. */
   close(): void;
 }
 
 export interface SyslogHandlers {
-  /** A sender is blocked until its chunks are consumed. */
+  /** Called for each TCP or TLS connection. The sender is blocked until its chunks are consumed. */
   readonly connected: (chunks: AsyncIterable<Uint8Array>, peer: string) => void;
   readonly datagram: (bytes: Uint8Array, peer: string) => void;
   readonly failed: (error: Error) => void;
@@ -179,14 +184,14 @@ const CONNECTIONS_MAX = 4096;
 /** The kernel receive buffer, which holds datagrams while the agent is busy. */
 const UDP_BUFFER_BYTES = 4 << 20;
 
-/** Rejects if the settings are invalid or the address is in use. */
+/** Starts listening. Rejects if the settings are invalid or the address is in use. */
 async function listenSyslog(settings: Item, handlers: SyslogHandlers): Promise<SyslogListener> {
   const address = asString(settings["listen_address"]);
   const protocol = settings["listen_protocol"];
-  const [, name, number] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
-  if (number === undefined) throw new Error(`listen_address is "${address}", want host:port`);
+  const [, name, portText] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
+  if (portText === undefined) throw new Error(`listen_address is "${address}", want host:port`);
   const host = name || "0.0.0.0";
-  const port = Number(number);
+  const port = Number(portText);
   const tls = readTlsOptions(settings);
   if (protocol === "udp") {
     if (tls !== undefined) throw new Error("tls_config needs the listen_protocol tcp");
@@ -227,7 +232,10 @@ async function listenSyslog(settings: Item, handlers: SyslogHandlers): Promise<S
   };
 }
 
-/** Time spent under backpressure does not count towards the idle timeout. */
+/**
+ * Yields a socket's data and closes it when idle. Time spent waiting for the consumer does not
+ * count as idle.
+ */
 async function* readChunks(socket: Socket, idleMs: number): AsyncGenerator<Uint8Array> {
   const startIdleTimer = () =>
     idleMs > 0 ? setTimeout(() => socket.destroy(), idleMs) : undefined;

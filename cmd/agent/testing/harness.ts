@@ -12,6 +12,7 @@ import { buildConfig, type RunningAgent, startAgent, type TestConfig } from "./r
 
 export interface Harness {
   readonly folder: string;
+  /** The path of `app.log` in the folder, which the agent tails by default. */
   readonly log: string;
   readonly server: FakePushServer;
   /** Runs an agent until `use` completes. */

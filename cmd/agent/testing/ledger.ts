@@ -29,7 +29,9 @@ export interface LedgerResult {
   /** The count from a metric query, which may be computed without reading the lines. */
   readonly counted: number;
   readonly missing: readonly string[];
+  /** Lines that were stored more than once. */
   readonly twice: readonly string[];
+  /** Lines that were stored but never written. */
   readonly invented: readonly string[];
   readonly rotations: number;
   readonly kills: { readonly agent: number; readonly server: number };
@@ -51,8 +53,8 @@ export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
   const writers = new LogWriters({ ...options, folder: join(folder, "logs"), random });
   let agent = start();
   try {
-    // The agent does not read files that were rotated before it first saw the log.
-    await until("all logs are known", () => countTrackedLogs(folder) === options.files);
+    // Wait before writing, because the agent ignores files rotated before it first saw the log.
+    await until("the agent tracks all logs", () => countTrackedLogs(folder) === options.files);
     writers.start();
     const endMs = Date.now() + 1000 * seconds;
     for (;;) {

@@ -50,7 +50,7 @@ export class LogWriters {
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }
 
-  /** Lines that were written, by file. */
+  /** The number of lines written to each log. */
   get lines(): readonly number[] {
     return this.#logs.map(({ lines }) => lines);
   }

@@ -49,7 +49,7 @@ export interface TestConfig {
   readonly source?: string;
 }
 
-/** By default, the configuration reads `app.log` in the folder. */
+/** Returns a promtail configuration as YAML. By default, it tails `app.log` in the folder. */
 export function buildConfig({ url, folder, path = "app.log", ...extra }: TestConfig): string {
   return `
 server: {disable: true}

@@ -1,4 +1,4 @@
-/** End-to-end tests of the `compact` subcommands, on copies of the recorded buckets. */
+/** End-to-end tests of the `lokits compact` subcommands, run on fixture buckets that Loki wrote. */
 
 import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
@@ -19,6 +19,9 @@ function listTenants(bucket: string): string[] {
   return bucket.startsWith("multi-tenant") ? ["team-a", "team-b"] : ["fake"];
 }
 
+/**
+ * Asserts that querying `store` returns exactly the original lines of the fixture named `bucket`.
+ */
 async function assertCorpus(bucket: string, store: string, tenants = listTenants(bucket)) {
   const expected = corpusEntries(getCorpusOptions(bucket));
   for (const tenant of tenants) {
@@ -53,10 +56,10 @@ test("compact rebuild recovers every line after the index is deleted", async () 
     await inFolder(async (folder) => {
       await cp(join(BUCKETS, bucket), folder, { recursive: true });
       await rm(join(folder, "index"), { recursive: true });
-      const names = bucket === "multi-tenant" ? ["--index-prefix", "loki_index_"] : [];
-      const rebuild = ["compact", "rebuild", "--store", folder, ...names];
+      const prefixFlags = bucket === "multi-tenant" ? ["--index-prefix", "loki_index_"] : [];
+      const rebuild = ["compact", "rebuild", "--store", folder, ...prefixFlags];
       const { stdout, stderr, code } = await lokits(rebuild);
-      if (names.length > 0) assert.equal(stderr, "");
+      if (prefixFlags.length > 0) assert.equal(stderr, "");
       else assert.match(stderr, /^warning: .* set it with --config.file or --index-prefix\n$/);
       assert.equal(code, 0, bucket);
       assert.match(stdout, /index files written/);
@@ -78,25 +81,25 @@ test("compact verify exits with 1 and prints one line for each faulty object", a
     bytes[bytes.length >> 1]! ^= 8;
     await writeFile(damaged!, bytes);
     await rm(missing!);
-    const wrong = await lokits(["compact", "verify", "--store", folder, "-o", "jsonl"]);
-    assert.equal(wrong.code, 1);
-    const kinds = jsonLines(wrong.stdout).map(({ kind }) => kind);
+    const afterDamage = await lokits(["compact", "verify", "--store", folder, "-o", "jsonl"]);
+    assert.equal(afterDamage.code, 1);
+    const kinds = jsonLines(afterDamage.stdout).map(({ kind }) => kind);
     assert.deepEqual(kinds, ["damaged", "missing", "report"]);
     const [index] = await listFiles(join(folder, "index"));
     await writeFile(index!, "no index");
-    const beside = await lokits(["compact", "rebuild", "--store", folder]);
-    assert.match(beside.stderr, /warning: 1 damaged index files .*: --replace removes them\n/);
+    const rebuilt = await lokits(["compact", "rebuild", "--store", folder]);
+    assert.match(rebuilt.stderr, /warning: 1 damaged index files .*: --replace removes them\n/);
     await rm(join(folder, "index"), { recursive: true });
     const orphaned = await lokits(["compact", "verify", "--store", folder, "--grace", "0s"]);
     assert.match(orphaned.stdout, /orphaned {3}\S+ {2}no index file names it/);
-    const { key } = jsonLines(wrong.stdout)[0]!;
+    const { key } = jsonLines(afterDamage.stdout)[0]!;
     const inspected = await lokits(["compact", "inspect", "--store", folder, String(key)]);
     assert.equal(inspected.code, 1);
     assert.match(inspected.stdout, /DAMAGED {6}checksum is [0-9a-f]+, the key says/);
   });
 });
 
-test("compact inspect prints the lines of a chunk and the series of an index file, from files too", async () => {
+test("compact inspect prints a chunk's lines from a local file and an index file's series from a bucket", async () => {
   const bucket = join(BUCKETS, "v13-snappy");
   const chunks = await listFiles(join(bucket, "fake"));
   let lines = 0;
@@ -289,8 +292,8 @@ test("commands reject a path that is not a bucket and create nothing there", asy
       }),
     );
     await Promise.all(runs);
-    const written = ["ingest", "--store", "file", "--label", "a=b"];
-    assert.match((await lokits(written, { cwd, stdin: "x\n" })).stderr, /is a file, not/);
+    const ingestArgs = ["ingest", "--store", "file", "--label", "a=b"];
+    assert.match((await lokits(ingestArgs, { cwd, stdin: "x\n" })).stderr, /is a file, not/);
     assert.deepEqual((await readdir(cwd, { recursive: true })).sort(), ["empty", "file"]);
   });
 });
@@ -324,11 +327,11 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
     );
     const compact = async (...args: string[]) =>
       await lokits(["compact", ...args, "--config.file", "config.yaml"], { cwd });
-    const [verified, counted] = await Promise.all([
+    const [verified, stats] = await Promise.all([
       compact("verify", "-o", "jsonl"),
       compact("stats"),
     ]);
-    assert.deepEqual([verified.stderr, verified.code, counted.code], ["", 0, 0]);
+    assert.deepEqual([verified.stderr, verified.code, stats.code], ["", 0, 0]);
     const kinds = jsonLines(verified.stdout).map(({ kind, sound }) => [kind, sound]);
     assert.deepEqual(kinds, [
       ["store", undefined],
@@ -337,7 +340,7 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
       ["report", true],
     ]);
     assert.match(
-      counted.stdout,
+      stats.stdout,
       /^store file:\S+\/old\ntenant [\s\S]*^store file:\S+\/new\ntenant /m,
     );
     assert.equal((await compact("verify", "--resume", "state")).code, 2);

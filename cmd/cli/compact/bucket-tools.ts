@@ -45,12 +45,15 @@ export const RESUME_ARGS: ArgsDef = {
 };
 
 /** Drops the subcommand name from the arguments. */
-export function toolArgs(rawArgs: readonly string[]): string[] {
+export function dropSubcommandName(rawArgs: readonly string[]): string[] {
   return rawArgs.slice(1);
 }
 
-/** Rejects positional arguments, which may be a mistyped flag or subcommand. */
-export function parseToolFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
+/**
+ * Parses a subcommand's flags. Positional arguments are rejected, because they may be a mistyped
+ * flag or subcommand.
+ */
+export function parseSubcommandFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
   const flags = parseFlags(rawArgs, options);
   const [word] = flags.positionals;
   if (word !== undefined) throw new UsageError(`unexpected argument "${word}"`);
@@ -83,10 +86,11 @@ export async function assertTenants(
   tenants: readonly string[],
 ): Promise<void> {
   if (tenants.length === 0) return;
-  const known = await new Buckets(buckets).tenants();
-  const missing = tenants.filter((tenant) => !known.includes(tenant));
+  const existingTenants = await new Buckets(buckets).tenants();
+  const missing = tenants.filter((tenant) => !existingTenants.includes(tenant));
   if (missing.length === 0) return;
-  const examples = known.slice(0, 5).join(", ") + (known.length > 5 ? ", …" : "");
+  const examples =
+    existingTenants.slice(0, 5).join(", ") + (existingTenants.length > 5 ? ", …" : "");
   throw new Error(`--tenant: the bucket has no ${missing.join(", ")}, its tenants are ${examples}`);
 }
 
@@ -108,28 +112,32 @@ export async function forEachBucket(
   { tenants = [] }: { tenants?: readonly string[] } = {},
 ): Promise<number> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
-  const named = await openNamedBuckets({ ...location, logger: NOOP_LOGGER, mustExist: true });
+  const namedBuckets = await openNamedBuckets({
+    ...location,
+    logger: NOOP_LOGGER,
+    mustExist: true,
+  });
   await assertTenants(
-    named.map(({ bucket }) => bucket),
+    namedBuckets.map(({ bucket }) => bucket),
     tenants,
   );
-  if (named.length === 1) return await work(named[0]!.bucket);
-  const names = named.map(({ name }) => name).join(", ");
-  if (new Set(named.map(({ bucket }) => bucket.objects)).size < named.length)
+  if (namedBuckets.length === 1) return await work(namedBuckets[0]!.bucket);
+  const names = namedBuckets.map(({ name }) => name).join(", ");
+  if (new Set(namedBuckets.map(({ bucket }) => bucket.objects)).size < namedBuckets.length)
     throw new UsageError(`the configuration has indexes of one store in several folders: ${names}`);
   if (flags.text("resume") !== undefined)
     throw new UsageError(`--resume supports one store, not ${names}: select one with --store`);
-  let worst = 0;
-  for (const { name, bucket } of named) {
+  let highestExitCode = 0;
+  for (const { name, bucket } of namedBuckets) {
     const isJson = flags.text("output") === "jsonl";
     await print([isJson ? JSON.stringify({ kind: "store", name }) : `store ${name}`]);
-    worst = Math.max(worst, await work(bucket));
-    if (worst === INTERRUPTED) break;
+    highestExitCode = Math.max(highestExitCode, await work(bucket));
+    if (highestExitCode === INTERRUPTED) break;
   }
-  return worst;
+  return highestExitCode;
 }
 
-/** Bounds a graceful stop, in case the store hangs. */
+/** How long a graceful stop may take before the process exits anyway, in case the store hangs. */
 const STOP_TIMEOUT_MS = 5_000;
 
 /**
@@ -168,7 +176,7 @@ export function hex32(value: number): string {
   return toHex(bytes);
 }
 
-/** `1.5 MB` */
+/** Formats a size with decimal units, such as `1.5 MB`. */
 export function formatByteCount(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB", "PB"];
   let unit = 0;

@@ -8,14 +8,17 @@ import { inFolder, lokits } from "../../testing/process.ts";
 
 const HOUR_MS = 3_600_000;
 
-function config(cwd: string, { period, more = "" }: { period: string; more?: string }): string {
+function buildConfig(
+  cwd: string,
+  { period, extraCompactorSettings = "" }: { period: string; extraCompactorSettings?: string },
+): string {
   return `
 common: {path_prefix: ${cwd}/data, replication_factor: 1, instance_addr: 127.0.0.1, ring: {kvstore: {store: inmemory}}}
 storage_config: {filesystem: {directory: ${cwd}/bucket}}
 schema_config:
   configs: [{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}]
 limits_config: {retention_period: ${period}}
-compactor: {retention_enabled: true, delete_request_store: filesystem, retention_delete_delay: 0s${more}}
+compactor: {retention_enabled: true, delete_request_store: filesystem, retention_delete_delay: 0s${extraCompactorSettings}}
 `;
 }
 
@@ -46,7 +49,7 @@ test("compact applies retention, requires --confirm to shorten it, and reports w
     assert.equal(ingested.code, 0, ingested.stderr);
     assert.equal((await remainingLines()).length, 3);
 
-    await writeFile(file, config(cwd, { period: "72h" }));
+    await writeFile(file, buildConfig(cwd, { period: "72h" }));
     const dryRun = await compact("--dry-run", "--output", "jsonl");
     assert.equal(dryRun.code, 0, dryRun.stderr);
     assert.equal(JSON.parse(dryRun.stdout).retention.losses.total.lines, 1);
@@ -57,7 +60,7 @@ test("compact applies retention, requires --confirm to shorten it, and reports w
     assert.match(applied.stderr, /msg="finished compacting table" table-name=index_/);
     assert.equal((await remainingLines()).length, 2);
 
-    await writeFile(file, config(cwd, { period: "48h" }));
+    await writeFile(file, buildConfig(cwd, { period: "48h" }));
     const unconfirmed = await compact();
     assert.equal(unconfirmed.code, 4);
     assert.match(
@@ -72,7 +75,7 @@ test("compact applies retention, requires --confirm to shorten it, and reports w
     assert.equal(existsSync(join(cwd, "bucket/lokits/marks")), false);
 
     // A bucket that retention has emptied is still valid.
-    await writeFile(file, config(cwd, { period: "1h" }));
+    await writeFile(file, buildConfig(cwd, { period: "1h" }));
     const confirmed = await compact("--confirm", "-q");
     assert.equal(confirmed.code, 0);
     assert.match(confirmed.stdout, /^retention: 1 lines/m);
@@ -98,8 +101,8 @@ test("compact requires a bucket, and exits with 3 while another compactor holds 
     const folder = join(cwd, "bucket/lokits/lease");
     const last = (await readdir(folder)).sort().at(-1)!;
     const next = String(Number(last) + 1).padStart(12, "0");
-    const term = { holder: "someone", atMs: Date.now(), endMs: Date.now() + 60_000 };
-    await writeFile(join(folder, next), JSON.stringify(term));
+    const foreignLease = { holder: "someone", atMs: Date.now(), endMs: Date.now() + 60_000 };
+    await writeFile(join(folder, next), JSON.stringify(foreignLease));
     const { code, stderr } = await lokits(["compact", "--store", store], { cwd });
     assert.equal(code, 3);
     assert.match(stderr, /another compactor, someone, holds the lease until/);

@@ -3,9 +3,9 @@ import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } fro
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { openBuckets } from "../../stores/bucket.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
-import { command as run } from "./pass.ts";
+import { command as passCommand } from "./pass.ts";
 
-const tools: Record<string, () => Promise<CommandDef>> = {
+const SUBCOMMANDS: Record<string, () => Promise<CommandDef>> = {
   inspect: async () => (await import("./inspect.ts")).command,
   verify: async () => (await import("./verify.ts")).command,
   rebuild: async () => (await import("./rebuild.ts")).command,
@@ -14,7 +14,7 @@ const tools: Record<string, () => Promise<CommandDef>> = {
   index: async () => (await import("./index-command.ts")).command,
 };
 
-const summaries: Record<string, string> = {
+const SUBCOMMAND_SUMMARIES: Record<string, string> = {
   inspect: "show one chunk or index file",
   verify: "list what is missing, truncated, damaged or orphaned",
   rebuild: "rebuild the index from the chunks",
@@ -24,14 +24,15 @@ const summaries: Record<string, string> = {
 };
 
 /**
- * Rejects unknown subcommands first, so that a mistyped read-only one does not modify the bucket.
+ * Validates the arguments and the bucket, then runs one compactor pass. Without this check, a
+ * mistyped read-only subcommand would start a pass and modify the bucket.
  */
 async function runCheckedPass(context: CommandContext): Promise<unknown> {
   const { rawArgs } = context;
-  const flags = parseFlags(rawArgs, { args: run.args as ArgsDef });
+  const flags = parseFlags(rawArgs, { args: passCommand.args as ArgsDef });
   const [subcommand] = flags.positionals;
   if (subcommand !== undefined) {
-    const names = Object.keys(tools).join(", ");
+    const names = Object.keys(SUBCOMMANDS).join(", ");
     throw new UsageError(
       `unknown subcommand "${subcommand}", want one of ${names}, or none for one pass`,
     );
@@ -40,7 +41,7 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
   const config = flags.text("config.file");
   if (store !== undefined || config !== undefined)
     await openBuckets({ store, config, logger: NOOP_LOGGER, mustExist: true });
-  return await run.run?.(context);
+  return await passCommand.run?.(context);
 }
 
 /** Selects the command from the arguments after `compact`. */
@@ -48,15 +49,17 @@ export async function resolveCompactCommand(args: readonly string[]): Promise<Co
   const [subcommand = ""] = args;
   // `skip-files` is the former name of `index`.
   const name = subcommand === "skip-files" ? "index" : subcommand;
-  return Object.hasOwn(tools, name) ? await tools[name]!() : command;
+  return Object.hasOwn(SUBCOMMANDS, name) ? await SUBCOMMANDS[name]!() : command;
 }
 
 const command: CommandDef = defineCommand({
-  ...run,
+  ...passCommand,
   run: runCheckedPass,
   meta: async () => {
-    const meta = await (typeof run.meta === "function" ? run.meta() : run.meta);
-    const list = Object.entries(summaries).map(
+    const meta = await (typeof passCommand.meta === "function"
+      ? passCommand.meta()
+      : passCommand.meta);
+    const list = Object.entries(SUBCOMMAND_SUMMARIES).map(
       ([subcommand, text]) => `  compact ${subcommand.padEnd(11)} ${text}`,
     );
     return { ...meta, description: `${meta?.description}\n\nTools:\n${list.join("\n")}` };

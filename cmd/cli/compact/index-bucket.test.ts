@@ -1,3 +1,7 @@
+/**
+ * Tests indexBucket(), which builds the missing full-text index segments of a bucket for `lokits
+ * compact index`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
@@ -9,6 +13,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { commandSegments } from "../../stores/segments.ts";
 import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
 
+/** Creates a bucket with five unindexed chunks, and helpers to index, verify and list it. */
 async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
   const bucket = openTestBucket(objects, { segments: commandSegments() });
@@ -36,11 +41,11 @@ async function setUp() {
   return { objects, chunks, run, verify, keys, findings };
 }
 
-test("a dry run reports what would be read, and a run indexes it once", async () => {
+test("a dry run only counts the unindexed chunks, a real run indexes them, and a second run changes nothing", async () => {
   const { objects, chunks, run, keys } = await setUp();
   let bytes = 0;
   for (const key of chunks) bytes += (await objects.get(key))!.length;
-  const found = {
+  const expectedReport = {
     complete: true,
     chunks: 5,
     missing: 5,
@@ -48,15 +53,15 @@ test("a dry run reports what would be read, and a run indexes it once", async ()
     strays: 0,
     outdated: 0,
   };
-  assert.deepEqual(await run({ dryRun: true }), { ...found, made: 0 });
+  assert.deepEqual(await run({ dryRun: true }), { ...expectedReport, made: 0 });
   assert.deepEqual(await keys(), []);
-  assert.deepEqual(await run(), { ...found, made: 5 });
+  assert.deepEqual(await run(), { ...expectedReport, made: 5 });
   const segments = await keys();
-  assert.deepEqual(await run(), { ...found, missing: 0, missingBytes: 0, made: 0 });
+  assert.deepEqual(await run(), { ...expectedReport, missing: 0, missingBytes: 0, made: 0 });
   assert.deepEqual(await keys(), segments);
 });
 
-test("per-chunk skip files are reported and removed", async () => {
+test("legacy per-chunk skip files are reported by verify and removed by indexing", async () => {
   const { objects, chunks, run, verify, keys } = await setUp();
   for (const key of [chunks[0], "gone/1/1:2:3"])
     await objects.put(LEGACY_SKIP_PREFIX + key, new Uint8Array(4));
@@ -84,7 +89,7 @@ test("a damaged chunk is reported and the others are indexed", async () => {
   assert.deepEqual([(await run()).made, findings], [4, ["damaged"]]);
 });
 
-test("verify finds a damaged section, and a run repairs it", async () => {
+test("verify reports a corrupted segment, and indexing again repairs it", async () => {
   const { objects, run, verify, keys, findings } = await setUp();
   await run();
   const key = (await keys())[0]!;

@@ -1,6 +1,7 @@
 /**
- * Builds the index segments of a whole bucket and removes the per-chunk skip files of earlier releases.
- * An interrupted run resumes, because covered chunks are not read again.
+ * Builds the full-text index segments for all chunks of a bucket, and deletes the per-chunk "skip
+ * files" that earlier releases used instead. An interrupted run can simply be repeated, because
+ * chunks that are already indexed are not read again.
  */
 
 import { forEachConcurrent } from "../../../core/lib/concurrency/for-each-concurrent.ts";
@@ -34,13 +35,17 @@ export interface IndexBucketReport {
   /** False when the signal ended the run. */
   complete: boolean;
   chunks: number;
-  /** Chunks without a usable segment, their stored size, and how many of them have one now. */
+  /** The number of chunks that had no usable segment. */
   missing: number;
+  /** The stored size of those chunks. */
   missingBytes: number;
+  /** How many of those chunks this run indexed. */
   made: number;
-  /** Chunks that are gone and were still described by a segment or a skip file. */
+  /** The number of deleted chunks that a segment or skip file still referred to. */
   strays: number;
-  /** Per-chunk skip files that were removed. */
+  /**
+   * The number of legacy skip files of existing chunks. They are deleted unless this is a dry run.
+   */
   outdated: number;
 }
 
@@ -59,7 +64,10 @@ export async function indexBucket(
     strays: 0,
     outdated: 0,
   };
-  /** The `kb` column holds stored bytes here. */
+  /**
+   * All chunks in the bucket. The table's `kb` column is reused here to hold the object size in
+   * bytes.
+   */
   const stored = new RefTable();
   const removeSkipFile = async ({ key }: { readonly key: string }) => {
     const chunk = parseLegacySkipKey(key);
@@ -73,11 +81,11 @@ export async function indexBucket(
       stored.add(name, { kb: size, entries: 0 });
     report.chunks = stored.count;
     await buildSegments(bucket, { stored, report }, options);
-    const bounds = { width: CONCURRENT_DELETES, bytesMax: 1, sizeOf: () => 0, signal };
+    const concurrency = { width: CONCURRENT_DELETES, bytesMax: 1, sizeOf: () => 0, signal };
     report.complete = await forEachConcurrent(
       objects.list(LEGACY_SKIP_PREFIX, { signal }),
       removeSkipFile,
-      bounds,
+      concurrency,
     );
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -95,9 +103,9 @@ async function buildSegments(
     return row === undefined ? 0 : stored.sizeAt(row).kb;
   };
   const { codecs, clock } = runtime;
-  const sites = listIndexLocations(new Buckets([bucket]));
+  const locations = listIndexLocations(new Buckets([bucket]));
   const options = {
-    locations: sites,
+    locations,
     schema: bucket.schema ?? [],
     codecs,
     clock,
@@ -110,7 +118,8 @@ async function buildSegments(
     report.missing++;
     report.missingBytes += storedBytes(chunk);
   };
-  // The dry run reads footers only, and gives the progress bar its total.
+  // A dry run comes first. It reads only segment footers, and yields the total for the progress
+  // bar.
   let result = await new SegmentMaintenance().run(options, {
     ...policy,
     dryRun: true,

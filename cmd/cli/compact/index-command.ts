@@ -7,12 +7,12 @@ import { Progress } from "../../terminal/progress.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
+  dropSubcommandName,
   forEachBucket,
   formatByteCount,
-  parseToolFlags,
+  parseSubcommandFlags,
   QUIET_ARGS,
   runInterruptible,
-  toolArgs,
 } from "./bucket-tools.ts";
 import { type IndexBucketReport, indexBucket } from "./index-bucket.ts";
 
@@ -43,19 +43,19 @@ Examples:
 });
 
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseToolFlags(toolArgs(rawArgs), { args });
+  const flags = parseSubcommandFlags(dropSubcommandName(rawArgs), { args });
   // Scripts that use the former name of the command get its former output.
-  const noun = rawArgs[0] === "skip-files" ? "skip file" : "index segment";
-  return await forEachBucket(flags, (bucket) => runOne(bucket, flags, noun, signal));
+  const indexTerm = rawArgs[0] === "skip-files" ? "skip file" : "index segment";
+  return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, indexTerm, signal));
 }
 
-async function runOne(
+async function indexAndReport(
   bucket: Bucket,
   flags: Flags,
-  noun: string,
+  indexTerm: string,
   signal: AbortSignal,
 ): Promise<number> {
-  const progress = new Progress(`${noun}s`, { quiet: flags.on("quiet"), unit: "chunks" });
+  const progress = new Progress(`${indexTerm}s`, { quiet: flags.on("quiet"), unit: "chunks" });
   const emit = createReportWriter(flags, progress);
   const dryRun = flags.on("dry-run");
   let findings = 0;
@@ -68,19 +68,19 @@ async function runOne(
       return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
   });
-  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun, noun));
+  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun, indexTerm));
   if (!report.complete) return INTERRUPTED;
   return findings > 0 ? 1 : 0;
 }
 
-function formatSummary(report: IndexBucketReport, dryRun: boolean, noun: string): string {
+function formatSummary(report: IndexBucketReport, dryRun: boolean, indexTerm: string): string {
   const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
-  const rest = `${missing} of ${chunks} chunks`;
+  const chunkCounts = `${missing} of ${chunks} chunks`;
   const bytes = formatByteCount(missingBytes);
   const parts = [
     dryRun
-      ? `${rest} have no ${noun}: ${bytes} would be read`
-      : `${rest} had no ${noun}, ${bytes}: ${made} made`,
+      ? `${chunkCounts} have no ${indexTerm}: ${bytes} would be read`
+      : `${chunkCounts} had no ${indexTerm}, ${bytes}: ${made} made`,
     ...(strays > 0
       ? [`${strays} of chunks that are gone ${dryRun ? "would be " : ""}deleted`]
       : []),

@@ -30,7 +30,7 @@ export function chunkToJson(report: ChunkReport): object {
 export function* formatChunk(report: ChunkReport): Generator<string> {
   const { key, labels, fingerprint, symbols, blocks } = report;
   const entries = blocks.reduce((sum, block) => sum + block.entries, 0);
-  const text = blocks.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
+  const uncompressedBytes = blocks.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
   yield `chunk        ${key}`;
   if (report.tenant !== undefined) yield `tenant       ${report.tenant}`;
   if (labels !== undefined) yield `stream       ${printLabels(labels)}`;
@@ -38,7 +38,7 @@ export function* formatChunk(report: ChunkReport): Generator<string> {
   yield* formatBounds(report.fromMs, report.throughMs);
   if (report.format !== undefined) yield `format       ${report.format}, ${report.encoding}`;
   yield `size         ${report.size} bytes, checksum ${hex32(report.checksum)}`;
-  yield `content      ${entries} entries, ${text} bytes, ${blocks.length} blocks`;
+  yield `content      ${entries} entries, ${uncompressedBytes} bytes, ${blocks.length} blocks`;
   if (symbols !== undefined)
     yield `symbols      ${symbols.count}, ${symbols.bytes} bytes, ${symbols.size} compressed`;
   const rows = blocks.map((block, index) => [
@@ -75,6 +75,10 @@ export function* formatBlockLines(
   }
 }
 
+/**
+ * Decodes one line's structured metadata. `pairs` holds alternating name and value indexes into
+ * `symbols`, and `firsts[row]` is the row's first pair.
+ */
 function readRowMetadata(
   { symbols, firsts, pairs }: NonNullable<Block["metadata"]>,
   row: number,
@@ -120,13 +124,13 @@ export function* formatIndex(report: IndexReport): Generator<string> {
 
 export function* formatSeries({ labels, fingerprint, chunks }: SeriesRefs, json: boolean) {
   if (json) {
-    const listed = chunks.map(({ fromMs, throughMs, checksum, ...ref }) => {
+    const chunkRefs = chunks.map(({ fromMs, throughMs, checksum, ...ref }) => {
       return { ...boundsToJson(fromMs, throughMs), checksum: hex32(checksum), ...ref };
     });
     yield JSON.stringify({
       series: toObject(labels),
       fingerprint: hex64(fingerprint),
-      chunks: listed,
+      chunks: chunkRefs,
     });
     return;
   }

@@ -1,4 +1,7 @@
-/** `lokits compact inspect`: one chunk or one index file, of a bucket or in a local file. */
+/**
+ * `lokits compact inspect`: prints the structure and contents of chunks and index files, read from
+ * a bucket or from local files.
+ */
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -8,7 +11,7 @@ import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
-import { BUCKET_ARGS, openBucketFromFlags, toolArgs } from "./bucket-tools.ts";
+import { BUCKET_ARGS, dropSubcommandName, openBucketFromFlags } from "./bucket-tools.ts";
 import {
   chunkToJson,
   formatBlockLines,
@@ -41,7 +44,7 @@ Examples:
   lokits compact inspect /tmp/copied.tsdb.gz --series`,
   },
   args,
-  run: ({ rawArgs }) => inspect(toolArgs(rawArgs)),
+  run: ({ rawArgs }) => inspect(dropSubcommandName(rawArgs)),
 });
 
 async function inspect(rawArgs: readonly string[]): Promise<number> {
@@ -83,39 +86,41 @@ async function createReader(flags: Flags): Promise<ReadObject> {
 /** Prints reports. `print` returns true if the object is damaged. */
 class Printer {
   readonly output = new Output();
-  readonly #json: boolean;
-  readonly #lines: boolean;
-  readonly #series: boolean;
+  readonly #isJson: boolean;
+  readonly #includesLines: boolean;
+  readonly #includesSeries: boolean;
 
   constructor(flags: Flags) {
-    this.#json = flags.text("output") === "jsonl";
-    this.#lines = flags.on("lines");
-    this.#series = flags.on("series");
+    this.#isJson = flags.text("output") === "jsonl";
+    this.#includesLines = flags.on("lines");
+    this.#includesSeries = flags.on("series");
   }
 
   async print(name: string, bytes: Uint8Array): Promise<boolean> {
-    return isIndex(name, bytes) ? await this.#index(name, bytes) : await this.#chunk(name, bytes);
+    return isIndex(name, bytes)
+      ? await this.#printIndex(name, bytes)
+      : await this.#printChunk(name, bytes);
   }
 
-  async #chunk(name: string, bytes: Uint8Array): Promise<boolean> {
+  async #printChunk(name: string, bytes: Uint8Array): Promise<boolean> {
     const report = await inspectChunk(name, bytes, runtime.codecs);
-    if (this.#json) await this.output.line(JSON.stringify(chunkToJson(report)));
+    if (this.#isJson) await this.output.line(JSON.stringify(chunkToJson(report)));
     else for (const line of formatChunk(report)) await this.output.line(line);
-    if (this.#lines) {
+    if (this.#includesLines) {
       await inspectChunk(name, bytes, runtime.codecs, async (block) => {
-        for (const line of formatBlockLines(block, this.#json)) await this.output.line(line);
+        for (const line of formatBlockLines(block, this.#isJson)) await this.output.line(line);
       });
     }
     return report.problems.length > 0;
   }
 
-  async #index(name: string, bytes: Uint8Array): Promise<boolean> {
+  async #printIndex(name: string, bytes: Uint8Array): Promise<boolean> {
     const report = await inspectIndex(name, bytes, runtime.codecs);
-    if (this.#json) await this.output.line(JSON.stringify(indexToJson(report)));
+    if (this.#isJson) await this.output.line(JSON.stringify(indexToJson(report)));
     else for (const line of formatIndex(report)) await this.output.line(line);
-    if (this.#series) {
+    if (this.#includesSeries) {
       await inspectIndex(name, bytes, runtime.codecs, async (series) => {
-        for (const line of formatSeries(series, this.#json)) await this.output.line(line);
+        for (const line of formatSeries(series, this.#isJson)) await this.output.line(line);
       });
     }
     return report.problems.length > 0;

@@ -1,4 +1,7 @@
-/** Reads which chunks the compactor has marked for deletion: no index should name them any more. */
+/**
+ * Reads the compactor's mark files, which list chunks that have been removed from the index and
+ * await deletion.
+ */
 
 import { Corrupt } from "../../../core/model/errors.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -6,7 +9,10 @@ import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
 import { MARKS_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { decodeMarks } from "../../../core/storage/compactor/marks.ts";
 
-/** An unindexed, unmarked chunk is known to be lost only if every mark file is readable. */
+/**
+ * Returns false if any mark file is corrupt. In that case there is no telling whether an unindexed
+ * chunk was dropped from the index by accident or on purpose.
+ */
 export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
@@ -20,6 +26,10 @@ export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
   return true;
 }
 
+/**
+ * Yields every chunk that is marked for deletion. Corrupt mark files are reported on stderr and
+ * skipped.
+ */
 export async function* readMarkedChunks(store: ObjectStore): AsyncGenerator<ChunkName> {
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);

@@ -17,8 +17,9 @@ import { readTextFile } from "../../platform/text-file.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { createReportWriter } from "./bucket-tools.ts";
-import { BUSY, loadPassOptions, runWithLease } from "./pass.ts";
+import { EXIT_LEASE_HELD, loadPassOptions, runWithLease } from "./pass.ts";
 
+/** Flags of `compact migrate` that apply only when copying a bucket. */
 const COPY_ONLY_FLAGS = [
   "to",
   "to-store",
@@ -29,6 +30,10 @@ const COPY_ONLY_FLAGS = [
   "from",
 ];
 
+/**
+ * Converts every index while holding the compactor lease (a dry run takes none), and returns the
+ * exit code.
+ */
 export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise<number> {
   const conflicting = COPY_ONLY_FLAGS.find((name) => flags.given(name));
   if (conflicting !== undefined)
@@ -45,9 +50,9 @@ export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise
           })
         ).config;
   const options = { ...(await loadPassOptions(flags, stderrLogger("error"))), signal };
-  const work = (guarded: PassOptions) => migrateAll(guarded, { flags, config });
+  const work = (passOptions: PassOptions) => migrateAll(passOptions, { flags, config });
   const exitCode = flags.on("dry-run") ? await work(options) : await runWithLease(options, work);
-  return exitCode ?? BUSY;
+  return exitCode ?? EXIT_LEASE_HELD;
 }
 
 async function migrateAll(
@@ -57,7 +62,7 @@ async function migrateAll(
   const dryRun = flags.on("dry-run");
   const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
   const emit = createReportWriter(flags, progress);
-  const sum = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
+  const totals = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
   let complete = true;
   for (const [index, { store, prefix, chunks }] of locations.entries()) {
     const report = await migrateIndex({
@@ -79,18 +84,21 @@ async function migrateAll(
       onChunk: () => progress.add({ bytes: 0, lines: 1, total: 0 }),
     });
     for (const name of ["tables", "chunks", "lines", "removed", "damaged"] as const)
-      sum[name] += report[name];
+      totals[name] += report[name];
     complete &&= report.complete;
   }
   progress.done();
   const text = config === undefined ? "" : migratedConfig(config);
-  const report = { complete, ...sum };
+  const report = { complete, ...totals };
   await emit({ kind: "report", ...report, config: text }, formatSummary(report, { dryRun, text }));
   if (!complete) return INTERRUPTED;
-  return sum.damaged > 0 ? 1 : 0;
+  return totals.damaged > 0 ? 1 : 0;
 }
 
-/** Returns undefined if no period uses `boltdb`. */
+/**
+ * Opens the on-disk index of schema periods with `store: boltdb`. Returns undefined if none is
+ * configured.
+ */
 function openLocalIndex(config: Config): LocalIndex | undefined {
   const periods = config.items("schema_config.configs").filter(({ store }) => store === "boltdb");
   const folder = config.text("storage_config.boltdb.directory");

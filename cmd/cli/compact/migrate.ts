@@ -22,13 +22,13 @@ import {
   assertTenants,
   BUCKET_ARGS,
   createReportWriter,
+  dropSubcommandName,
   formatByteCount,
   openBucketFromFlags,
-  parseToolFlags,
+  parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
   runInterruptible,
-  toolArgs,
 } from "./bucket-tools.ts";
 import { migrateIndexes } from "./migrate-index.ts";
 import { ResumeFile } from "./resume-file.ts";
@@ -94,11 +94,11 @@ Examples:
   lokits compact migrate --store s3://logs --to file:///copy --tenant team-a=team-b --from 2023-10-01 --to 2023-11-01`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => migrate(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => migrate(dropSubcommandName(rawArgs), signal)),
 });
 
 async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
+  const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
   if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
   if (flags.on("dry-run"))
     throw new UsageError("--dry-run requires --index: a copy has no dry run");

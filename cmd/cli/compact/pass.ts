@@ -82,9 +82,9 @@ const args: ArgsDef = {
 };
 
 /** Exit code: another compactor holds the lease, and nothing was done. */
-export const BUSY = 3;
+export const EXIT_LEASE_HELD = 3;
 /** Exit code: shorter retention awaits confirmation, and everything else was done. */
-const UNCONFIRMED = 4;
+const EXIT_UNCONFIRMED = 4;
 
 export const command = defineCommand({
   meta: {
@@ -108,8 +108,8 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const quiet = flags.on("quiet");
   // Validate the flags before changing anything.
   const streams = flags.count("streams") ?? 0;
-  const joinAfterMs = durationMs(flags, "join-after");
-  const packAfterMs = durationMs(flags, "pack-after");
+  const joinAfterMs = readDurationFlagMs(flags, "join-after");
+  const packAfterMs = readDurationFlagMs(flags, "pack-after");
   // A terminal gets a progress line instead of the usual log lines.
   const showsProgress = !quiet && process.stderr.isTTY === true;
   const logger = stderrLogger(quiet ? "error" : showsProgress ? "warn" : "info");
@@ -124,34 +124,40 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
       (name) => !flags.given(name) || flags.on(name),
     ),
     signal,
-    ...(showsProgress && { onTable: drawTable, onChunksMerged: drawJoined }),
+    ...(showsProgress && { onTable: drawTableProgress, onChunksMerged: drawMergeProgress }),
     ...(packAfterMs !== undefined && { recompression: recompressionAfter(packAfterMs) }),
   };
   const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
   if (showsProgress) process.stderr.write("\r\x1b[K");
-  if (report === undefined) return BUSY;
+  if (report === undefined) return EXIT_LEASE_HELD;
   const formatReport = flags.text("output") === "jsonl" ? formatJsonReport : formatTextReport;
-  // cron mails any output.
+  // With --quiet, print nothing if nothing happened, because cron sends an email for any output.
   if (quiet && formatReport === formatTextReport && !options.dryRun && isUneventful(report))
     return 0;
   const { sizeBytes } = options.retention;
   await print([formatReport(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
   if (tableFailures(report).length > 0) return 1;
-  return (report.retention?.unconfirmedReductions.length ?? 0) > 0 ? UNCONFIRMED : 0;
+  return (report.retention?.unconfirmedReductions.length ?? 0) > 0 ? EXIT_UNCONFIRMED : 0;
 }
 
-/** Adds how long an unreadable lease counts as held, if a configuration determines it. */
+/**
+ * Pass options for running under the compactor lease. `unreadableTermMs` is how long a corrupt
+ * lease file is assumed to be held; it is set only when there is a configuration file.
+ */
 export type LeasedOptions = PassOptions & { readonly unreadableTermMs?: number };
 
-/** Returns undefined if another compactor holds the lease. */
+/**
+ * Runs `work` while holding the bucket's compactor lease. If another compactor holds it, prints a
+ * message and returns undefined.
+ */
 export async function runWithLease<T>(
   options: LeasedOptions,
-  work: (guarded: PassOptions) => Promise<T>,
+  work: (passOptions: PassOptions) => Promise<T>,
 ): Promise<T | undefined> {
   let result: T | undefined;
   const leaseOptions = { ...options, holder: leaseHolder() };
-  const otherLease = await withLease(leaseOptions, async (guarded) => {
-    result = await work(guarded);
+  const otherLease = await withLease(leaseOptions, async (passOptions) => {
+    result = await work(passOptions);
   }).finally(() => leaveLeases(leaseOptions));
   if (otherLease !== undefined) {
     const until = new Date(otherLease.endMs).toISOString();
@@ -163,7 +169,8 @@ export async function runWithLease<T>(
 }
 
 /**
- * With a configuration, all its settings apply. With only a bucket, retention and deletes are off.
+ * Builds the pass options from --config.file. If only --store is given, defaults are used, with
+ * retention and deletes disabled.
  */
 export async function loadPassOptions(flags: Flags, logger: Logger): Promise<LeasedOptions> {
   const store = flags.text("store");
@@ -230,15 +237,15 @@ async function loadConfiguredOptions(
   };
 }
 
-function durationMs(flags: Flags, name: string): number | undefined {
+function readDurationFlagMs(flags: Flags, name: string): number | undefined {
   const text = flags.text(name);
   return text === undefined ? undefined : Number(parseDuration(name, text) / 1_000_000n);
 }
 
-function drawJoined(table: string, chunks: number): void {
+function drawMergeProgress(table: string, chunks: number): void {
   process.stderr.write(`\r\x1b[Kjoined ${chunks} chunks of ${table}`);
 }
 
-function drawTable(done: number, total: number, what: string): void {
-  process.stderr.write(`\r\x1b[K${what} ${done} of ${total} tables`);
+function drawTableProgress(done: number, total: number, phase: string): void {
+  process.stderr.write(`\r\x1b[K${phase} ${done} of ${total} tables`);
 }

@@ -21,17 +21,17 @@ import { Progress } from "../../terminal/progress.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
+  dropSubcommandName,
   forEachBucket,
-  parseToolFlags,
+  parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
   runInterruptible,
-  toolArgs,
 } from "./bucket-tools.ts";
 import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
 
-/** The prefix that Loki's documentation uses. */
+/** The default prefix of index table names, taken from Loki's documentation. */
 const TABLE_PREFIX = "index_";
 
 const args: ArgsDef = {
@@ -78,11 +78,11 @@ Examples:
   lokits compact rebuild --config.file /etc/loki/config.yaml --replace --resume rebuild.json`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(dropSubcommandName(rawArgs), signal)),
 });
 
 async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant"] });
+  const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant"] });
   let chunks = 0;
   const code = await forEachBucket(flags, async (bucket) => {
     const report = await rebuildBucket(bucket, flags, signal);
@@ -135,13 +135,13 @@ async function rebuildBucket(
     withoutDeleted: async (tenant, entry) => {
       const chunk = { ...entry, tenant: tenant as Tenant };
       const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
-      const rest = await rewriteSelected(chunk, filters.get(chunk.tenant), deps);
-      if (rest.kind === "same") return entry.ref;
-      if (rest.kind === "absent") return undefined;
-      for (const count of rest.counts.values()) deletedLines += count;
-      if (rest.kind === "gone") return undefined;
-      await bucket.chunks.put({ ...chunk, ref: rest.ref, object: rest.object });
-      return rest.ref;
+      const rewrite = await rewriteSelected(chunk, filters.get(chunk.tenant), deps);
+      if (rewrite.kind === "same") return entry.ref;
+      if (rewrite.kind === "absent") return undefined;
+      for (const count of rewrite.counts.values()) deletedLines += count;
+      if (rewrite.kind === "gone") return undefined;
+      await bucket.chunks.put({ ...chunk, ref: rewrite.ref, object: rewrite.object });
+      return rewrite.ref;
     },
     dryRun,
     signal,
@@ -184,6 +184,7 @@ async function rebuildBucket(
   return { code: damaged > 0 ? 1 : 0, chunks };
 }
 
+/** Loads the processed delete requests, so that the rebuild does not bring deleted lines back. */
 async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
   const store = flags.text("store");
   const config = flags.text("config.file");

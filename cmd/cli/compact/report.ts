@@ -8,18 +8,21 @@ export interface ReportOptions {
   readonly dryRun: boolean;
   /** The number of streams to list. */
   readonly streams: number;
-  /** `retention_size`, 0 for none. */
+  /** The configured `retention_size` in bytes, or 0 if there is no size limit. */
   readonly sizeBytes: number;
 }
 
-/** A table that cannot be compacted cannot be indexed either, and is listed once. */
+/**
+ * Collects the failures of all steps of a pass. An index segment failure is omitted if the same
+ * table already failed in an earlier step.
+ */
 export function tableFailures({ compaction, retention, joined, packed, segments }: PassReport) {
   const earlier = [compaction, retention, joined, packed].flatMap((step) => step?.failures ?? []);
   const tables = new Set(earlier.map(({ table }) => table));
   return [...earlier, ...segments.failures.filter(({ table }) => !tables.has(table))];
 }
 
-/** The pass changed nothing, and nothing needs the operator's attention. */
+/** Returns true if the pass changed nothing and nothing needs the operator's attention. */
 export function isUneventful(report: PassReport): boolean {
   const { compaction, retention, sweep, segments, joined, packed } = report;
   return ![
@@ -41,11 +44,11 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
   const { compaction, retention, sweep, segments, packed } = report;
   const { made, missing, missingKb, written, removed } = segments;
   const { failures: _, ...compacted } = compaction;
-  const all = tableFailures(report);
+  const allFailures = tableFailures(report);
   return JSON.stringify({
     dryRun,
     ...compacted,
-    failures: all.map(({ table, error }) => ({ table, error: errorMessage(error) })),
+    failures: allFailures.map(({ table, error }) => ({ table, error: errorMessage(error) })),
     ...(retention && {
       retention: {
         modified: retention.modified,
@@ -89,8 +92,9 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
   if (retention !== undefined) lines.push(...formatRetention(retention, options));
   if (sweep !== undefined && sweep.markFiles > 0)
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);
-  if (report.joined?.chunksBefore) lines.push(formatJoinReport(report.joined, options));
-  if (packed !== undefined && packed.chunks > 0) lines.push(formatPackReport(packed, options));
+  if (report.joined?.chunksBefore) lines.push(formatMergeReport(report.joined, options));
+  if (packed !== undefined && packed.chunks > 0)
+    lines.push(formatRecompressReport(packed, options));
   if (segments.missing > 0) {
     const size = `~${formatByteCount(1024 * segments.missingKb)} uncompressed`;
     lines.push(
@@ -109,7 +113,7 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
   return lines.join("\n");
 }
 
-function formatJoinReport(
+function formatMergeReport(
   { chunksBefore, chunksAfter, duplicates }: ChunkMergeReport,
   { dryRun }: ReportOptions,
 ): string {
@@ -117,7 +121,7 @@ function formatJoinReport(
   return `joining: ${chunksBefore} chunks became ${chunksAfter}, ${duplicates} duplicate lines dropped`;
 }
 
-function formatPackReport(report: RecompressReport, { dryRun }: ReportOptions): string {
+function formatRecompressReport(report: RecompressReport, { dryRun }: ReportOptions): string {
   const { chunks, kb, packed, bytesBefore, bytesAfter } = report;
   if (dryRun)
     return `packing: ${chunks} cold chunks, ~${formatByteCount(1024 * kb)} uncompressed, would be read`;
@@ -131,7 +135,7 @@ function formatRetention(
   { dryRun, streams, sizeBytes }: ReportOptions,
 ): string[] {
   const { removals, unconfirmed, unconfirmedReductions, oldestMs, finished } = retention;
-  const lines = formatLosses(dryRun ? "would go" : "went", removals.report({ streams }));
+  const lines = formatRemovals(dryRun ? "would go" : "went", removals.report({ streams }));
   if (retention.isFirst) {
     const would = dryRun ? "would be" : "was";
     lines.push(`the first time that retention ${would} applied to this bucket`);
@@ -149,22 +153,24 @@ function formatRetention(
   if (unconfirmedReductions.length === 0) return lines;
   lines.push("not confirmed, since less would be kept than before:");
   lines.push(...unconfirmedReductions.map((change) => `  ${change}`));
-  lines.push(...formatLosses("would go with --confirm", unconfirmed.report({ streams })));
+  lines.push(...formatRemovals("would go with --confirm", unconfirmed.report({ streams })));
   return lines;
 }
 
-type Losses = ReturnType<NonNullable<PassReport["retention"]>["removals"]["report"]>;
+type RemovalReport = ReturnType<NonNullable<PassReport["retention"]>["removals"]["report"]>;
 
-function formatLosses(verb: string, { total, tenants, streams, days }: Losses): string[] {
+function formatRemovals(verb: string, { total, tenants, streams, days }: RemovalReport): string[] {
   if (total.lines === 0 && total.chunks === 0) return [`retention: nothing ${verb}`];
   // Sizes are approximate: the index stores whole uncompressed KiB per chunk.
-  const amount = ({ chunks, lines, bytes }: typeof total) =>
+  const formatAmount = ({ chunks, lines, bytes }: typeof total) =>
     `${lines} lines, ~${formatByteCount(bytes)} uncompressed, ${chunks} chunks`;
   return [
-    `retention: ${amount(total)} ${verb}`,
-    ...tenants.map((loss) => `  tenant ${loss.tenant}: ${amount(loss)}`),
-    ...streams.map((loss) => `  stream ${loss.tenant} ${loss.stream}: ${amount(loss)}`),
-    ...days.map((loss) => `  day ${loss.day}: ${amount(loss)}`),
+    `retention: ${formatAmount(total)} ${verb}`,
+    ...tenants.map((removal) => `  tenant ${removal.tenant}: ${formatAmount(removal)}`),
+    ...streams.map(
+      (removal) => `  stream ${removal.tenant} ${removal.stream}: ${formatAmount(removal)}`,
+    ),
+    ...days.map((removal) => `  day ${removal.day}: ${formatAmount(removal)}`),
   ];
 }
 

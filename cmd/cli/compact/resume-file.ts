@@ -7,16 +7,20 @@ export type JobIdentity = Readonly<Record<string, unknown>>;
 
 export class ResumeFile<State> {
   readonly #path: string | undefined;
-  readonly #work: JobIdentity;
-  #saving: Promise<void> = Promise.resolve();
+  readonly #job: JobIdentity;
+  #lastSave: Promise<void> = Promise.resolve();
 
   /** Without a path, nothing is saved. */
   constructor(path: string | undefined, work: JobIdentity) {
     this.#path = path;
-    this.#work = work;
+    this.#job = work;
   }
 
-  /** Returns undefined if the file does not exist. Throws early if it is not writable. */
+  /**
+   * Returns the saved progress, or undefined if there is none. Throws if the file belongs to
+   * another job, or if a test write fails, so that the job does not start without being able to
+   * save.
+   */
   async load(): Promise<State | undefined> {
     if (this.#path === undefined) return undefined;
     await writeFile(`${this.#path}.partial`, "").catch((cause: Error) => {
@@ -30,7 +34,7 @@ export class ResumeFile<State> {
     if (text === undefined) return undefined;
     const { work, state } = parse(this.#path, text);
     const saved = JSON.stringify(work);
-    const current = JSON.stringify(this.#work);
+    const current = JSON.stringify(this.#job);
     if (saved !== current)
       throw new UsageError(
         `--resume ${this.#path} belongs to another job: ${saved}, not ${current}`,
@@ -38,21 +42,21 @@ export class ResumeFile<State> {
     return state as State;
   }
 
-  /** Saves are serialized and atomic. */
+  /** Replaces the file atomically. Concurrent calls are written in order. */
   save(state: State): Promise<void> {
     if (this.#path === undefined) return Promise.resolve();
     const path = this.#path;
-    const text = JSON.stringify({ work: this.#work, state });
-    this.#saving = this.#saving.then(async () => {
+    const text = JSON.stringify({ work: this.#job, state });
+    this.#lastSave = this.#lastSave.then(async () => {
       await writeFile(`${path}.partial`, text);
       await rename(`${path}.partial`, path);
     });
-    return this.#saving;
+    return this.#lastSave;
   }
 
   /** Removes the file once the job is complete. */
   async remove(): Promise<void> {
-    await this.#saving;
+    await this.#lastSave;
     if (this.#path !== undefined) await rm(this.#path, { force: true });
   }
 }

@@ -1,4 +1,7 @@
-/** `lokits compact stats`: lines, bytes, chunks, streams and cardinality of a bucket, from its index. */
+/**
+ * `lokits compact stats`: reads a bucket's index and prints its line, byte, chunk and stream counts
+ * and its label cardinality.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import { msToNs, printNanos } from "../../../core/model/time.ts";
 import {
@@ -14,11 +17,11 @@ import { Progress } from "../../terminal/progress.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
 import {
   BUCKET_ARGS,
+  dropSubcommandName,
   forEachBucket,
   formatByteCount,
-  parseToolFlags,
+  parseSubcommandFlags,
   QUIET_ARGS,
-  toolArgs,
 } from "./bucket-tools.ts";
 
 const DEFAULT_TOP = 20;
@@ -44,11 +47,11 @@ Examples:
   lokits compact stats --store s3://logs --tenant team-a --top 50 --output jsonl`,
   },
   args,
-  run: ({ rawArgs }) => stats(toolArgs(rawArgs)),
+  run: ({ rawArgs }) => stats(dropSubcommandName(rawArgs)),
 });
 
 async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant"] });
+  const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant"] });
   return await forEachBucket(flags, (bucket) => printBucketStats(bucket, flags), {
     tenants: flags.list("tenant"),
   });
@@ -134,8 +137,8 @@ function formatSizeCells(
   return [formatByteCount(bytes), String(lines), String(chunks), formatEstimate(streams, exact)];
 }
 
-function* formatOmitted(count: number, top: number, what: string): Generator<string> {
-  if (count > top) yield `… ${count - top} ${what} more: --top 0 shows all`;
+function* formatOmitted(count: number, top: number, noun: string): Generator<string> {
+  if (count > top) yield `… ${count - top} ${noun} more: --top 0 shows all`;
 }
 
 function formatEstimate(count: number, exact: boolean): string {

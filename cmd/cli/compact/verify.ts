@@ -1,4 +1,7 @@
-/** `lokits compact verify`: what is missing, truncated, damaged or orphaned in a bucket. */
+/**
+ * `lokits compact verify`: checks a bucket and reports missing, truncated, damaged and orphaned
+ * objects.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { type VerifyReport, verifyBucket } from "../../../core/storage/repair/verify.ts";
@@ -12,13 +15,13 @@ import { parseDuration } from "../../terminal/time-flags.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
+  dropSubcommandName,
   forEachBucket,
   formatByteCount,
-  parseToolFlags,
+  parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
   runInterruptible,
-  toolArgs,
 } from "./bucket-tools.ts";
 import { readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
@@ -57,24 +60,28 @@ Examples:
   lokits compact verify --store s3://logs --resume verify.json --output jsonl`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => verify(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => verify(dropSubcommandName(rawArgs), signal)),
 });
 
 async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseToolFlags(rawArgs, { args });
+  const flags = parseSubcommandFlags(rawArgs, { args });
   const share = parseSampleRate(flags.text("sample"));
   const grace = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
-  return await forEachBucket(flags, (bucket) => verifyOne(bucket, { flags, share, grace, signal }));
+  return await forEachBucket(flags, (bucket) =>
+    verifyAndReport(bucket, { flags, share, grace, signal }),
+  );
 }
 
 interface VerifyRun {
   readonly flags: Flags;
+  /** The fraction of objects to read, from --sample. */
   readonly share: number;
+  /** How old an unindexed chunk must be to count as orphaned, in nanoseconds. */
   readonly grace: bigint;
   readonly signal: AbortSignal;
 }
 
-async function verifyOne(
+async function verifyAndReport(
   bucket: Bucket,
   { flags, share, grace, signal }: VerifyRun,
 ): Promise<number> {
@@ -99,7 +106,7 @@ async function verifyOne(
     marked: readMarkedChunks(bucket.objects),
     signal,
     state,
-    onState: (reached) => resume.save(reached),
+    onState: (checkpoint) => resume.save(checkpoint),
     onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
     onFinding: (finding) => emit(finding, formatFinding(finding)),
   });
@@ -123,22 +130,34 @@ function formatFinding({ kind, key, what }: Finding): string {
 }
 
 function formatSummary(report: VerifyReport): string {
-  const { read, bytes, lines, listed, named, indexFiles, young, marked, findings, complete } =
-    report;
+  const {
+    read,
+    bytes,
+    lines,
+    listed,
+    named: indexedChunks,
+    indexFiles,
+    young: recentUnindexed,
+    marked,
+    findings,
+    complete,
+  } = report;
   const { files, outdated, strays } = report.skipFiles;
-  const unused = [
+  const staleSegmentNotes = [
     ...(outdated > 0 ? [`${outdated} of another version`] : []),
     ...(strays > 0 ? [`${strays} of chunks that are gone`] : []),
   ];
   const found = Object.entries(findings).filter(([, count]) => count > 0);
-  const okMessage = young > 0 ? "no other findings" : "all is well";
+  const okMessage = recentUnindexed > 0 ? "no other findings" : "all is well";
   const parts = [
     `${read} of ${listed} chunks read, ${formatByteCount(bytes)}, ${lines} lines`,
-    `${named} named by ${indexFiles} index files`,
-    ...(young > 0 ? [`${young} that no index names yet: --grace 0s lists them`] : []),
+    `${indexedChunks} named by ${indexFiles} index files`,
+    ...(recentUnindexed > 0
+      ? [`${recentUnindexed} that no index names yet: --grace 0s lists them`]
+      : []),
     ...(marked > 0 ? [`${marked} marked for deletion`] : []),
-    ...(files > 0 ? [[`${files} index segments`, ...unused].join(", ")] : []),
-    ...(unused.length > 0 ? ["compact index repairs them"] : []),
+    ...(files > 0 ? [[`${files} index segments`, ...staleSegmentNotes].join(", ")] : []),
+    ...(staleSegmentNotes.length > 0 ? ["compact index repairs them"] : []),
     found.length === 0 ? okMessage : found.map(([kind, count]) => `${count} ${kind}`).join(", "),
     ...(complete ? [] : ["interrupted"]),
   ];

@@ -1,9 +1,12 @@
 /** Generates the completion script for bash 4. It does not need the bash-completion package. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
 
-export function printBash(commands: readonly CommandDescription[]): string {
+export function generateBashCompletion(commands: readonly CommandDescription[]): string {
   const names = commands.map(({ name }) => name).filter((name) => !name.includes(" "));
-  const globals = commands.find(({ name }) => name === "labels")!.options;
+  /**
+   * The flags that may precede a command. `labels` has just the shared flags, so its list is used.
+   */
+  const globalOptions = commands.find(({ name }) => name === "labels")!.options;
   const cases = commands.map(({ name, options, actions }) => {
     const words = [...actions, ...listFlags(options)].join(" ");
     return `    "${name}") words="${words}" ;;`;
@@ -12,14 +15,14 @@ export function printBash(commands: readonly CommandDescription[]): string {
     options.filter(({ takesValue }) => takesValue),
   );
   const choices = new Map<string, Set<string>>();
-  const others = new Set<string>();
+  const freeValueFlags = new Set<string>();
   for (const option of valueOptions) {
     const spellings = [
       `--${option.name}`,
       ...(option.short === undefined ? [] : [`-${option.short}`]),
     ];
     for (const spelling of spellings) {
-      if (option.choices.length === 0) others.add(spelling);
+      if (option.choices.length === 0) freeValueFlags.add(spelling);
       else choices.set(spelling, new Set([...(choices.get(spelling) ?? []), ...option.choices]));
     }
   }
@@ -27,7 +30,8 @@ export function printBash(commands: readonly CommandDescription[]): string {
     ([spelling, values]) =>
       `    ${spelling}) COMPREPLY=($(compgen -W "${[...values].join(" ")}" -- "$cur")); return ;;`,
   );
-  // Commands differ in the values of one option, such as --output.
+  // The same option can have different choices in different commands (--output does), so these
+  // per-command cases are tried first.
   const commandValueCases = commands
     .filter(({ name, actions }) => !name.includes(" ") && actions.length === 0)
     .flatMap(({ name, options }) =>
@@ -38,7 +42,9 @@ export function printBash(commands: readonly CommandDescription[]): string {
           return `    "${name} --${option.name}"${short}) COMPREPLY=($(compgen -W "${option.choices.join(" ")}" -- "$cur")); return ;;`;
         }),
     );
-  const files = [...others].filter((spelling) => !choices.has(spelling)).join("|");
+  const freeValuePattern = [...freeValueFlags]
+    .filter((spelling) => !choices.has(spelling))
+    .join("|");
   return `# bash completion for lokits
 _lokits() {
   local cur="\${COMP_WORDS[COMP_CWORD]}" prev="\${COMP_WORDS[COMP_CWORD-1]}"
@@ -61,7 +67,7 @@ ${commandValueCases.join("\n")}
   esac
   case "$prev" in
 ${valueCases.join("\n")}
-    ${files}) return ;;
+    ${freeValuePattern}) return ;;
   esac
   case "$command $action" in
 ${commands
@@ -70,7 +76,7 @@ ${commands
   .join("\n")}
   esac
   case "$command" in
-    "") words="${[...names, "help", ...listFlags(globals)].join(" ")}" ;;
+    "") words="${[...names, "help", ...listFlags(globalOptions)].join(" ")}" ;;
     help) words="${names.join(" ")}" ;;
 ${cases.join("\n")}
   esac

@@ -1,11 +1,14 @@
-/** `lokits completion SHELL`: a script that completes commands and options, made from their definitions. */
+/**
+ * `lokits completion SHELL`: prints a shell completion script that is generated from the command
+ * definitions.
+ */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
 import type { CommandDescription } from "../help/command-descriptions.ts";
-import { printBash } from "./bash.ts";
-import { printFish } from "./fish.ts";
-import { printZsh } from "./zsh.ts";
+import { generateBashCompletion } from "./bash.ts";
+import { generateFishCompletion } from "./fish.ts";
+import { generateZshCompletion } from "./zsh.ts";
 
 const args: ArgsDef = {
   shell: { type: "positional", description: "bash, zsh or fish", required: true },
@@ -27,17 +30,17 @@ Examples:
     args,
     run: async ({ rawArgs }) => {
       const [shell] = parseFlags(rawArgs, { args: {} }).positionals;
-      const print =
-        shell !== undefined && Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
-      if (print === undefined)
+      const generate =
+        shell !== undefined && Object.hasOwn(GENERATORS, shell) ? GENERATORS[shell] : undefined;
+      if (generate === undefined)
         throw new UsageError(`expected bash, zsh or fish but got "${shell ?? ""}"`);
-      await writeStdout(print(await describeCommands()));
+      await writeStdout(generate(await describeCommands()));
       return 0;
     },
   });
 
-const SCRIPTS: Readonly<Record<string, (commands: readonly CommandDescription[]) => string>> = {
-  bash: printBash,
-  zsh: printZsh,
-  fish: printFish,
+const GENERATORS: Readonly<Record<string, (commands: readonly CommandDescription[]) => string>> = {
+  bash: generateBashCompletion,
+  zsh: generateZshCompletion,
+  fish: generateFishCompletion,
 };

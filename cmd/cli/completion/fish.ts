@@ -1,22 +1,23 @@
-/** The completion for fish: a line for each command and each of its options. */
+/** Generates the fish completion script, with one `complete` line for each command and option. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
 
-export function printFish(commands: readonly CommandDescription[]): string {
+export function generateFishCompletion(commands: readonly CommandDescription[]): string {
   const lines = ["# fish completion for lokits"];
   for (const command of commands) {
     const { name, summary, actions } = command;
     const words = name.split(" ");
     const inCommand = words.map((word) => `__fish_seen_subcommand_from ${word}`).join("; and ");
-    const hasTools = commands.some((other) => other.name.startsWith(`${name} `));
+    const hasSubcommands = commands.some((other) => other.name.startsWith(`${name} `));
     const beforeAction = `${inCommand}; and not __fish_seen_subcommand_from ${actions.join(" ")}`;
-    const condition = hasTools ? beforeAction : inCommand;
+    const condition = hasSubcommands ? beforeAction : inCommand;
     if (words.length === 1) {
       lines.push(`complete -c lokits -n __fish_use_subcommand -f -a ${name} -d ${quote(summary)}`);
     }
     for (const action of actions)
       lines.push(`complete -c lokits -n '${beforeAction}' -f -a ${action}`);
     lines.push(...formatOptions(command, `'${condition}'`));
-    // Client and output flags may precede the command.
+    // Shared flags may also precede the command. `labels` has just those flags, so its list is
+    // used.
     if (name === "labels") lines.push(...formatOptions(command, "__fish_use_subcommand"));
   }
   return `${lines.join("\n")}\n`;

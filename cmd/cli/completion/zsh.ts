@@ -1,19 +1,23 @@
 /** Generates the zsh completion script, with option descriptions. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
 
-export function printZsh(commands: readonly CommandDescription[]): string {
+export function generateZshCompletion(commands: readonly CommandDescription[]): string {
   const topLevel = commands.filter(({ name }) => !name.includes(" "));
   const names = topLevel.map(({ name, summary }) => `    '${name}:${escapeSpec(summary)}'`);
+  /**
+   * The flags that may precede a command. `labels` has just the shared flags, so its definition is
+   * used.
+   */
   const globals = commands.find(({ name }) => name === "labels")!;
   const cases = topLevel.map((command) => {
-    const tools = commands.filter(({ name }) => name.startsWith(`${command.name} `));
-    if (tools.length === 0) return `    ${command.name}) ${printArguments(command)} ;;`;
-    const inner = tools.map((tool) => {
-      const word = tool.name.slice(command.name.length + 1);
-      return `      ${word}) shift words; (( CURRENT-- )); ${printArguments(tool)} ;;`;
+    const subcommands = commands.filter(({ name }) => name.startsWith(`${command.name} `));
+    if (subcommands.length === 0) return `    ${command.name}) ${printArguments(command)} ;;`;
+    const subcommandCases = subcommands.map((subcommand) => {
+      const word = subcommand.name.slice(command.name.length + 1);
+      return `      ${word}) shift words; (( CURRENT-- )); ${printArguments(subcommand)} ;;`;
     });
     return `    ${command.name}) case "\${words[2]}" in
-${inner.join("\n")}
+${subcommandCases.join("\n")}
       *) ${printArguments(command)} ;;
     esac ;;`;
   });
@@ -42,6 +46,7 @@ _lokits "$@"
 `;
 }
 
+/** Builds the call to zsh's `_arguments` function that completes one command. */
 function printArguments({ options, actions, positionals }: CommandDescription): string {
   const specs = options.flatMap(({ name, short, summary, takesValue, choices }) => {
     const value = choices.length > 0 ? `(${choices.join(" ")})` : "_files";

@@ -1,4 +1,7 @@
-/** `lokits demo --serve`: a temporary server with the demo's logs and one alert. */
+/**
+ * `lokits demo --serve`: runs a temporary server that is preloaded with sample logs and one
+ * alerting rule.
+ */
 
 import { spawn } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -18,7 +21,8 @@ const RULES = `groups:
 `;
 
 export async function serveDemo(listen: string): Promise<number> {
-  // Variables meant for a real server must not send the demo's lines into its store.
+  // Clear LOKITS_* settings from the environment, so that demo data cannot end up in a real
+  // server's store.
   for (const name of Object.keys(process.env)) {
     if (/^LOKITS_(?!DEBUG$|LAUNCHER$)/.test(name)) delete process.env[name];
   }
@@ -35,7 +39,7 @@ export async function serveDemo(listen: string): Promise<number> {
       "-log.level=error",
     ];
     return await serve(flags, async (url) => {
-      await pushShop(url);
+      await pushSampleLogs(url);
       console.log(`The demo is at ${url}/\nCtrl+C stops it and removes its data.`);
       if (process.stdout.isTTY) openBrowser(url);
     });
@@ -44,7 +48,7 @@ export async function serveDemo(listen: string): Promise<number> {
   }
 }
 
-async function pushShop(url: string): Promise<void> {
+async function pushSampleLogs(url: string): Promise<void> {
   const streams = generateShopLogs(Date.now()).map(({ labels, entries }) => ({
     stream: Object.fromEntries(labels),
     values: entries.map(({ time, line }) => [String(time), line]),
@@ -57,7 +61,10 @@ async function pushShop(url: string): Promise<void> {
   if (!response.ok) throw new Error(`the demo's lines were rejected: ${await response.text()}`);
 }
 
-/** Best effort: the address has been printed. */
+/**
+ * Tries to open the URL in a browser. Failures are ignored, because the URL has already been
+ * printed.
+ */
 function openBrowser(url: string): void {
   const openers: Record<string, string> = { darwin: "open", win32: "explorer" };
   spawn(openers[process.platform] ?? "xdg-open", [url], { stdio: "ignore", detached: true })

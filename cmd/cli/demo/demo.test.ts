@@ -36,11 +36,11 @@ test("demo rejects a non-empty folder", async () => {
   });
 });
 
-test("demo --serve serves the shop from a temporary directory, whatever the environment says", async () => {
+test("demo --serve serves sample logs, ignores LOKITS_CONFIG_FILE and removes its temporary directory", async () => {
   await inFolder(async (cwd) => {
-    const [command, ...first] = program();
+    const [command, ...prefixArgs] = program();
     const env = { ...process.env, TMPDIR: cwd, LOKITS_CONFIG_FILE: "production.yaml" };
-    const child = spawn(command!, [...first, "demo", "--serve"], { cwd, env });
+    const child = spawn(command!, [...prefixArgs, "demo", "--serve"], { cwd, env });
     const closed = once(child, "close");
     try {
       const [url] = /http:\S+/.exec(

@@ -1,4 +1,7 @@
-/** `lokits demo`: a log to play with, and queries worth trying on it. */
+/**
+ * `lokits demo`: writes an hour of sample logs to a local bucket and prints example queries for
+ * them.
+ */
 import { readdir } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { nsToMs } from "../../../core/model/time.ts";
@@ -8,12 +11,12 @@ import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
 import { generateShopLogs } from "./shop-logs.ts";
 
-const FOLDER = "lokits-demo";
+const DEFAULT_FOLDER = "lokits-demo";
 
 const args: ArgsDef = {
   folder: {
     type: "positional",
-    description: `Directory to create (default ${FOLDER})`,
+    description: `Directory to create (default ${DEFAULT_FOLDER})`,
     required: false,
   },
   serve: { type: "boolean", description: "Show the demo in the web UI of a temporary server" },
@@ -49,7 +52,7 @@ async function demo(rawArgs: readonly string[]): Promise<number> {
     return await (await import("./demo-server.ts")).serveDemo(flags.text("listen") || "0");
   }
   if (flags.text("listen")) throw new UsageError("--listen needs --serve");
-  const folder = positionals[0] ?? FOLDER;
+  const folder = positionals[0] ?? DEFAULT_FOLDER;
   if (!(await isEmptyOrMissing(folder))) {
     throw new Error(`${folder} is not empty; remove it or choose another directory`);
   }

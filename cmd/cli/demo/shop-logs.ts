@@ -1,6 +1,6 @@
 /**
- * An hour of a small shop's logs: requests as JSON, orders as logfmt, payments as JSON, a database that
- * writes plain text. Ten minutes of it go wrong, so that there is something to find.
+ * Generates the sample data for `lokits demo`: one hour of an online shop's logs in JSON, logfmt
+ * and plain text. The hour includes a ten-minute payment outage for the user to investigate.
  */
 import type { Entry } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
@@ -24,14 +24,14 @@ const INCIDENT_THROUGH_MS = 45 * MINUTE_MS;
 
 /** Generates the streams of the hour before `endMs`, deterministically. */
 export function generateShopLogs(endMs: number): ShopStream[] {
-  const shop = new Shop(endMs - HOUR_MS);
-  for (let view = 0; view < VIEWS; view++) shop.view();
-  for (let order = 0; order < ORDERS; order++) shop.order(order);
-  shop.provider();
+  const shop = new ShopSimulator(endMs - HOUR_MS);
+  for (let view = 0; view < VIEWS; view++) shop.logPageView();
+  for (let order = 0; order < ORDERS; order++) shop.logOrder(order);
+  shop.logCertificateEvents();
   return shop.streams();
 }
 
-class Shop {
+class ShopSimulator {
   readonly #startMs: number;
   readonly #random = new Random(1);
   readonly #entries = new Map<string, Entry[]>();
@@ -41,7 +41,7 @@ class Shop {
   }
 
   /** Logs one page view. */
-  view(): void {
+  logPageView(): void {
     const random = this.#random;
     const path = random.pick(PATHS);
     const tookMs = Math.round(4 + 30 * random.fraction() ** 3) + (path === "/search" ? 40 : 0);
@@ -51,34 +51,34 @@ class Shop {
   }
 
   /** Logs one order in each service that handles it. */
-  order(number: number): void {
+  logOrder(number: number): void {
     const random = this.#random;
     const order = `A-${1000 + number}`;
-    const afterMs = ((number + random.fraction()) / ORDERS) * HOUR_MS;
+    const offsetMs = ((number + random.fraction()) / ORDERS) * HOUR_MS;
     const total = (5 + 120 * random.fraction()).toFixed(2);
-    const isIncident = afterMs >= INCIDENT_FROM_MS && afterMs < INCIDENT_THROUGH_MS;
+    const isIncident = offsetMs >= INCIDENT_FROM_MS && offsetMs < INCIDENT_THROUGH_MS;
     const fails = isIncident && random.chance(0.8);
     const tookMs = fails ? 3_000 : random.int(80, 200);
     const selectMs = random.int(1, 10);
 
     const received = `level=info msg="order received" order=${order} items=${random.int(1, 5)}`;
-    this.#log("checkout", afterMs, received);
-    this.#log("database", afterMs + 4, `duration: ${selectMs} ms  SELECT stock FOR '${order}'`);
+    this.#log("checkout", offsetMs, received);
+    this.#log("database", offsetMs + 4, `duration: ${selectMs} ms  SELECT stock FOR '${order}'`);
     const charge = fails
       ? { level: "error", msg: "pay.example: timeout after 3s", order, total }
       : { level: "info", msg: "charged", order, total };
-    this.#log("payments", afterMs + tookMs, JSON.stringify(charge));
+    this.#log("payments", offsetMs + tookMs, JSON.stringify(charge));
     const outcome = fails ? 'level=error msg="payment failed"' : 'level=info msg="order paid"';
-    this.#log("checkout", afterMs + tookMs + 2, `${outcome} order=${order} total=${total}`);
+    this.#log("checkout", offsetMs + tookMs + 2, `${outcome} order=${order} total=${total}`);
     const status = fails ? 502 : 200;
     const response = { method: "POST", path: "/checkout", status, took_ms: tookMs + 5, order };
-    this.#log("web", afterMs + tookMs + 5, JSON.stringify(response));
+    this.#log("web", offsetMs + tookMs + 5, JSON.stringify(response));
   }
 
   /** Logs the cause and the end of the incident. */
-  provider(): void {
-    const log = (afterMs: number, level: string, msg: string) =>
-      this.#log("payments", afterMs, JSON.stringify({ level, msg }));
+  logCertificateEvents(): void {
+    const log = (offsetMs: number, level: string, msg: string) =>
+      this.#log("payments", offsetMs, JSON.stringify({ level, msg }));
     log(INCIDENT_FROM_MS, "warn", "the certificate of pay.example has expired");
     log(INCIDENT_THROUGH_MS, "info", "the certificate of pay.example was renewed");
   }
@@ -93,11 +93,11 @@ class Shop {
     }));
   }
 
-  #log(app: string, afterMs: number, line: string): void {
-    // The last orders finish after the hour ends.
-    if (afterMs >= HOUR_MS) return;
+  #log(app: string, offsetMs: number, line: string): void {
+    // Drop the lines of late orders that would fall after the end of the hour.
+    if (offsetMs >= HOUR_MS) return;
     const entries = this.#entries.get(app) ?? [];
     this.#entries.set(app, entries);
-    entries.push({ time: msToNs(Math.floor(this.#startMs + afterMs)), line, metadata: [] });
+    entries.push({ time: msToNs(Math.floor(this.#startMs + offsetMs)), line, metadata: [] });
   }
 }

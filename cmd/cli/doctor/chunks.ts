@@ -1,4 +1,7 @@
-/** Follows the newest index table of a schema period to one chunk, and decodes it. */
+/**
+ * The `lokits doctor` check that stored data is readable. For each schema period it picks one chunk
+ * from the newest index table, then downloads and decodes it.
+ */
 
 import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { isBolt, periodAt, type SchemaPeriod } from "../../../core/model/schema.ts";
@@ -31,7 +34,10 @@ export function chunkProbe(bucket: Bucket, period: SchemaPeriod): Probe {
   };
 }
 
-/** Undefined when the table names no chunk that starts in the period. */
+/**
+ * Checks one chunk of the table. Returns undefined if the table references no chunk that starts in
+ * the period.
+ */
 async function checkTable(
   bucket: Bucket,
   period: SchemaPeriod,
@@ -43,10 +49,10 @@ async function checkTable(
     keys,
   } = await bucket.files.folder(table);
   const tenantKeys = folder === "" ? [] : (await bucket.files.folder(`${table}/${folder}`)).keys;
-  const all = [...keys, ...tenantKeys];
-  const files = all.filter((key) => isBoltKey(key) === isBolt(period));
-  if (files.length === 0 && all.length > 0)
-    return failure(`${all[0]} is not a ${period.store} index`, SCHEMA_FIX);
+  const allKeys = [...keys, ...tenantKeys];
+  const files = allKeys.filter((key) => isBoltKey(key) === isBolt(period));
+  if (files.length === 0 && allKeys.length > 0)
+    return failure(`${allKeys[0]} is not a ${period.store} index`, SCHEMA_FIX);
   for (const key of files) {
     signal.throwIfAborted();
     const file = await bucket.files.open(key);
@@ -68,18 +74,21 @@ async function checkChunk(
 ): Promise<Result> {
   const { tenant, fingerprint, ref } = location;
   const key = chunks.keyOf(location);
-  const naming = await chunks.detectSchema(location);
-  const bytes = naming && (await chunks.readRange(location, undefined, signal));
-  if (naming === undefined || bytes === undefined) {
+  const detectedSchema = await chunks.detectSchema(location);
+  const bytes = detectedSchema && (await chunks.readRange(location, undefined, signal));
+  if (detectedSchema === undefined || bytes === undefined) {
     return failure(
       `the index references ${key}, which is missing`,
       `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY_FIX}`,
     );
   }
-  if (chunkKey(naming, tenant, fingerprint, ref) !== key)
-    return failure(`chunks are named as in schema ${naming}, not ${period.schema}`, SCHEMA_FIX);
-  const named = { object: key, key, name: { tenant, fingerprint, ...ref } };
-  const { findings, lines } = await checkObject(named, bytes, undefined, runtime.codecs);
+  if (chunkKey(detectedSchema, tenant, fingerprint, ref) !== key)
+    return failure(
+      `chunks are named as in schema ${detectedSchema}, not ${period.schema}`,
+      SCHEMA_FIX,
+    );
+  const chunkObject = { object: key, key, name: { tenant, fingerprint, ...ref } };
+  const { findings, lines } = await checkObject(chunkObject, bytes, undefined, runtime.codecs);
   return findings.length === 0
     ? ok(`read ${key}; lines: ${lines}`)
     : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY_FIX);

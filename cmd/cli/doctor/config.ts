@@ -1,10 +1,11 @@
-/** Probes that need only the configuration and local files. */
+/** The `lokits doctor` checks that need only the configuration and local files. */
 import type { Config } from "../../../core/config/config.ts";
 import { unauthenticatedPorts } from "../../server/auth/open-ports.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { findStartProblems } from "../../server/verify-config.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
 
+/** Reports settings that would prevent the server from starting or make it log a warning. */
 export function configProbe(settings: CheckedSettings): Probe {
   const fix = "correct the setting, or provide the file or folder that it names";
   return {
@@ -26,6 +27,7 @@ export function configProbe(settings: CheckedSettings): Probe {
   };
 }
 
+/** Warns about ports that other machines can reach without authentication. */
 export function portsProbe(config: Config): Probe {
   return {
     check: "ports",

@@ -1,4 +1,7 @@
-/** Delete requests that are not processed yet. Their lines are only hidden, so a change of compactor can bring them back. */
+/**
+ * The `lokits doctor` check for pending delete requests. Until a request is processed, its lines
+ * are only filtered out at query time, so they can reappear after a switch between Loki and lokits.
+ */
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { deleteRequestStore, openBucketRequests } from "../../server/compactor/deletes.ts";
@@ -6,6 +9,7 @@ import { readLokiDeleteRequests } from "../../server/compactor/loki-deletes.ts";
 import type { AppSettings } from "../../server/config.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
 
+/** The maximum number of request IDs listed in one message. */
 const SHOWN_MAX = 10;
 
 export function deletesProbe(settings: AppSettings): Probe {
@@ -15,20 +19,20 @@ export function deletesProbe(settings: AppSettings): Probe {
     fix: "check compactor.delete_request_store; restore a damaged file from the compactor's disk",
     run: async () => {
       const requests = await openBucketRequests(settings, NOOP_LOGGER);
-      const ownRequests = await requests.list();
-      const known = new Set(ownRequests.map(requestName));
+      const lokitsRequests = await requests.list();
+      const lokitsRequestNames = new Set(lokitsRequests.map(requestName));
       const lokiRequests =
         (await readLokiDeleteRequests(settings, (await deleteRequestStore(settings)).objects)) ??
         [];
-      const isApplied = settings.loaded.config.bool("compactor.retention_enabled");
-      const report = (owner: string, list: readonly DeleteRequest[], fix: string) => {
+      const isRetentionEnabled = settings.loaded.config.bool("compactor.retention_enabled");
+      const reportPending = (owner: string, list: readonly DeleteRequest[], fix: string) => {
         const names = [
           ...new Set(list.filter(({ status }) => status === "received").map(requestName)),
         ];
         if (names.length === 0) return [];
         const text = `${owner} has pending delete requests (${names.length}): ${names.slice(0, SHOWN_MAX).join(", ")}`;
         return [
-          isApplied
+          isRetentionEnabled
             ? warning(text, fix)
             : failure(
                 `${text}; the deleted lines would reappear`,
@@ -37,14 +41,14 @@ export function deletesProbe(settings: AppSettings): Probe {
         ];
       };
       const results = [
-        ...report(
+        ...reportPending(
           "Loki",
-          lokiRequests.filter((request) => !known.has(requestName(request))),
+          lokiRequests.filter((request) => !lokitsRequestNames.has(requestName(request))),
           "stop Loki's compactor before starting the lokits compactor, which takes over the requests",
         ),
-        ...report(
+        ...reportPending(
           "lokits",
-          ownRequests,
+          lokitsRequests,
           "before rolling back to Loki, wait until `lokits delete list` shows them as processed",
         ),
         ...requests

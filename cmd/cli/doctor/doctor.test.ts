@@ -1,4 +1,7 @@
-/** One healthy setup, with MinIO, memcached and a running member, and one mistake at a time planted in it. */
+/**
+ * Tests `lokits doctor`. The tests start a healthy deployment (MinIO, memcached and an ingester),
+ * then introduce one fault at a time and check that doctor reports it.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +28,7 @@ else await doctorTests(minio);
 async function doctorTests(minio: Required<S3Service>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "lokits-doctor-"));
   const port = await freePorts(5);
-  const closed = `127.0.0.1:${port + 4}`;
+  const unreachableAddress = `127.0.0.1:${port + 4}`;
   const memcached = await startMemcached(`127.0.0.1:${port + 3}`);
   const proxy = await startFaultyProxy(
     minio.endpoint,
@@ -46,7 +49,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
   };
   const period = { store: "tsdb", object_store: "s3", index: { prefix: "index_", period: "24h" } };
   mkdirSync(join(folder, "rules"));
-  const healthy = JSON.stringify({
+  const healthyConfig = JSON.stringify({
     auth_enabled: false,
     server: {
       http_listen_address: "127.0.0.1",
@@ -77,7 +80,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     storage_config: {
       aws,
       object_prefix: "prod",
-      boltdb_shipper: { index_gateway_client: { server_address: closed } },
+      boltdb_shipper: { index_gateway_client: { server_address: unreachableAddress } },
     },
     chunk_store_config: {
       chunk_cache_config: { memcached_client: { addresses: memcached.address } },
@@ -93,7 +96,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     },
   });
   const file = join(folder, "healthy.yaml");
-  writeFileSync(file, healthy);
+  writeFileSync(file, healthyConfig);
   const stdin = "2023-05-01T10:00:00Z old\n2024-05-01T10:00:00Z new\n";
   const store = `s3://logs/prod?endpoint=${minio.endpoint}&region=${aws.region}`;
   const env = {
@@ -137,13 +140,13 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
   /** Asserts that there is at least one problem and that all match `expected`. */
   async function assertReported(
     expected: RegExp,
-    text = healthy,
+    text = healthyConfig,
     lokiVersion = "2.9.1",
   ): Promise<void> {
-    const planted = join(folder, "planted.yaml");
-    writeFileSync(planted, text);
+    const configPath = join(folder, "planted.yaml");
+    writeFileSync(configPath, text);
     const findings = await Array.fromAsync(
-      runChecks([`-config.file=${planted}`], { timeoutMs: 100_000, lokiVersion }),
+      runChecks([`-config.file=${configPath}`], { timeoutMs: 100_000, lokiVersion }),
     );
     const problems = findings.filter((finding) => finding.status !== "ok");
     assert.notDeepEqual(problems, []);
@@ -191,6 +194,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     assert.equal((await lokits(["doctor", "--output", "xml"])).code, 2);
   });
 
+  /** Each case breaks the healthy configuration by replacing one piece of its text. */
   const mistakes: [name: string, right: string | RegExp, wrong: string, wanted: RegExp][] = [
     ["a misspelt key", "auth_enabled", "auth_enabld", /^error config: .*auth_enabld/s],
     [
@@ -208,7 +212,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     [
       "a wrong endpoint",
       proxy.endpoint,
-      `http://${closed}`,
+      `http://${unreachableAddress}`,
       /^error storage: .* -> check the endpoint/,
     ],
     ["a wrong object prefix", '"prod"', '"prd"', /^error storage: .*some at prod.index/],
@@ -220,7 +224,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     ],
     ["a wrong schema version", "v11", "v12", /^error chunk: chunks are named as in schema v11/],
     [
-      "an unknown seed",
+      "an unresolvable join_members host",
       `127.0.0.1:${port + 1}`,
       "members.invalid",
       /^error ring: members.invalid: ENOTFOUND -> correct the name/,
@@ -235,19 +239,24 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     [
       "a Consul that is down",
       '"store":"memberlist"',
-      `"store":"consul","consul":{"host":"${closed}"}`,
+      `"store":"consul","consul":{"host":"${unreachableAddress}"}`,
       /^error ring: Consul/,
     ],
     ["too few ingesters", '_factor":1', '_factor":3', /^error ring: .*factor 3 needs 2/],
-    ["a wrong compactor address", `127.0.0.1:${port}`, closed, /^error peer: .*ECONNREFUSED/],
+    [
+      "a wrong compactor address",
+      `127.0.0.1:${port}`,
+      unreachableAddress,
+      /^error peer: .*ECONNREFUSED/,
+    ],
     [
       "a cache that is down",
       memcached.address,
-      `${memcached.address},${closed}`,
+      `${memcached.address},${unreachableAddress}`,
       /^error cache: .*ECONNREFUSED/,
     ],
     [
-      "a cache that is none",
+      "a cache address that is not a memcached server",
       memcached.address,
       new URL(minio.endpoint).host,
       /^error cache: .*is not a memcached server/,
@@ -272,7 +281,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
       /^warning ports: gRPC 0.0.0.0.*cluster_auth/,
     ],
     [
-      "a secret that Loki lacks",
+      "a cluster secret, which Loki does not support",
       '"auth_enabled"',
       `"cluster_auth":{"secret":"${"s".repeat(32)}"},"auth_enabled"`,
       /^error (loki|ring): .*secret/,
@@ -280,14 +289,14 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
   ];
   for (const [name, right, wrong, expected] of mistakes)
     test(`doctor reports ${name}`, () =>
-      assertReported(expected, healthy.replaceAll(right, wrong)));
+      assertReported(expected, healthyConfig.replaceAll(right, wrong)));
 
   test("doctor reports an unsafe Loki release", async () => {
-    await assertReported(/^error loki: .*(schema v13|before 2.9)/, healthy, "2.8.4");
-    await assertReported(/^warning loki: .*compatibility=3/, healthy, "3.7.6");
+    await assertReported(/^error loki: .*(schema v13|before 2.9)/, healthyConfig, "2.8.4");
+    await assertReported(/^warning loki: .*compatibility=3/, healthyConfig, "3.7.6");
     await assertReported(
       /^error loki: .*twice/,
-      healthy.replace("{", '{"compatibility":"3",'),
+      healthyConfig.replace("{", '{"compatibility":"3",'),
       "3.4",
     );
   });
@@ -312,7 +321,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     );
     try {
       await assertReported(/^error deletes: .*t.cbb858bf.*retention_enabled/);
-      const applied = healthy.replace("{", '{"compactor":{"retention_enabled":true},');
+      const applied = healthyConfig.replace("{", '{"compactor":{"retention_enabled":true},');
       await assertReported(/^warning deletes: .*t.cbb858bf.*takes over the requests/, applied);
     } finally {
       await bucket.delete(key);

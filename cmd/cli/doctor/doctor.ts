@@ -1,4 +1,7 @@
-/** `lokits doctor`: the command line and the report. */
+/**
+ * `lokits doctor`: checks a server configuration against the services that it refers to. This file
+ * parses the flags and prints the findings; run-checks.ts runs the checks.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import { nsToMs } from "../../../core/model/time.ts";
@@ -41,15 +44,15 @@ Examples:
 });
 
 async function doctor(rawArgs: readonly string[]): Promise<number> {
-  const { own, serverArgs } = splitArguments(rawArgs);
-  const flags = parseFlags(own, { args: DOCTOR_ARGS });
+  const { doctorArgs, serverArgs } = splitArguments(rawArgs);
+  const flags = parseFlags(doctorArgs, { args: DOCTOR_ARGS });
   const output = flags.text("output") ?? "default";
   if (output !== "default" && output !== "jsonl")
     throw new UsageError(`--output is "${output}", want default or jsonl`);
   const timeoutMs = readTimeout(flags.text("timeout") ?? "30s");
   const { runChecks } = await import("./run-checks.ts");
   const counts = { ok: 0, warning: 0, error: 0 };
-  const onWait = (what: string) => console.error(`waiting for ${what}`);
+  const onWait = (checkName: string) => console.error(`waiting for ${checkName}`);
   for await (const finding of runChecks(serverArgs, {
     timeoutMs,
     lokiVersion: flags.text("loki-version"),
@@ -60,14 +63,14 @@ async function doctor(rawArgs: readonly string[]): Promise<number> {
   }
   console.error(`passed: ${counts.ok}, warnings: ${counts.warning}, errors: ${counts.error}`);
   const code = counts.error > 0 || (flags.on("strict") && counts.warning > 0) ? 1 : 0;
-  // A check that timed out may still hold a connection.
+  // Force an exit, because a check that timed out may still hold an open connection.
   if (programState.isProgram) setTimeout(() => process.exit(code), 200).unref();
   return code;
 }
 
 /** Separates doctor's flags from the server's. Both kinds may have a single dash. */
 function splitArguments(args: readonly string[]) {
-  const own: string[] = [];
+  const doctorArgs: string[] = [];
   const serverArgs: string[] = [];
   for (let index = 0; index < args.length; index++) {
     const [, flagName = "", value = ""] = /^--?([^=]+)(=.*)?$/s.exec(args[index]!) ?? [];
@@ -76,11 +79,11 @@ function splitArguments(args: readonly string[]) {
       serverArgs.push(args[index]!);
       continue;
     }
-    own.push(`--${name}${value}`);
+    doctorArgs.push(`--${name}${value}`);
     if (value === "" && DOCTOR_ARGS[name]!.type === "string" && index + 1 < args.length)
-      own.push(args[++index]!);
+      doctorArgs.push(args[++index]!);
   }
-  return { own, serverArgs };
+  return { doctorArgs, serverArgs };
 }
 
 function readTimeout(text: string): number {

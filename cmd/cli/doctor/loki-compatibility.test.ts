@@ -1,3 +1,7 @@
+/**
+ * Tests the `lokits doctor` check for settings that are unsafe when Loki and lokits run in the same
+ * cluster.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
@@ -5,6 +9,7 @@ import type { Value } from "../../../core/config/value.ts";
 import { SCHEMA_V13 } from "../../../core/server/grpc/testing/ingesters.ts";
 import { checkSharedCluster, parseLokiVersion } from "./loki-compatibility.ts";
 
+/** Returns the messages reported for a Loki version and settings, one per line. */
 function findings(version: string, settings: Record<string, Value>, store = "tsdb"): string {
   const config = new Config([new Map(Object.entries(settings))]);
   const results = checkSharedCluster(

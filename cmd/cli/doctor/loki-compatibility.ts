@@ -1,4 +1,7 @@
-/** Settings that are unsafe while a given release of Loki shares the cluster or the bucket. */
+/**
+ * The `lokits doctor --loki-version` check. It reports settings that are unsafe during a migration,
+ * while that Loki release shares the cluster or the bucket with lokits.
+ */
 import {
   hashesSampleLabels,
   readCompatibilityRelease,
@@ -16,9 +19,9 @@ export interface LokiRelease {
   readonly minor: number;
 }
 
-const STOP_FIRST = "flush and stop Loki before lokits starts";
+const STOP_LOKI_FIRST_FIX = "flush and stop Loki before lokits starts";
 
-/** Throws UsageError. */
+/** Parses a version such as `3.5` or `v3.5.8`. Throws UsageError if it is malformed. */
 export function parseLokiVersion(text: string): LokiRelease {
   const [, major, minor] = /^v?(\d+)\.(\d+)(\.[\w.-]+)?$/.exec(text) ?? [];
   if (minor === undefined)
@@ -33,7 +36,7 @@ export function lokiProbe(
   return {
     check: "loki",
     subject: `${release.major}.${release.minor}`,
-    fix: STOP_FIRST,
+    fix: STOP_LOKI_FIRST_FIX,
     run: async () => {
       const results = [
         ...checkSharedBucket(config, schema, release),
@@ -76,7 +79,7 @@ export function* checkSharedCluster(
   if (isBefore(release, 2, 9))
     yield failure(
       "releases before 2.9 are not supported in one cluster",
-      `upgrade Loki, or ${STOP_FIRST}`,
+      `upgrade Loki, or ${STOP_LOKI_FIRST_FIX}`,
     );
   if (hasClusterSecret(config) && config.text("cluster_auth.mode") !== "accept")
     yield failure(

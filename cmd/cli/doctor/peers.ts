@@ -1,4 +1,7 @@
-/** Resolves the names of other roles and of memcached servers, and connects to each address. */
+/**
+ * The `lokits doctor` checks that the configured cluster components and memcached servers can be
+ * resolved and reached.
+ */
 
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -9,10 +12,11 @@ import { splitEntries, splitHost } from "../../../core/lib/net/discovery.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
-import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { MEMCACHED_PORT, memcachedTls, serverNames } from "../../server/storage/caches.ts";
 import { ok, type Probe } from "./probe.ts";
 
+/** Settings that hold gRPC addresses. */
 const GRPC_PEERS = [
   "frontend.scheduler_address",
   "frontend_worker.scheduler_address",
@@ -20,7 +24,10 @@ const GRPC_PEERS = [
   "ruler.evaluation.query_frontend.address",
   "common.compactor_grpc_address",
 ];
-/** A webhook is not sent a request, because any request might trigger it. */
+/**
+ * Settings that hold HTTP URLs. They are checked only by opening a TCP connection, because a
+ * request could trigger a webhook.
+ */
 const HTTP_PEERS = [
   "common.compactor_address",
   "frontend.downstream_url",
@@ -29,7 +36,8 @@ const HTTP_PEERS = [
 ];
 
 export function peerProbes(config: Config, schema: Schema): Probe[] {
-  // Charts set both; only that of the newest period is used.
+  // Helm charts configure both index shippers, but only the one of the newest schema period is
+  // used.
   const shipper = isBolt(schema.at(-1)) ? "boltdb_shipper" : "tsdb_shipper";
   const grpcPeers = [
     ...GRPC_PEERS,
@@ -70,7 +78,7 @@ export function cacheProbes(config: Config): Probe[] {
         fix: `correct the address or the TLS settings in ${block}.memcached_client, or start memcached at ${name}`,
         run: async (signal) => {
           const tls = memcachedTls(config, block);
-          if (tls !== undefined) await trustSystemAuthorities();
+          if (tls !== undefined) await loadSystemCaCertificates();
           await reachAny(
             await addressLookup(name, NOOP_LOGGER, MEMCACHED_PORT)(),
             async (address) => {
@@ -78,7 +86,7 @@ export function cacheProbes(config: Config): Probe[] {
                 signal,
                 connectMemcached({ ...splitHost(address, 0), tls }),
               );
-              // Proxies of memcached know this command too.
+              // Probe with `get`, which memcached proxies also support.
               socket.write("get lokits-doctor\r\n");
               const [response] = await Promise.race([once(socket, "data"), once(socket, "close")]);
               if (!/^(END|VALUE)/.test(String(response)))
@@ -92,7 +100,10 @@ export function cacheProbes(config: Config): Probe[] {
   );
 }
 
-/** One is enough: a name may have addresses of both IP families while its server listens on one. */
+/**
+ * Succeeds if at least one address is reachable. A host may resolve to both IPv4 and IPv6 while its
+ * server listens on only one of them.
+ */
 async function reachAny(
   addresses: readonly string[],
   reach: (address: string) => Promise<void>,

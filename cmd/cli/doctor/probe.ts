@@ -1,4 +1,4 @@
-/** One read-only check, and what it finds. */
+/** Defines a probe, which is one read-only check of `lokits doctor`, and runs it with a timeout. */
 import { withTimeout } from "../../../core/lib/concurrency/timeout.ts";
 import { runtime } from "../../platform/runtime.ts";
 
@@ -61,20 +61,24 @@ const COMMON_FIXES: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** Never rejects. */
+/**
+ * Runs a probe and returns its findings. A timeout or exception becomes an error finding, so this
+ * never rejects.
+ */
 export async function runProbe(
   { check, subject, fix, run }: Probe,
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const done = new AbortController();
+  const controller = new AbortController();
   const results = await withTimeout({ clock: runtime.clock, ms: timeoutMs }, () =>
-    run(done.signal),
+    run(controller.signal),
   ).catch((error: unknown) => [diagnose(error, fix)]);
   // Closes the connections that the check has left open.
-  done.abort();
+  controller.abort();
   return results.map((result) => ({ check, subject, ...result }));
 }
 
+/** Converts an exception to an error result, with a specific fix if the cause is a common one. */
 export function diagnose(error: unknown, defaultFix: string): Result {
   const { code = "", message = String(error) } = error as { code?: string; message?: string };
   const text = message.includes(code) ? message : `${code}: ${message}`;

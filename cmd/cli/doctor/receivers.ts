@@ -1,6 +1,6 @@
 /**
- * Probes Alertmanagers and remote write receivers with the ruler's credentials. Only GET is used,
- * so nothing is delivered.
+ * The `lokits doctor` checks that Alertmanagers and remote write endpoints are reachable and accept
+ * the ruler's credentials. Only GET requests are sent, so no alerts or samples are delivered.
  */
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import type { Config } from "../../../core/config/config.ts";

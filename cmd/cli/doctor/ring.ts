@@ -1,4 +1,7 @@
-/** Reads the rings from memberlist, Consul or etcd without joining them. */
+/**
+ * The `lokits doctor` checks of the hash rings. They read ring state from memberlist, Consul or
+ * etcd without joining the cluster, and verify that a quorum of ingesters is healthy.
+ */
 import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
 import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
 import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
@@ -20,13 +23,14 @@ import { openKeyValue } from "../../server/cluster/ring-stores.ts";
 import { includesPeer, resolveSeeds } from "../../server/cluster/seeds.ts";
 import { diagnose, failure, ok, type Probe, type Result, warning } from "./probe.ts";
 
-const DIAL_MS = 5000;
+const DIAL_TIMEOUT_MS = 5000;
 const GOSSIP_FIX =
   "check memberlist.join_members, cluster_label, TLS and cluster_auth, and that a member is running";
 
 export function ringProbes(config: Config): Probe[] {
   if (findRingBackend(config, "ingester") === undefined) return [];
-  // Each key-value server gets one probe, preferably of the ingester ring.
+  // Several rings may share a key-value store, which is probed only once. The ingester ring goes
+  // first so that it is the one checked.
   const probes = new Map<string, Probe>();
   for (const name of new Set(["ingester", ...Object.keys(RING_KEYS)] as RingName[])) {
     const { store, block } = findRingBackend(config, name)!;
@@ -58,8 +62,8 @@ async function checkGossip(config: Config): Promise<Result[]> {
   const transport = await openTcpTransport({
     hosts: [],
     port: 0,
-    dialTimeoutMs: DIAL_MS,
-    writeTimeoutMs: DIAL_MS,
+    dialTimeoutMs: DIAL_TIMEOUT_MS,
+    writeTimeoutMs: DIAL_TIMEOUT_MS,
     ...(tls && { tls }),
   });
   const envelope = new Envelope({
@@ -91,11 +95,11 @@ function checkState(config: Config, state: Uint8Array): Result[] {
   const store = new KeyValueStore([codec], NOOP_LOGGER);
   store.merge(state);
   const key = ringKey(config, "ingester");
-  const other = store.keys().find((name) => name.endsWith(`/${RING_KEYS.ingester}`));
-  if (other !== undefined && !store.keys().includes(key))
+  const existingRingKey = store.keys().find((name) => name.endsWith(`/${RING_KEYS.ingester}`));
+  if (existingRingKey !== undefined && !store.keys().includes(key))
     return [
       failure(
-        `the cluster has the ring ${other}, not ${key}`,
+        `the cluster has the ring ${existingRingKey}, not ${key}`,
         "set kvstore.prefix as on the other members",
       ),
     ];
@@ -111,9 +115,10 @@ function checkIngesters(config: Config, members: RingMembers): Result[] {
         "unless the cluster is new, set kvstore.prefix as on the other members",
       ),
     ];
-  const oldestMs = heartbeatTimeoutMs > 0 ? runtime.clock.nowMs() - heartbeatTimeoutMs : 0;
+  const heartbeatCutoffMs = heartbeatTimeoutMs > 0 ? runtime.clock.nowMs() - heartbeatTimeoutMs : 0;
   const unhealthy = [...members.values()].filter(
-    ({ state, heartbeatSeconds }) => state !== "ACTIVE" || 1000 * heartbeatSeconds < oldestMs,
+    ({ state, heartbeatSeconds }) =>
+      state !== "ACTIVE" || 1000 * heartbeatSeconds < heartbeatCutoffMs,
   );
   const healthy = members.size - unhealthy.length;
   const text = `${healthy} of ${members.size} ingesters are healthy`;

@@ -1,4 +1,7 @@
-/** Loads a configuration as the server does, and runs all probes that apply to it. */
+/**
+ * Runs the checks ("probes") of `lokits doctor`: loads the configuration as the server would, then
+ * runs every probe that applies to it.
+ */
 import { ConfigError } from "../../../core/config/config-error.ts";
 import { type CheckedSettings, loadSettings } from "../../server/config.ts";
 import { UsageError } from "../../terminal/flags.ts";
@@ -14,9 +17,10 @@ export interface CheckOptions {
   readonly timeoutMs: number;
   readonly lokiVersion?: string | undefined;
   /** Called when a slow probe delays the report. */
-  readonly onWait?: (what: string) => void;
+  readonly onWait?: (checkName: string) => void;
 }
 
+/** How long to wait for a probe before calling `onWait`. */
 const SLOW_MS = 3000;
 
 /** Runs the probes concurrently and yields findings in a fixed order. Throws UsageError. */
@@ -50,7 +54,7 @@ export async function* runChecks(
   ];
   const running = probes.map((probe) => runProbe(probe, timeoutMs));
   for (const [index, { check, subject }] of probes.entries()) {
-    const slow = setTimeout(() => onWait?.(`${check} ${subject}`), SLOW_MS);
-    yield* await running[index]!.finally(() => clearTimeout(slow));
+    const slowTimer = setTimeout(() => onWait?.(`${check} ${subject}`), SLOW_MS);
+    yield* await running[index]!.finally(() => clearTimeout(slowTimer));
   }
 }

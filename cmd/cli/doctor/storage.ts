@@ -1,4 +1,8 @@
-/** Lists each store, and finds index tables where the configuration does not look for them. */
+/**
+ * The `lokits doctor` checks of object storage. They verify that each store can be listed and that
+ * its index tables match the schema. If a store seems empty, they look for an index under another
+ * prefix.
+ */
 
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -14,12 +18,12 @@ import { deletesProbe } from "./deletes.ts";
 import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
 
 const FEW_RETRIES = { triesMax: 3 };
-/** Top-level folders that are searched for a misplaced index. */
+/** The maximum number of top-level folders to search for a misplaced index. */
 const FOLDERS_MAX = 50;
 
 export async function storageProbes(settings: CheckedSettings): Promise<Probe[]> {
   const { config } = settings.loaded;
-  // The configuration's probe reports a store that cannot be opened.
+  // An error in opening the stores is ignored here, because the configuration check reports it.
   const storage = await openConfigured(config, FEW_RETRIES).catch(() => undefined);
   if (storage === undefined) return [];
   const buckets = createBuckets(storage, {
@@ -53,7 +57,10 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   ];
 }
 
-/** A store that cannot be listed is reported once, and not by every probe that needs it. */
+/**
+ * Wraps a probe so that it is skipped if the store cannot be listed. That failure is then reported
+ * only once.
+ */
 function afterListing(listing: Promise<unknown>, probe: Probe): Probe {
   const isListed = listing.then(
     () => true,
@@ -70,11 +77,11 @@ async function checkTables(
 ): Promise<Result[]> {
   const tables = folders.filter((name) => tableNumber(name) !== undefined);
   if (tables.length === 0) return [await explainEmpty(settings, store, bucket)];
-  const unread = tables.filter((name) => tableNamed(settings.schema, name) === undefined);
-  if (unread.length === 0) return [ok(`listed; index tables: ${tables.length}`)];
+  const unmatchedTables = tables.filter((name) => tableNamed(settings.schema, name) === undefined);
+  if (unmatchedTables.length === 0) return [ok(`listed; index tables: ${tables.length}`)];
   return [
-    (unread.length === tables.length ? failure : warning)(
-      `${unread.length} of ${tables.length} index tables belong to no schema period and are not read, such as ${unread[0]}`,
+    (unmatchedTables.length === tables.length ? failure : warning)(
+      `${unmatchedTables.length} of ${tables.length} index tables belong to no schema period and are not read, such as ${unmatchedTables[0]}`,
       "copy schema_config from the installation that wrote them: every period, with its from and index.prefix",
     ),
   ];
@@ -90,11 +97,11 @@ async function explainEmpty(
     "unless this store is new, correct its bucket or directory, object_prefix (storage_prefix) or index.path_prefix";
   // With several periods, an index in another folder may be that of another period.
   if (store.periods?.size !== schema.length) return warning(message, fix);
-  const bare = loaded.withOverrides(new Map([["storage_config.object_prefix", ""]]));
+  const unprefixedConfig = loaded.withOverrides(new Map([["storage_config.object_prefix", ""]]));
   const root =
     store.remote === undefined
       ? bucket.indexObjects
-      : (await openNamed(bare, store.name, FEW_RETRIES)).objects;
+      : (await openNamed(unprefixedConfig, store.name, FEW_RETRIES)).objects;
   // A policy may forbid listing outside the prefix.
   const found = await findIndex(root, store.indexPrefix).catch(() => undefined);
   return found === undefined

@@ -1,4 +1,7 @@
-/** `lokits hash-password`: a password as the hash that `auth.users` takes. The password is never an argument. */
+/**
+ * `lokits hash-password`: prints a password hash for the `auth.users` setting. The password is read
+ * from a prompt or stdin, never from an argument, which other users could see.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import type { HashOptions } from "../../../core/ports/authentication.ts";
 import { hashPassword } from "../../server/auth/passwords.ts";
@@ -60,14 +63,17 @@ async function run(rawArgs: readonly string[]): Promise<number> {
   return 0;
 }
 
-/** Lower costs are insecure, and higher ones make authentication too slow. */
+/**
+ * The allowed cost range of each algorithm. Lower costs are insecure, and higher ones make
+ * authentication too slow.
+ */
 const COSTS: Readonly<Record<HashOptions["algorithm"], readonly [least: number, most: number]>> = {
   argon2id: [2, 20],
   bcrypt: [10, 16],
 };
 
 function hashOptions(algorithm: string, cost: number | undefined): HashOptions {
-  const name = ALGORITHMS.find((known) => known === algorithm)!;
+  const name = ALGORITHMS.find((candidate) => candidate === algorithm)!;
   const [min, max] = COSTS[name];
   if (cost !== undefined && (cost < min || cost > max)) {
     throw new UsageError(`--cost is ${cost}, want ${min} to ${max} with ${name}`);

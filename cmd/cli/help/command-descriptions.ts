@@ -11,6 +11,7 @@ export interface CommandDescription {
   readonly details: string;
   readonly options: readonly OptionDescription[];
   readonly positionals: readonly { name: string; summary: string; required: boolean }[];
+  /** The names of the command's subcommands. */
   readonly actions: readonly string[];
 }
 
@@ -21,7 +22,7 @@ export interface OptionDescription {
   readonly takesValue: boolean;
   readonly valueHint: string;
   readonly choices: readonly string[];
-  readonly fallback: string | undefined;
+  readonly defaultValue: string | undefined;
 }
 
 export async function describeCommand(
@@ -51,7 +52,10 @@ export async function describeCommand(
   };
 }
 
-/** Commands share sets of flags with logcli, and parse some that they have no use for. */
+/**
+ * Whether help should list the option for this command. For logcli compatibility, some commands
+ * parse shared flags that they do not support.
+ */
 function appliesTo(command: string, option: string): boolean {
   if (option === "stdin") return command === "query" || command === "instant-query";
   return !(command === "delete" && BUCKET_OPTIONS.includes(option));
@@ -87,6 +91,6 @@ function describeOption([name, def]: [string, ArgsDef[string]]): OptionDescripti
     takesValue: def.type !== "boolean",
     valueHint: def.valueHint ?? "TEXT",
     choices: def.type === "enum" ? (def.options ?? []) : [],
-    fallback: "default" in def && typeof def.default === "string" ? def.default : undefined,
+    defaultValue: "default" in def && typeof def.default === "string" ? def.default : undefined,
   };
 }

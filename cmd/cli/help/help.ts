@@ -1,18 +1,24 @@
-/** `lokits help COMMAND` and logcli's `--help-long`: the help of one command, or of all of them. */
+/**
+ * Implements `lokits help COMMAND`, which prints the help of one command, and `--help-long`, which
+ * prints the help of all commands.
+ */
 import { ACTIONS, COMMANDS } from "../commands.ts";
 
-/** `show` prints the help of a command line and gives its exit code. */
+/**
+ * Prints help by running the CLI again, through the given callback, with `--help` appended. Returns
+ * the exit code.
+ */
 export async function help(
-  words: readonly string[],
-  show: (args: string[]) => Promise<number>,
+  helpArgs: readonly string[],
+  runCli: (args: string[]) => Promise<number>,
 ): Promise<number> {
-  if (words[0] !== "--long") return await show([...words, "--help"]);
-  let code = await show(["--help"]);
+  if (helpArgs[0] !== "--long") return await runCli([...helpArgs, "--help"]);
+  let code = await runCli(["--help"]);
   for (const name of Object.keys(COMMANDS)) {
     // The actions of delete and completion have no separate help.
     const subcommands = name === "compact" ? (ACTIONS[name] ?? []) : [];
-    for (const line of [[name], ...subcommands.map((action) => [name, action])])
-      code = Math.max(code, await show([...line, "--help"]));
+    for (const commandPath of [[name], ...subcommands.map((action) => [name, action])])
+      code = Math.max(code, await runCli([...commandPath, "--help"]));
   }
   return code;
 }

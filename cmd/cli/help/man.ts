@@ -1,4 +1,4 @@
-/** `lokits man`: the manual page, made from the definitions of the commands. */
+/** `lokits man`: generates the manual page in troff format from the command definitions. */
 import { type CommandDef, defineCommand } from "citty";
 import { VERSION } from "../../platform/version.ts";
 import { writeStdout } from "../../terminal/output.ts";
@@ -48,12 +48,12 @@ function printCommand({
   positionals,
   actions,
 }: CommandDescription): string {
-  const words = positionals.map(({ name: argName, required }) =>
+  const argumentNames = positionals.map(({ name: argName, required }) =>
     required ? argName : `[${argName}]`,
   );
-  const heads = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
+  const subcommandChoices = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
   const lines = [
-    `.SS "${escapeTroff(["lokits", name, ...heads, ...words].join(" "))}"`,
+    `.SS "${escapeTroff(["lokits", name, ...subcommandChoices, ...argumentNames].join(" "))}"`,
     escapeTroff(summary),
     ...positionals.map(
       ({ name: argName, summary: text }) => `.TP\n.I ${argName}\n${escapeTroff(text)}`,
@@ -71,15 +71,17 @@ function printOption({
   takesValue,
   valueHint,
   choices,
-  fallback,
+  defaultValue,
 }: OptionDescription): string {
   // `\:` allows a line break after each choice.
   const value = choices.length > 0 ? choices.map(escapeTroff).join("|\\:") : escapeTroff(valueHint);
-  const head = `\\-\\-${escapeTroff(name)}${takesValue ? ` ${value}` : ""}`;
-  const letter = short === undefined ? "" : `\\-${short}, `;
-  const rest =
-    fallback === undefined || fallback === "" ? "" : ` (default ${escapeTroff(fallback)})`;
-  return `.TP\n.B ${letter}${head}\n${escapeTroff(summary)}${rest}`;
+  const longFlag = `\\-\\-${escapeTroff(name)}${takesValue ? ` ${value}` : ""}`;
+  const shortFlag = short === undefined ? "" : `\\-${short}, `;
+  const defaultNote =
+    defaultValue === undefined || defaultValue === ""
+      ? ""
+      : ` (default ${escapeTroff(defaultValue)})`;
+  return `.TP\n.B ${shortFlag}${longFlag}\n${escapeTroff(summary)}${defaultNote}`;
 }
 
 /** Escapes leading dots, and keeps hyphens and quotes as ASCII so that examples can be copied. */

@@ -18,13 +18,13 @@ test("every option of every command is in exactly one group", () => {
     const shown = groupOptions(name, options).flatMap(([, group]) =>
       group.map((item) => item.name),
     );
-    const known = options.map((item) => item.name).filter((item) => item !== "help");
-    assert.deepEqual(shown.toSorted(), known.toSorted(), name);
+    const defined = options.map((item) => item.name).filter((item) => item !== "help");
+    assert.deepEqual(shown.toSorted(), defined.toSorted(), name);
   }
 });
 
 test("help fits the terminal, and says the same at any width", () => {
-  const wordsAt = (command: (typeof commands)[number], width: number) => {
+  const renderNormalized = (command: (typeof commands)[number], width: number) => {
     const text = printUsage(command, { width, bold: false });
     // Examples are exempt, because wrapping would change a query or path.
     const prose = `${text}\n`.replace(/^Examples\n([ ].*\n|\n)+/m, "");
@@ -32,8 +32,8 @@ test("help fits the terminal, and says the same at any width", () => {
     return text.replaceAll(/\s+(\\\n\s+)?/g, " ");
   };
   for (const command of commands) {
-    const narrow = wordsAt(command, 60);
-    for (const width of [80, 120, 200]) assert.equal(wordsAt(command, width), narrow);
+    const narrow = renderNormalized(command, 60);
+    for (const width of [80, 120, 200]) assert.equal(renderNormalized(command, width), narrow);
   }
 });
 
@@ -58,21 +58,21 @@ test("the list of commands fits 80 columns", async () => {
 });
 
 test("help omits shared flags that a command cannot use", () => {
-  const offering = (flag: string) =>
+  const commandsWithFlag = (flag: string) =>
     commands
       .filter(({ options }) => options.some(({ name }) => name === flag))
       .map(({ name }) => name);
-  assert.deepEqual(offering("stdin"), ["query", "instant-query"]);
-  assert.ok(!offering("store").includes("delete"));
+  assert.deepEqual(commandsWithFlag("stdin"), ["query", "instant-query"]);
+  assert.ok(!commandsWithFlag("store").includes("delete"));
 });
 
-const RECORDED = join(import.meta.dirname, "../../../fixtures/help");
+const SNAPSHOT_DIR = join(import.meta.dirname, "../../../fixtures/help");
 
-test("help looks as recorded at four widths", () => {
+test("help output matches its snapshots at four terminal widths", () => {
   for (const name of ["query", "serve"]) {
     const command = commands.find((item) => item.name === name)!;
     for (const width of [60, 80, 120, 200]) {
-      const file = join(RECORDED, `${name}-${width}.txt`);
+      const file = join(SNAPSHOT_DIR, `${name}-${width}.txt`);
       const text = `${printUsage(command, { width, bold: false })}\n`;
       // Run with RECORD=1 to update the snapshots.
       if (process.env["RECORD"] === "1") writeFileSync(file, text);

@@ -1,16 +1,19 @@
-/** Prints `--help`: what a command does, examples, the usual options, then the rest in groups. */
+/**
+ * Renders a command's `--help` text: summary, usage, examples and grouped options, wrapped to the
+ * terminal width.
+ */
 import type { CommandDescription, OptionDescription } from "./command-descriptions.ts";
 
 const WIDTH_MIN = 50;
 /** Longer lines are hard to read. */
 const WIDTH_MAX = 110;
 /** The column at which descriptions start in the two-column layout. */
-const COLUMN = 34;
-const TWO_COLUMNS_FROM = 76;
+const DESCRIPTION_COLUMN = 34;
+const TWO_COLUMN_WIDTH_MIN = 76;
 
 export interface UsageOptions {
   readonly width: number;
-  /** Headings stand out on a terminal. */
+  /** Whether to print headings in bold. */
   readonly bold: boolean;
 }
 
@@ -45,14 +48,14 @@ export function printUsage(
     // Indented text is meant to be copied; everything else is reflowed.
     const isExample = rest.every((line) => line.startsWith("  ")) && first.endsWith(":");
     if (!isExample || rest.length === 0) {
-      const flows = !text.split("\n").some((line) => line.startsWith("  "));
-      return [...(flows ? wrapText(text.replaceAll("\n", " "), width) : text.split("\n")), ""];
+      const canReflow = !text.split("\n").some((line) => line.startsWith("  "));
+      return [...(canReflow ? wrapText(text.replaceAll("\n", " "), width) : text.split("\n")), ""];
     }
     return [heading(first.slice(0, -1)), ...rest.flatMap((line) => wrapExample(line, width)), ""];
   }
 }
 
-/** The options under their headings, each once. */
+/** Groups a command's options under help headings. No option appears twice. */
 export function groupOptions(
   command: string,
   options: readonly OptionDescription[],
@@ -75,33 +78,43 @@ function formatUsageLine({ name, options, positionals, actions }: CommandDescrip
   const words = positionals.map(({ name: argName, required }) =>
     required ? argName.toUpperCase() : `[${argName.toUpperCase()}…]`,
   );
-  const tools = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
+  const subcommandChoices = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
   const optionsHint = options.length > 1 ? ["[options]"] : [];
-  return ["lokits", name, ...(tools.length > 0 ? tools : words), ...optionsHint].join(" ");
+  return [
+    "lokits",
+    name,
+    ...(subcommandChoices.length > 0 ? subcommandChoices : words),
+    ...optionsHint,
+  ].join(" ");
 }
 
 /** Defaults that are not worth printing. */
 const TRIVIAL_DEFAULTS: ReadonlySet<string> = new Set(["", "0", "default"]);
 
 function formatOption(option: OptionDescription, width: number): string[] {
-  const { name, short, summary, takesValue, valueHint, choices, fallback } = option;
-  const letter = short === undefined ? "    " : `-${short}, `;
+  const { name, short, summary, takesValue, valueHint, choices, defaultValue } = option;
+  const shortFlag = short === undefined ? "    " : `-${short}, `;
   const value = !takesValue ? "" : choices.length > 0 ? ` ${choices.join("|")}` : ` ${valueHint}`;
-  const isLong = value.length > COLUMN;
+  const isLong = value.length > DESCRIPTION_COLUMN;
   const rest = [
     ...(isLong ? [choices.join(", ")] : []),
-    ...(fallback === undefined || TRIVIAL_DEFAULTS.has(fallback) ? [] : [`default ${fallback}`]),
+    ...(defaultValue === undefined || TRIVIAL_DEFAULTS.has(defaultValue)
+      ? []
+      : [`default ${defaultValue}`]),
   ];
   const text = rest.length > 0 ? `${summary} (${rest.join("; ")})` : summary;
-  return formatRow(`  ${letter}--${name}${isLong ? ` ${valueHint}` : value}`, text, width);
+  return formatRow(`  ${shortFlag}--${name}${isLong ? ` ${valueHint}` : value}`, text, width);
 }
 
-/** A name with its description beside it, or below where there is no space. */
+/** Formats a name and its description side by side, or on separate lines if they do not fit. */
 function formatRow(head: string, text: string, width: number): string[] {
-  if (width < TWO_COLUMNS_FROM) return [head, ...wrapText(text, width, " ".repeat(8))];
-  const lines = wrapText(text, width, " ".repeat(COLUMN));
-  if (head.length + 2 > COLUMN) return [head, ...lines];
-  return [head.padEnd(COLUMN) + (lines[0] ?? "").slice(COLUMN), ...lines.slice(1)];
+  if (width < TWO_COLUMN_WIDTH_MIN) return [head, ...wrapText(text, width, " ".repeat(8))];
+  const lines = wrapText(text, width, " ".repeat(DESCRIPTION_COLUMN));
+  if (head.length + 2 > DESCRIPTION_COLUMN) return [head, ...lines];
+  return [
+    head.padEnd(DESCRIPTION_COLUMN) + (lines[0] ?? "").slice(DESCRIPTION_COLUMN),
+    ...lines.slice(1),
+  ];
 }
 
 function wrapText(text: string, width: number, indent = ""): string[] {

@@ -7,45 +7,56 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { inFolder, lokits } from "../../testing/process.ts";
 
-/** Imports a file and returns the stored timestamps and lines, oldest first. */
+/**
+ * Ingests a file into a new bucket and queries it. Returns the stored timestamps and lines (oldest
+ * first), ingest's stderr and exit code, and whether the bucket was created.
+ */
 async function ingestAndQuery(
   file: string | Uint8Array,
   flags: readonly string[],
-): Promise<{ shown: string; stderr: string; code: number; made: boolean }> {
-  let result = { shown: "", stderr: "", code: 0, made: true };
+): Promise<{ storedLines: string; stderr: string; code: number; bucketCreated: boolean }> {
+  let result = { storedLines: "", stderr: "", code: 0, bucketCreated: true };
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "a.log"), file);
     const storeFlags = ["--store", `file://${cwd}/bucket`];
-    const done = await lokits(["ingest", "--label", "app=x", ...flags, ...storeFlags, "a.log"], {
-      cwd,
-    });
-    if (done.code !== 0) {
-      const made = existsSync(join(cwd, "bucket"));
-      result = { shown: "", stderr: done.stderr, code: done.code, made };
+    const ingested = await lokits(
+      ["ingest", "--label", "app=x", ...flags, ...storeFlags, "a.log"],
+      {
+        cwd,
+      },
+    );
+    if (ingested.code !== 0) {
+      const bucketCreated = existsSync(join(cwd, "bucket"));
+      result = { storedLines: "", stderr: ingested.stderr, code: ingested.code, bucketCreated };
       return;
     }
     const query = ["query", '{app="x"}', "--forward", "--limit", "0", "-o", "jsonl", ...storeFlags];
     const found = await lokits(query, { cwd });
-    const shown = found.stdout
+    const storedLines = found.stdout
       .split("\n")
       .filter((line) => line !== "")
       .map((line) => JSON.parse(line) as { timestamp: string; line: string })
       .map(({ timestamp, line }) => `${timestamp} ${line}`);
-    result = { shown: shown.join("\n"), stderr: done.stderr, code: 0, made: true };
+    result = {
+      storedLines: storedLines.join("\n"),
+      stderr: ingested.stderr,
+      code: 0,
+      bucketCreated: true,
+    };
   });
   return result;
 }
 
-test("the time of a line is that of the field, in JSON and logfmt, at any age", async () => {
+test("--timestamp-field reads timestamps from JSON and logfmt lines, however old they are", async () => {
   const lines = [
     '{"msg":"c","event":{"at":1120000000000000003}}',
     '{"msg":"a","event":{"at":"1120000000000000001"}}',
     "event.at=1120000000000000002 msg=b",
   ];
   const flags = ["--timestamp-field", "event.at", "--timestamp-format", "UnixNs"];
-  const { shown, stderr } = await ingestAndQuery(`${lines.join("\n")}\n`, flags);
+  const { storedLines, stderr } = await ingestAndQuery(`${lines.join("\n")}\n`, flags);
   assert.deepEqual(
-    shown.split("\n").map((line) => line.replace(/ .*/, "")),
+    storedLines.split("\n").map((line) => line.replace(/ .*/, "")),
     [
       "2005-06-28T23:06:40.000000001Z",
       "2005-06-28T23:06:40.000000002Z",
@@ -59,9 +70,9 @@ test("the time of a line is that of the field, in JSON and logfmt, at any age", 
 test("a line without a readable timestamp follows the previous line, with a warning", async () => {
   const lines = ["ts=2001-02-03T04:05:06Z n=1", "ts=soon n=2", "n=3", ""];
   const flags = ["--timestamp-field", "ts", "--timestamp-format", "RFC3339"];
-  const { shown, stderr } = await ingestAndQuery(lines.join("\n"), flags);
+  const { storedLines, stderr } = await ingestAndQuery(lines.join("\n"), flags);
   assert.equal(
-    shown,
+    storedLines,
     [
       "2001-02-03T04:05:06Z ts=2001-02-03T04:05:06Z n=1",
       "2001-02-03T04:05:06.000000001Z ts=soon n=2",
@@ -74,9 +85,9 @@ test("a line without a readable timestamp follows the previous line, with a warn
   );
 });
 
-test("a field that no line has ends the run before anything is written", async () => {
+test("ingest fails without writing anything if no line has the timestamp field", async () => {
   const lines = Array.from({ length: 20_000 }, (_, n) => `ts=2001-02-03T04:05:06Z n=${n}`);
-  const { stderr, code, made } = await ingestAndQuery(lines.join("\n"), [
+  const { stderr, code, bucketCreated } = await ingestAndQuery(lines.join("\n"), [
     "--timestamp-field",
     "nope",
   ]);
@@ -85,14 +96,14 @@ test("a field that no line has ends the run before anything is written", async (
     stderr,
     /no timestamp found in --timestamp-field nope in the first \d+ lines, so nothing/,
   );
-  assert.equal(made, false);
-  const few = await ingestAndQuery("a\nb\n", ["--timestamp-field", "ts"]);
-  assert.deepEqual([few.code, few.made], [1, false]);
-  const late = await ingestAndQuery("n=1\nn=2\nts=2001-02-03T04:05:06Z n=3\nn=4", [
+  assert.equal(bucketCreated, false);
+  const shortInput = await ingestAndQuery("a\nb\n", ["--timestamp-field", "ts"]);
+  assert.deepEqual([shortInput.code, shortInput.bucketCreated], [1, false]);
+  const lateTimestamp = await ingestAndQuery("n=1\nn=2\nts=2001-02-03T04:05:06Z n=3\nn=4", [
     ...["--timestamp-field", "ts"],
   ]);
   assert.match(
-    late.stderr,
+    lateTimestamp.stderr,
     /warning: no timestamp in 3 of 4 lines: 1 placed after the previous line, 2 given the file's modification time \(for a pipe, the current time\); first such line: n=1\n/,
   );
 });
@@ -100,8 +111,8 @@ test("a field that no line has ends the run before anything is written", async (
 test("ingest decompresses gzip and parses timestamps with a Go layout", async () => {
   const file = gzipSync("at=03/Feb/2001:04:05:06 n=1\nat=02/Feb/2001:04:05:06 n=2\n");
   const flags = ["--timestamp-field", "at", "--timestamp-format", "02/Jan/2006:15:04:05"];
-  const { shown } = await ingestAndQuery(file, flags);
-  assert.match(shown, /^2001-02-02T04:05:06Z .* n=2\n2001-02-03T04:05:06Z .* n=1$/);
+  const { storedLines } = await ingestAndQuery(file, flags);
+  assert.match(storedLines, /^2001-02-02T04:05:06Z .* n=2\n2001-02-03T04:05:06Z .* n=1$/);
 });
 
 test("invalid flags are rejected before any input is read", async () => {

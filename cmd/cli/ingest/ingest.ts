@@ -1,11 +1,15 @@
-/** `lokits ingest`: files or standard input to a server, or straight into a bucket. */
+/**
+ * `lokits ingest`: reads log files or standard input, and pushes the lines to a server or writes
+ * them directly to a bucket. Given a Promtail configuration, it runs the log shipping agent
+ * instead.
+ */
 
 import { type ArgsDef, defineCommand } from "citty";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { NS_PER_SECOND, printSeconds } from "../../../core/model/time.ts";
-import { isForAgent } from "../../agent/detect-mode.ts";
+import { shouldRunAgent } from "../../agent/detect-mode.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
@@ -99,7 +103,7 @@ Examples:
   },
   args,
   run: async ({ rawArgs }) =>
-    (await isForAgent(rawArgs))
+    (await shouldRunAgent(rawArgs))
       ? await (await import("../../agent/run.ts")).runAgent(rawArgs)
       : await ingest(rawArgs),
 });
@@ -122,7 +126,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     zone: resolveTimezone(flags).name,
     layout: flags.text("time-format"),
     isMultiline,
-    onTrouble: warn,
+    onReadError: warn,
     onRemark: warn,
   });
   const store = flags.text("store");
@@ -144,51 +148,58 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
           distinct,
         });
   const progress = new Progress("ingest", { quiet: flags.on("quiet") });
+  /**
+   * Counts lines without a timestamp. `ahead` counts those before a file's first timestamp, and
+   * `first` is an example for the warning.
+   */
   const untimed = { lines: 0, ahead: 0, first: "" };
   const guard = new TimestampFieldGuard(sink, flags);
   let lines = 0;
-  let span: { first: bigint; last: bigint } | undefined;
-  /** An open pipe would keep the process alive after a failure. */
-  let log: LogReader | undefined;
-  // Ctrl-C ends the reading: what came before is stored.
-  const reading = new AbortController();
-  const { signal } = reading;
-  const removeStopHandler = onStop(["SIGINT", "SIGTERM"], () => reading.abort());
+  let timeRange: { first: bigint; last: bigint } | undefined;
+  /**
+   * The input being read. It must be closed on failure, because an open pipe would keep the process
+   * alive.
+   */
+  let logReader: LogReader | undefined;
+  // Ctrl-C only stops reading. The lines read so far are still stored.
+  const readController = new AbortController();
+  const { signal } = readController;
+  const removeStopHandler = onStop(["SIGINT", "SIGTERM"], () => readController.abort());
   try {
-    for (const text of inputs) {
+    for (const input of inputs) {
       if (signal.aborted) break;
-      const labels = isStdin ? userLabels : withFilenameLabel(userLabels, text.name);
+      const labels = isStdin ? userLabels : withFilenameLabel(userLabels, input.name);
       const reader = new LineReader({
         labels: fromJson ? userLabels : labels,
         defaultLabels: labels,
         fromJson,
-        ...parseTimestampFlags(flags, text),
+        ...parseTimestampFlags(flags, input),
       });
-      log = await text.open();
-      const pieces = readLineBatches(log, {
+      logReader = await input.open();
+      const lineBatches = readLineBatches(logReader, {
         isMultiline,
         signal,
         detectsLevel: flags.on("detect-level"),
       });
-      const isPipe = log.file.size === undefined;
-      for await (const piece of isPipe
-        ? deliverWhileWaiting(pieces, () => sink.flush?.())
-        : pieces) {
-        const batch: Batch = reader.read(piece);
+      const isPipe = logReader.file.size === undefined;
+      for await (const lineBatch of isPipe
+        ? deliverWhileWaiting(lineBatches, () => sink.flush?.())
+        : lineBatches) {
+        const batch: Batch = reader.read(lineBatch);
         for (const { entries } of batch.streams) {
           for (const { time } of entries) {
-            span ??= { first: time, last: time };
-            if (time < span.first) span.first = time;
-            if (time > span.last) span.last = time;
+            timeRange ??= { first: time, last: time };
+            if (time < timeRange.first) timeRange.first = time;
+            if (time > timeRange.last) timeRange.last = time;
           }
         }
-        await guard.send(batch, { lines: piece.lines.length, reader });
+        await guard.send(batch, { lines: lineBatch.lines.length, reader });
         for (const { entries } of batch.streams) lines += entries.length;
-        progress.add({ bytes: piece.bytes, lines: piece.lines.length, total: text.bytes });
+        progress.add({ bytes: lineBatch.bytes, lines: lineBatch.lines.length, total: input.bytes });
       }
-      text.done(log);
-      log.close();
-      log = undefined;
+      input.done(logReader);
+      logReader.close();
+      logReader = undefined;
       if (untimed.lines === 0) untimed.first = reader.firstUntimed;
       untimed.lines += reader.untimed;
       untimed.ahead += reader.untimedAhead;
@@ -197,7 +208,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     await sink.close();
   } catch (error) {
     progress.done();
-    log?.close();
+    logReader?.close();
     console.error(`ingest failed after ${lines} lines were read; ${await sink.abandon()}`);
     throw error;
   } finally {
@@ -213,20 +224,25 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     }).forEach(warn);
   if (untimed.lines > 0) {
     const after = untimed.lines - untimed.ahead;
-    const which = [
+    const breakdown = [
       ...(after > 0 ? [`${after} placed after the previous line`] : []),
       ...(untimed.ahead > 0
         ? [`${untimed.ahead} given the file's modification time (for a pipe, the current time)`]
         : []),
     ].join(", ");
     console.error(
-      `warning: no timestamp in ${untimed.lines} of ${pluralize(lines, "line")}: ${which}; first such line: ${untimed.first.slice(0, 120)}`,
+      `warning: no timestamp in ${untimed.lines} of ${pluralize(lines, "line")}: ${breakdown}; first such line: ${untimed.first.slice(0, 120)}`,
     );
   }
-  // A query covers the last hour by default, and would not find older lines.
-  if (span && span.first < runtime.clock.now() - 3600n * NS_PER_SECOND && !flags.on("quiet"))
+  // Print the time range of old lines, because a query covers only the last hour by default and
+  // would miss them.
+  if (
+    timeRange &&
+    timeRange.first < runtime.clock.now() - 3600n * NS_PER_SECOND &&
+    !flags.on("quiet")
+  )
     console.error(
-      `time range: --from ${printSeconds(span.first)} --to ${printSeconds(span.last + NS_PER_SECOND)}`,
+      `time range: --from ${printSeconds(timeRange.first)} --to ${printSeconds(timeRange.last + NS_PER_SECOND)}`,
     );
   // Bun's console.error would print this in red.
   process.stderr.write(
@@ -247,7 +263,7 @@ class TimestampFieldGuard {
   readonly #field: string | undefined;
   #buffered: Batch[] | undefined;
   #lines = 0;
-  #first = "";
+  #firstUntimedLine = "";
 
   constructor(sink: Sink, flags: Flags) {
     this.#sink = sink;
@@ -258,7 +274,7 @@ class TimestampFieldGuard {
 
   async send(batch: Batch, { lines, reader }: { lines: number; reader: LineReader }) {
     this.#lines += lines;
-    this.#first ||= reader.firstUntimed;
+    this.#firstUntimedLine ||= reader.firstUntimed;
     if (this.#buffered !== undefined && !reader.hasTimed) {
       this.#buffered.push(batch);
       if (this.#lines >= UNTIMED_LINES_MAX) this.#reject();
@@ -268,9 +284,9 @@ class TimestampFieldGuard {
     if (batch.streams.length > 0) await this.#sink.send(batch);
   }
 
-  /** Input of only blank lines is not an error. */
+  /** Throws if no line had a timestamp, unless all lines were blank. */
   async end(): Promise<void> {
-    if (this.#buffered !== undefined && this.#first !== "") this.#reject();
+    if (this.#buffered !== undefined && this.#firstUntimedLine !== "") this.#reject();
     await this.#release();
   }
 
@@ -283,7 +299,7 @@ class TimestampFieldGuard {
   #reject(): never {
     const field = this.#field === undefined ? "" : ` in --timestamp-field ${this.#field}`;
     throw new Error(
-      `no timestamp found${field} in the first ${pluralize(this.#lines, "line")}, so nothing was written; first line: ${this.#first.slice(0, 120)}`,
+      `no timestamp found${field} in the first ${pluralize(this.#lines, "line")}, so nothing was written; first line: ${this.#firstUntimedLine.slice(0, 120)}`,
     );
   }
 }

@@ -1,4 +1,7 @@
-/** An export imports unchanged, between buckets and servers, and a server gets unsorted files whole. */
+/**
+ * Tests that `lokits query` returns exactly what `lokits ingest` imported, for both buckets and
+ * servers, even if the input is unsorted or has repeated lines.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +19,7 @@ const ROWS = [10, 15, 11, 16].map((hour) => ({
 }));
 const jsonl = (rows: readonly object[]) => rows.map((row) => `${JSON.stringify(row)}\n`).join("");
 
-test("labels stay labels and metadata stays metadata, in any order of lines", () =>
+test("ingest --from-json preserves labels and structured metadata of unsorted lines", () =>
   inFolder(async (cwd) => {
     const dump = join(cwd, "dump.jsonl");
     writeFileSync(dump, jsonl(ROWS));
@@ -40,12 +43,14 @@ test("labels stay labels and metadata stays metadata, in any order of lines", ()
         [...query, "--limit", "0"],
         ["series", '{app="b"}', ...range],
       ];
-      const places = [
+      const destinations = [
         ["--store", join(cwd, "bucket")],
         ["--addr", server.url],
       ];
       const results = await runCommands(
-        places.flatMap((place) => commands.map((args) => ({ args: [...args, ...place] }))),
+        destinations.flatMap((destination) =>
+          commands.map((args) => ({ args: [...args, ...destination] })),
+        ),
       );
       for (const { code, stderr } of results) assert.equal(code, 0, stderr);
       const sorted = jsonl(ROWS.toSorted((a, b) => a.line.localeCompare(b.line)));
@@ -60,7 +65,7 @@ test("labels stay labels and metadata stays metadata, in any order of lines", ()
     }
   }));
 
-test("a strict sort that spills to disk gives every line in order, with its metadata", async () => {
+test("LineSorter in strict mode outputs all lines in order with their metadata after spilling to disk", async () => {
   const entry = (time: number) => ({
     time: BigInt(time),
     line: `line ${time}`,
@@ -86,7 +91,7 @@ test("a strict sort that spills to disk gives every line in order, with its meta
   );
 });
 
-test("a query returns as many lines as ingest reports, whatever repeats in the files", () =>
+test("a query returns as many lines as ingest reported, even if the files contain identical lines", () =>
   inFolder(async (cwd) => {
     const times = [1, 2, 1, 1, 2].map((second) => `2024-05-14T10:00:0${second}Z`);
     const inputs = [
@@ -103,11 +108,11 @@ test("a query returns as many lines as ingest reports, whatever repeats in the f
       const commands = inputs.flatMap(({ flags, text }, index) => {
         const files = ["a", "b"].map((name) => join(cwd, `${name}${index}.log`));
         for (const file of files) writeFileSync(file, text.join(""));
-        return [`--store=${cwd}/bucket`, `--addr=${server.url}`].flatMap((place) => [
-          ["ingest", place, "--label", `filename=${index}`, ...flags, ...files],
+        return [`--store=${cwd}/bucket`, `--addr=${server.url}`].flatMap((destination) => [
+          ["ingest", destination, "--label", `filename=${index}`, ...flags, ...files],
           [
             "query",
-            place,
+            destination,
             `{filename="${index}"}`,
             "-o",
             "raw",

@@ -1,4 +1,7 @@
-/** Pushes entries to a server, each stream in time order: a server rejects lines far behind the newest of their stream. */
+/**
+ * The destination of `lokits ingest` when it pushes to a server. Each stream is sorted by time
+ * first, because a server rejects lines that are much older than the newest line of their stream.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Block, Entry, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
@@ -11,12 +14,16 @@ import { LineSorter, type SortedWriter } from "../../stores/import/sort.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 
-/** With its JSON escapes a request usually stays below the 1 MiB that proxies allow by default. */
+/**
+ * The target size of a push. It leaves room for JSON escaping below the 1 MiB body limit that
+ * proxies have by default.
+ */
 const REQUEST_BYTES = 600 << 10;
+/** The estimated JSON overhead of one entry: its timestamp and punctuation. */
 const ENTRY_BYTES = 32;
-/** A rate-limited request is repeated for a minute. */
-const RATE_TRIES = 120;
-const RATE_WAIT_MS = 500;
+/** A rate-limited push is retried for about one minute in total. */
+const RATE_LIMIT_RETRIES = 120;
+const RATE_LIMIT_WAIT_MS = 500;
 
 export class ServerSink implements Sink {
   readonly #writer: PushWriter;
@@ -48,14 +55,18 @@ export class ServerSink implements Sink {
   }
 }
 
+/**
+ * Batches sorted entries into push requests. If the server rejects structured metadata, the batch
+ * is converted by the metadata fallback and sent again.
+ */
 class PushWriter implements SortedWriter {
   readonly #client: Client;
   readonly #progress: Progress;
   readonly #fallback: MetadataFallback;
-  readonly #rateTries: number;
+  readonly #rateLimitRetries: number;
   readonly #pending = new Map<Labels, Entry[]>();
-  #bytes = 0;
-  #lines = 0;
+  #pendingBytes = 0;
+  #pendingLines = 0;
   #acknowledged = 0;
   #lastError = "";
 
@@ -63,7 +74,7 @@ class PushWriter implements SortedWriter {
     this.#fallback = new MetadataFallback({ isExport: flags.on("from-json") });
     this.#client = new Client(flags);
     this.#progress = new Progress("send", { quiet: flags.on("quiet") });
-    this.#rateTries = flags.text("retries") === undefined ? RATE_TRIES : 0;
+    this.#rateLimitRetries = flags.text("retries") === undefined ? RATE_LIMIT_RETRIES : 0;
   }
 
   async write({ labels }: StreamId, block: Block): Promise<void> {
@@ -71,18 +82,18 @@ class PushWriter implements SortedWriter {
       const entry = entryAt(block, row);
       if (!this.#pending.has(labels)) {
         this.#pending.set(labels, []);
-        this.#bytes += labelBytes(labels);
+        this.#pendingBytes += labelBytes(labels);
       }
       this.#pending.get(labels)!.push(entry);
-      this.#lines++;
-      this.#bytes +=
+      this.#pendingLines++;
+      this.#pendingBytes +=
         ENTRY_BYTES + block.ends[row]! - block.starts[row]! + labelBytes(entry.metadata);
-      if (this.#bytes >= REQUEST_BYTES) await this.flush();
+      if (this.#pendingBytes >= REQUEST_BYTES) await this.flush();
     }
   }
 
   async flush(): Promise<void> {
-    if (this.#lines === 0) return;
+    if (this.#pendingLines === 0) return;
     const batch = {
       streams: Array.from(this.#pending, ([labels, entries]) => ({ labels, entries })),
     };
@@ -93,11 +104,11 @@ class PushWriter implements SortedWriter {
         throw error;
       await this.#push(this.#fallback.apply(batch));
     }
-    this.#progress.add({ bytes: this.#bytes, lines: this.#lines, total: 0 });
-    this.#acknowledged += this.#lines;
+    this.#progress.add({ bytes: this.#pendingBytes, lines: this.#pendingLines, total: 0 });
+    this.#acknowledged += this.#pendingLines;
     this.#pending.clear();
-    this.#bytes = 0;
-    this.#lines = 0;
+    this.#pendingBytes = 0;
+    this.#pendingLines = 0;
   }
 
   async close(): Promise<void> {
@@ -105,12 +116,14 @@ class PushWriter implements SortedWriter {
     this.#progress.done();
   }
 
+  /** Describes how many lines the server stored, for the error message of a failed run. */
   report(): string {
-    const failed = this.#lines === 0 ? "" : ` and may have stored part of the next ${this.#lines}`;
-    const remedy = /too far behind|out of order|too old/.test(this.#lastError)
+    const failed =
+      this.#pendingLines === 0 ? "" : ` and may have stored part of the next ${this.#pendingLines}`;
+    const hint = /too far behind|out of order|too old/.test(this.#lastError)
       ? ". Lines older than their stream need another --label; --store takes lines of any age"
       : "";
-    return `the server acknowledged ${this.#acknowledged}${failed}${remedy}`;
+    return `the server acknowledged ${this.#acknowledged}${failed}${hint}`;
   }
 
   async #push({ streams }: Batch): Promise<void> {
@@ -131,13 +144,15 @@ class PushWriter implements SortedWriter {
         return;
       } catch (error) {
         this.#lastError = String(error);
-        if (tries >= this.#rateTries || !/rate limit exceeded/i.test(this.#lastError)) throw error;
-        await sleep(RATE_WAIT_MS);
+        if (tries >= this.#rateLimitRetries || !/rate limit exceeded/i.test(this.#lastError))
+          throw error;
+        await sleep(RATE_LIMIT_WAIT_MS);
       }
     }
   }
 }
 
+/** Estimates the JSON size of labels. Each pair adds six bytes of quotes and separators. */
 function labelBytes(labels: Labels): number {
   return labels.reduce((size, [name, value]) => size + name.length + value.length + 6, 0);
 }

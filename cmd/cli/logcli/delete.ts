@@ -1,4 +1,6 @@
-/** `lokits delete create|list|cancel`: the delete API of a server. */
+/**
+ * `lokits delete create|list|cancel`: manages log deletion requests through a server's delete API.
+ */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { printSeconds } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
@@ -77,7 +79,8 @@ async function create(flags: Flags): Promise<number> {
   });
   const interval = flags.text("max-interval");
   if (interval !== undefined) params.set("max_interval", interval);
-  // Also with --quiet: times without a zone are local, and a wrong range deletes other lines.
+  // Print the range even with --quiet: times without a zone are read as local, and a misread range
+  // would delete the wrong lines.
   console.error(`Deleting from ${printSeconds(start)} to ${printSeconds(end)}`);
   await send(flags, "POST", params);
   await printOutcome(flags, "Delete request created successfully", { query, status: "created" });

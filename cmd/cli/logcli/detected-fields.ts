@@ -1,4 +1,7 @@
-/** `lokits detected-fields QUERY [FIELD]`: the fields that lines have, or the values of one. */
+/**
+ * `lokits detected-fields QUERY [FIELD]`: lists the fields found in a sample of matching lines, or
+ * the values of one field.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import { getListField } from "../../client/response.ts";
 import { UsageError } from "../../terminal/flags.ts";

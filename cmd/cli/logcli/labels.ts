@@ -1,4 +1,4 @@
-/** `lokits labels [NAME]`: the names of labels, or the values of one. */
+/** `lokits labels [NAME]`: lists all label names, or the values of the given label. */
 import { type ArgsDef, defineCommand } from "citty";
 import { getListField } from "../../client/response.ts";
 import { print } from "../../terminal/output.ts";

@@ -1,4 +1,4 @@
-/** Tests the deliberate differences from logcli. */
+/** Tests the cases in which lokits deliberately behaves differently from logcli, Loki's CLI. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withFakeLoki } from "../../testing/fake-loki.ts";

@@ -74,8 +74,19 @@ test("query prints common labels once and pads the rest; raw omits labels and js
       json.stdout,
       '{"labels":{"a":"b","c":"d"},"line":"hello x=2 ","timestamp":"2026-11-23T06:55:45.000000001Z"}\n',
     );
-    const bare = await lokits([...query, "-q", "--no-labels", "--limit", "2", "-z", "UTC"]);
-    assert.equal(bare.stdout, "2026-11-23T06:55:45Z hello x=2\n2026-11-23T06:55:45Z other\n");
+    const withoutLabels = await lokits([
+      ...query,
+      "-q",
+      "--no-labels",
+      "--limit",
+      "2",
+      "-z",
+      "UTC",
+    ]);
+    assert.equal(
+      withoutLabels.stdout,
+      "2026-11-23T06:55:45Z hello x=2\n2026-11-23T06:55:45Z other\n",
+    );
     const some = await lokits([
       ...query,
       "-q",
@@ -87,16 +98,26 @@ test("query prints common labels once and pads the rest; raw omits labels and js
       "UTC",
     ]);
     assert.match(some.stdout, /^2026-11-23T06:55:45Z \{a="b"\} hello x=2\n/);
-    const less = await lokits([
+    const withExcludedLabel = await lokits([
       ...query,
       "-q",
       "--exclude-label=c",
       "--labels-length=4",
       "--limit=2",
     ]);
-    assert.match(less.stdout, / \{\} {3}hello x=2\n/);
-    const exact = ["--output-timestamp-format", "rfc3339nano", "-z", "UTC", "--limit", "1"];
-    assert.match((await lokits([...query, ...exact])).stdout, /^2026-11-23T06:55:45.000000001Z /);
+    assert.match(withExcludedLabel.stdout, / \{\} {3}hello x=2\n/);
+    const nanosecondFlags = [
+      "--output-timestamp-format",
+      "rfc3339nano",
+      "-z",
+      "UTC",
+      "--limit",
+      "1",
+    ];
+    assert.match(
+      (await lokits([...query, ...nanosecondFlags])).stdout,
+      /^2026-11-23T06:55:45.000000001Z /,
+    );
   });
 });
 

@@ -64,6 +64,10 @@ export function parseApiFlags(
   return { ...flags, positionals: flags.positionals.map(expandAngleSelectors) };
 }
 
+/**
+ * Opens the bucket given by --store or --config.file, or else a client for the server. Query parse
+ * errors get a syntax hint.
+ */
 export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiApi> {
   if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
   const store = flags.text("store");
@@ -103,6 +107,7 @@ interface BucketLocation {
   readonly config: string | undefined;
 }
 
+/** Opens a bucket and creates an in-process querier for it that hides deleted lines. */
 export async function openBucketQuerier(flags: Flags, location: BucketLocation) {
   const readConfig = await configReader(flags, location);
   const buckets = await openBuckets({

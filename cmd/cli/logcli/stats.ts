@@ -35,7 +35,8 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
   const [bytes, chunks, streamDays, entries] = ["bytes", "chunks", "streams", "entries"].map(
     (name) => getNumberField(body, name),
   );
-  // Like Loki, the route counts a stream once per day. A server's answer is printed as it is, as logcli does.
+  // The stats endpoint counts a stream once for each day, as Loki does. For a bucket, count
+  // distinct streams instead. A server's number is printed unchanged, to match logcli.
   const isBucket = flags.text("store") !== undefined || flags.text("config.file") !== undefined;
   const streams = isBucket && streamDays! > 1 ? await countStreams(api, query) : streamDays;
   if (flags.text("output") === "jsonl") {

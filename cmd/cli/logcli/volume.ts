@@ -1,4 +1,7 @@
-/** `lokits volume` and `volume_range`: bytes by series or label, the largest first. */
+/**
+ * `lokits volume` and `lokits volume_range`: print the log volume in bytes per series or label,
+ * largest first, as a total or over time.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import { parseQueryResult } from "../../client/query-result.ts";
 import { UsageError } from "../../terminal/flags.ts";
@@ -60,7 +63,11 @@ Examples:
   run: ({ rawArgs }) => volume(rawArgs, rangeArgs, true),
 });
 
-async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean): Promise<number> {
+async function volume(
+  rawArgs: readonly string[],
+  args: ArgsDef,
+  isRangeQuery: boolean,
+): Promise<number> {
   const flags = parseApiFlags(rawArgs, { args, repeatable: ["targetLabels"] });
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
@@ -72,8 +79,8 @@ async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean
   if (targets.length > 0) params.set("targetLabels", targets.join(","));
   if (flags.on("aggregateByLabels")) params.set("aggregateBy", "labels");
   const step = flags.text("step");
-  if (ranged) params.set("step", String(Number(parseDuration("step", step!)) / 1e9));
-  const path = `/loki/api/v1/index/${ranged ? "volume_range" : "volume"}`;
+  if (isRangeQuery) params.set("step", String(Number(parseDuration("step", step!)) / 1e9));
+  const path = `/loki/api/v1/index/${isRangeQuery ? "volume_range" : "volume"}`;
   const body = await api.get(path, params);
   const result = parseQueryResult(body);
   if (result.kind === "streams")

@@ -1,4 +1,4 @@
-/** The MCP source for local log files. */
+/** Lets the tools of `lokits mcp`, the Model Context Protocol server, read local log files. */
 import { statSync } from "node:fs";
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -15,9 +15,9 @@ import { queryPlainFiles } from "../query/file-query.ts";
 import type { InputFile } from "../query/input-file.ts";
 import { type NamedLog, openLogs } from "../query/input-files.ts";
 import {
-  filtersThroughColours,
+  buildColourAwareFilters,
+  getLooksLikeRegexWarning,
   isPlainSearch,
-  misreadWarning,
   searchToLogql,
 } from "../query/search-text.ts";
 import { guessedTimeRemarks, missingTimeRemarks } from "../query/timestamp-notes.ts";
@@ -26,7 +26,7 @@ import { readFileLines } from "../summary/read-lines.ts";
 import type { Source } from "./source.ts";
 
 const ALL_FILES = '{filename=~".+"}';
-const PLAIN = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
+const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
 /** Each call expands the globs and folders again, and reads the files as they are by then. */
 export async function fileSource(flags: Flags): Promise<Source> {
@@ -37,7 +37,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
     throw error;
   });
   const zone = resolveTimezone(flags).name;
-  const reading = {
+  const readOptions = {
     labels: [],
     zone,
     layout: flags.text("time-format"),
@@ -45,34 +45,36 @@ export async function fileSource(flags: Flags): Promise<Source> {
   };
   return {
     kind: "files",
-    async open(note, signal) {
+    async open(addWarning, signal) {
       const pacer = new Pacer(systemClock, signal);
       const streams = new Set<ByteStream>();
-      const { logs, found } = await listLogs(flags.positionals, cache, note, ({ message }) =>
-        note(message),
+      const { logs, found } = await listLogs(flags.positionals, cache, addWarning, ({ message }) =>
+        addWarning(message),
       );
       const trackedLogs = logs.map(({ file, path }) => ({
         path,
         file: trackStreams(file, streams, pacer),
       }));
       const files = await openLogs(trackedLogs, {
-        ...reading,
+        ...readOptions,
         found,
-        onTrouble: note,
-        onRemark: note,
+        onReadError: addWarning,
+        onRemark: addWarning,
       });
       const { inputs } = files;
       return {
-        ask(query) {
-          const text = isPlainSearch(query.text, PLAIN)
-            ? `${ALL_FILES} ${filtersThroughColours(query.text, PLAIN)}`
-            : adaptToWrappedLogs(searchToLogql(query.text, ALL_FILES, PLAIN), inputs);
-          if (misreadWarning(query.text, PLAIN) !== undefined)
-            note('the query was taken as literal text; a regular expression is written {} |~ "…"');
+        runQuery(query) {
+          const text = isPlainSearch(query.text, DEFAULT_SEARCH)
+            ? `${ALL_FILES} ${buildColourAwareFilters(query.text, DEFAULT_SEARCH)}`
+            : adaptToWrappedLogs(searchToLogql(query.text, ALL_FILES, DEFAULT_SEARCH), inputs);
+          if (getLooksLikeRegexWarning(query.text, DEFAULT_SEARCH) !== undefined)
+            addWarning(
+              'the query was taken as literal text; a regular expression is written {} |~ "…"',
+            );
           [
             ...missingTimeRemarks(inputs),
             ...guessedTimeRemarks(inputs, zone, { isZoneGiven: flags.given("timezone") }),
-          ].forEach(note);
+          ].forEach(addWarning);
           return queryPlainFiles({ ...query, text, signal }, files, {
             zone,
             numbered: true,
@@ -81,8 +83,12 @@ export async function fileSource(flags: Flags): Promise<Source> {
         },
         async explainEmpty(request) {
           if (inputs.length === 0) return "there are no files";
-          const query = { ...request, text: searchToLogql(request.text, ALL_FILES, PLAIN), signal };
-          const isTextSearch = isPlainSearch(request.text, PLAIN);
+          const query = {
+            ...request,
+            text: searchToLogql(request.text, ALL_FILES, DEFAULT_SEARCH),
+            signal,
+          };
+          const isTextSearch = isPlainSearch(request.text, DEFAULT_SEARCH);
           const spot = await findFileBlindSpot(query, files, { zone, isTextSearch });
           if (spot?.kind === "selector")
             return `no line matches ${request.text}; the files are ${inputs.map(({ name }) => name).join(", ")}`;
@@ -90,9 +96,9 @@ export async function fileSource(flags: Flags): Promise<Source> {
           const reason = await explainEmptyResult(
             { ...query, text: adaptToWrappedLogs(query.text, inputs) },
             {
-              ask: (other) =>
+              runQuery: (other) =>
                 queryPlainFiles(other, files, { zone, numbered: false, onRemark: () => {} }),
-              isText: true,
+              isFileSearch: true,
               isServer: false,
             },
           );
@@ -100,7 +106,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
         },
         async labels(name, { start, end }, limit) {
           if ((start ?? end) !== undefined)
-            note("labels cover the whole files, regardless of the time range");
+            addWarning("labels cover the whole files, regardless of the time range");
           return name === "filename"
             ? inputs.map((text) => text.name)
             : await collectLineLabels(inputs, name, limit);
@@ -159,8 +165,9 @@ function findByName(inputs: readonly InputFile[], name: string): InputFile[] {
 }
 
 /**
- * A query that ends early leaves files open, which a long-lived process cannot afford. Files are read synchronously, so
- * without the pacer a cancellation would arrive only after the last byte.
+ * Wraps a file so that its open streams are recorded in `streams`. The session closes them later,
+ * because a query that ends early would leak them. Each read also steps the pacer, which yields to
+ * the event loop; otherwise the synchronous reads would block cancellation.
  */
 function trackStreams(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): LogFile {
   const track = (inner: ByteStream) => {
@@ -187,14 +194,18 @@ function trackStreams(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): Lo
   };
 }
 
+/**
+ * Scans the files for per-line labels, such as the level. Returns the label names, or the values of
+ * `name` if it is given.
+ */
 async function collectLineLabels(
-  texts: readonly InputFile[],
+  inputFiles: readonly InputFile[],
   name: string | undefined,
   limit: number,
 ): Promise<string[]> {
   const found = new Set(name === undefined ? ["filename"] : []);
   const bounds = new LineBounds();
-  for (const file of texts) {
+  for (const file of inputFiles) {
     const reader = await file.open();
     for (
       let text = await reader.next();

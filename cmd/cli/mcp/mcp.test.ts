@@ -1,4 +1,4 @@
-/** The SDK's own client drives `lokits mcp`. */
+/** End-to-end tests of `lokits mcp`, mostly through the official Model Context Protocol client. */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -33,10 +33,10 @@ async function withClient(
   args: readonly string[],
   use: (call: CallTool) => Promise<void>,
 ): Promise<void> {
-  const [command, ...first] = program();
+  const [command, ...prefixArgs] = program();
   const client = new Client({ name: "test", version: "1" });
   await client.connect(
-    new StdioClientTransport({ command: command!, args: [...first, "mcp", ...args], cwd }),
+    new StdioClientTransport({ command: command!, args: [...prefixArgs, "mcp", ...args], cwd }),
   );
   try {
     const { tools } = await client.listTools();
@@ -54,7 +54,7 @@ async function withClient(
   }
 }
 
-test("files: answers are bounded, and only the named files are read", () =>
+test("the tools truncate large results and read only the files given on the command line", () =>
   inFolder(async (cwd) => {
     writeFileSync(join(cwd, "ci.log"), LOG);
     writeFileSync(join(cwd, "other.log"), "private\n");
@@ -105,7 +105,7 @@ test("files: a folder is listed for each call, and an empty result is explained"
     });
   }));
 
-test("a bucket has the same tools", () =>
+test("the labels, query, context and summary tools work on a bucket", () =>
   inFolder(async (cwd) => {
     await lokits(["ingest", "--label", "app=ci", "--store", "bucket"], { cwd, stdin: LOG });
     await withClient(cwd, ["--store", "bucket"], async (call) => {
@@ -128,12 +128,12 @@ test("a bucket has the same tools", () =>
     });
   }));
 
-test("cancellation and the end of input close the request to the server", async () => {
+test("cancelling a tool call or closing stdin aborts the request to the log server", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const [command, ...first] = program();
-  const child = spawn(command!, [...first, "mcp", "--addr", address, "--retries", "9"]);
+  const [command, ...prefixArgs] = program();
+  const child = spawn(command!, [...prefixArgs, "mcp", "--addr", address, "--retries", "9"]);
   const send = (message: object) =>
     child.stdin.write(`${JSON.stringify({ jsonrpc: "2.0", ...message })}\n`);
   try {
@@ -171,6 +171,9 @@ test("a cancelled call stops reading files", () =>
     const session = await source.open(() => {}, cancel.signal);
     cancel.abort();
     await assert.rejects(Array.fromAsync(session.lines(undefined, {})), /abort/i);
-    await assert.rejects(session.ask(buildUnlimitedQuery("count_over_time({}[1h])", {})), /abort/i);
+    await assert.rejects(
+      session.runQuery(buildUnlimitedQuery("count_over_time({}[1h])", {})),
+      /abort/i,
+    );
     session.close();
   }));

@@ -1,4 +1,7 @@
-/** `lokits mcp`: a read-only MCP server on standard input and output. */
+/**
+ * `lokits mcp`: runs a Model Context Protocol (MCP) server on stdio, which gives AI assistants
+ * read-only access to logs.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import {
   CLIENT_ARGS,
@@ -41,19 +44,20 @@ Examples:
       environment: CLIENT_ENVIRONMENT,
     });
     const hasFiles = flags.positionals.length > 0;
-    const named = [
+    const sourceCount = [
       hasFiles,
       ["store", "config.file"].some(flags.given),
       flags.given("addr"),
     ].filter(Boolean).length;
-    if (named > 1 || (named === 0 && flags.text("addr") === undefined))
+    if (sourceCount > 1 || (sourceCount === 0 && flags.text("addr") === undefined))
       throw new UsageError("specify one source: files, --store or --addr");
     if (!hasFiles && ["time-format", "timestamp-field"].some(flags.given))
       throw new UsageError("--time-format and --timestamp-field are for files");
     const source = hasFiles
       ? await (await import("./file-source.ts")).fileSource(flags)
       : await (await import("./remote-source.ts")).remoteSource(flags);
-    // Help loads every command, and must not load the SDK. The process lives until standard input ends.
+    // The MCP SDK is imported lazily, because --help loads every command module. The server runs
+    // until stdin is closed.
     (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));
   },
 });

@@ -1,4 +1,7 @@
-/** The MCP source for a server or a bucket. */
+/**
+ * Lets the tools of `lokits mcp`, the Model Context Protocol server, read from a log server or a
+ * bucket.
+ */
 import { getListField } from "../../client/response.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
@@ -13,19 +16,26 @@ import {
 } from "../summary/read-lines.ts";
 import type { Source } from "./source.ts";
 
-/** A bucket is opened anew for each call, so that new lines and deletes show. */
+/**
+ * Creates the source. A bucket is reopened for each tool call, so that results reflect new lines
+ * and deletions.
+ */
 export async function remoteSource(flags: Flags): Promise<Source> {
-  // Wrong flags and a missing bucket fail at the start.
+  // Open the source once now, so that invalid flags or a missing bucket fail at startup.
   await openApi(flags);
   return {
     kind: hasBucketFlag(flags) ? "bucket" : "server",
-    async open(note, signal) {
+    async open(addWarning, signal) {
       const remote = await openRemote(flags);
-      const ask: QueryRunner = (query) => remote({ ...query, signal });
+      const runQuery: QueryRunner = (query) => remote({ ...query, signal });
       return {
-        ask,
+        runQuery,
         explainEmpty: (query) =>
-          explainEmptyResult(query, { ask, isText: false, isServer: !hasBucketFlag(flags) }),
+          explainEmptyResult(query, {
+            runQuery,
+            isFileSearch: false,
+            isServer: !hasBucketFlag(flags),
+          }),
         async labels(name, { start, end }) {
           const api = await openApi(flags, signal);
           const params = api.window();
@@ -37,11 +47,15 @@ export async function remoteSource(flags: Flags): Promise<Source> {
               : `/loki/api/v1/label/${encodeURIComponent(name)}/values`,
             params,
           );
-          (body as { warnings?: string[] }).warnings?.forEach(note);
+          (body as { warnings?: string[] }).warnings?.forEach(addWarning);
           return getListField<string>(body, "data");
         },
         lines: (query = "", window) =>
-          readQueryLines(ask, buildUnlimitedQuery(expandAngleSelectors(query), window), note),
+          readQueryLines(
+            runQuery,
+            buildUnlimitedQuery(expandAngleSelectors(query), window),
+            addWarning,
+          ),
         close() {},
       };
     },

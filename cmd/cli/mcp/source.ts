@@ -1,21 +1,33 @@
-/** What the MCP tools read from. It is fixed at the start: no argument of a tool is a path, an address or a tenant. */
+/**
+ * The interface through which the tools of `lokits mcp` read logs. The source is chosen at startup,
+ * so a tool call cannot reach other files, servers or tenants.
+ */
 import type { Window } from "../../terminal/time-flags.ts";
 import type { UserQuery } from "../query/user-query.ts";
 import type { Batches, QueryRunner } from "../summary/read-lines.ts";
 
 export interface Source {
   readonly kind: "files" | "bucket" | "server";
-  /** Opens a session for one tool call. `note` receives warnings, and `signal` cancels the call. */
-  open(note: (text: string) => void, signal: AbortSignal): Promise<Session>;
+  /**
+   * Opens a session for one tool call. The callback receives warnings for the result, and `signal`
+   * cancels the call.
+   */
+  open(addWarning: (text: string) => void, signal: AbortSignal): Promise<Session>;
 }
 
 export interface Session {
-  readonly ask: QueryRunner;
+  readonly runQuery: QueryRunner;
   /** Says why a query found nothing, if that can be determined. */
   explainEmpty(query: UserQuery): Promise<string | undefined>;
-  /** The names of labels, or the values of one; it may stop after `limit`. */
+  /**
+   * Lists the label names, or the values of `name` if it is given. An implementation may stop after
+   * `limit` results.
+   */
   labels(name: string | undefined, window: Window, limit: number): Promise<readonly string[]>;
-  /** `selection` is the name of a file (all without it), or a log query. */
+  /**
+   * Streams log lines. For files, `selection` is a file name, or undefined for all files. For a
+   * server or bucket it is a log query.
+   */
   lines(selection: string | undefined, window: Partial<Window>): Batches;
   close(): void;
 }

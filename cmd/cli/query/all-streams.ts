@@ -1,10 +1,18 @@
-/** Words, or stages without a selector, search all streams of a server or bucket. */
+/**
+ * Converts input that has no stream selector, such as plain search text or `|= "error"`, into a
+ * LogQL query over all streams of a server or bucket.
+ */
 
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
-import { hasNoSelector, misreadWarning, parseSearchFlags, searchToLogql } from "./search-text.ts";
+import {
+  getLooksLikeRegexWarning,
+  hasNoSelector,
+  parseSearchFlags,
+  searchToLogql,
+} from "./search-text.ts";
 
 const TEXT_FLAGS = [
   "ignore-case",
@@ -13,7 +21,10 @@ const TEXT_FLAGS = [
   "fixed-strings",
   "extended-regexp",
 ];
-/** `app="shop"` is a selector without its braces, and searching for that text would hide the mistake. */
+/**
+ * Matches input such as `app="shop"`. The user probably forgot the braces, so it should cause a
+ * syntax error instead of a text search.
+ */
 const BARE_MATCHER = /^\s*\w+\s*(=~?|![=~])\s*["`]/;
 
 /**
@@ -32,7 +43,7 @@ export function toAllStreamsQuery(
   )
     return undefined;
   if (BARE_MATCHER.test(text) && !TEXT_FLAGS.some(flags.on)) return undefined;
-  const warning = misreadWarning(text, search);
+  const warning = getLooksLikeRegexWarning(text, search);
   if (warning !== undefined) warn(warning);
   return {
     text: searchToLogql(text, ALL_STREAMS, search),

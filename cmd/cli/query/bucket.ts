@@ -1,4 +1,4 @@
-/** `query --store`: a bucket without a server. */
+/** Implements `lokits query --store`, which queries a bucket directly, without a server. */
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -14,7 +14,7 @@ export async function queryBucket(userQuery: UserQuery, flags: Flags): Promise<Q
   return await (await openBucketForQueries(flags))(userQuery);
 }
 
-/** Opens the bucket that the flags name, for any number of queries. */
+/** Opens the bucket given by the flags, and returns a function that runs queries on it. */
 export async function openBucketForQueries(
   flags: Flags,
 ): Promise<(userQuery: UserQuery) => Promise<QueryResponse>> {

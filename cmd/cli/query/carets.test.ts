@@ -1,3 +1,4 @@
+/** Tests the `^^^` marker that points at a syntax error in a query. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineWithCarets } from "./carets.ts";
@@ -8,7 +9,7 @@ function underline(text: string, part: string, columns = 80): string {
   return lineWithCarets(text, { start, end: start + part.length }, columns).join("\n");
 }
 
-test("lineWithCarets() puts carets below the part", () => {
+test("lineWithCarets() puts carets below the marked range", () => {
   assert.equal(underline("| jsn | a", "jsn"), "| jsn | a\n  ^^^");
   assert.equal(lineWithCarets("{a", { start: 2, end: 3 }, 80).join("\n"), "{a\n  ^");
 });

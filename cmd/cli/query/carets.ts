@@ -1,12 +1,16 @@
 /** Marks a position in a query by printing its line with carets below. */
 
-/** Two columns wide: ideograms, kana, hangul, wide forms, emoji. */
+/**
+ * Matches characters that occupy two terminal columns: ideographs, kana, hangul, fullwidth forms
+ * and emoji.
+ */
 const WIDE =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u;
-const MARK = /^\p{M}$/u;
+const COMBINING_MARK = /^\p{M}$/u;
 /** Invisible and control characters are shown as a dot, so that a caret can point at them. */
 const HIDDEN = /^[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]$/u;
 
+/** One displayed character and its width in terminal columns. */
 interface Cell {
   readonly text: string;
   readonly width: number;
@@ -29,10 +33,11 @@ export function lineWithCarets(
   const suffix = last < cells.length ? "…" : "";
   const marked = shown.findIndex(({ isMarked }) => isMarked);
   const before = marked < 0 ? shown : shown.slice(0, marked);
-  const under = marked < 0 ? [] : shown.slice(marked).filter(({ isMarked }) => isMarked);
+  const underlined = marked < 0 ? [] : shown.slice(marked).filter(({ isMarked }) => isMarked);
   return [
     prefix + shown.map((cell) => cell.text).join("") + suffix,
-    " ".repeat(prefix.length + totalWidth(before)) + "^".repeat(Math.max(1, totalWidth(under))),
+    " ".repeat(prefix.length + totalWidth(before)) +
+      "^".repeat(Math.max(1, totalWidth(underlined))),
   ];
 }
 
@@ -44,12 +49,20 @@ function toCells(line: string, { start, end }: { start: number; end: number }): 
     offset += char.length;
     if (char === "\t") cells.push({ text: " ", width: 1, isMarked });
     else if (HIDDEN.test(char)) cells.push({ text: "·", width: 1, isMarked });
-    else cells.push({ text: char, width: MARK.test(char) ? 0 : WIDE.test(char) ? 2 : 1, isMarked });
+    else
+      cells.push({
+        text: char,
+        width: COMBINING_MARK.test(char) ? 0 : WIDE.test(char) ? 2 : 1,
+        isMarked,
+      });
   }
   return cells;
 }
 
-/** The cells to show: all, or those around the first marked one. */
+/**
+ * Returns the range of cells to display. If the line is too wide, this is a window around the first
+ * marked cell.
+ */
 function findVisibleRange(cells: readonly Cell[], columns: number): [first: number, last: number] {
   if (totalWidth(cells) <= columns) return [0, cells.length];
   const marked = cells.findIndex(({ isMarked }) => isMarked);

@@ -16,6 +16,7 @@ import type { InputFiles } from "./input-files.ts";
 
 type Counts = ReadonlyMap<string, number>;
 
+/** Counts the matching lines of a query result per file name. Context lines are not counted. */
 export async function countEntries(
   lines: AsyncIterable<readonly OutputEntry[]>,
   { inputs }: InputFiles,
@@ -80,7 +81,7 @@ export async function countInText(
   return counts;
 }
 
-/** Returns the total number of matches. */
+/** Prints the counts, or only the names of matching files. Returns the total number of matches. */
 export async function printCounts(
   counts: Counts,
   { onlyNames }: { onlyNames: boolean },

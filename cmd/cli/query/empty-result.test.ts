@@ -30,24 +30,24 @@ const USER_QUERY: UserQuery = {
   explain: undefined,
 };
 
-const QUIET = { zone: "UTC", numbered: false, onRemark: () => {} };
-const WORDS = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
+const QUERY_OPTIONS = { zone: "UTC", numbered: false, onRemark: () => {} };
+const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
 const runQuery = async (userQuery: UserQuery) => {
   const files = await openFiles([file], {
     labels: [],
     zone: "UTC",
-    onTrouble: assert.fail,
+    onReadError: assert.fail,
     onRemark: assert.fail,
   });
-  const text = searchToLogql(userQuery.text, '{filename=~".+"}', WORDS);
-  return await queryPlainFiles({ ...userQuery, text }, files, QUIET);
+  const text = searchToLogql(userQuery.text, '{filename=~".+"}', DEFAULT_SEARCH);
+  return await queryPlainFiles({ ...userQuery, text }, files, QUERY_OPTIONS);
 };
 
 const explain = (text: string, bounds: Partial<UserQuery> = {}) =>
   explainEmptyResult(
     { ...USER_QUERY, ...bounds, text },
-    { ask: runQuery, isText: true, isServer: false },
+    { runQuery, isFileSearch: true, isServer: false },
   );
 
 test("the explanation names the stage that dropped the last line, and the label's values", async () => {

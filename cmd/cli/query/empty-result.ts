@@ -22,26 +22,30 @@ const SAMPLE_LINES = 200;
  */
 const SERVER_LOOKBACK = 30n * 86_400_000_000_000n;
 
-export interface LineSample {
-  readonly ask: (userQuery: UserQuery) => Promise<QueryResponse>;
-  /** Files and standard input: all is searched unless bounds are given, and the selector may be missing. */
-  readonly isText: boolean;
+/** The source that the query ran on, used for follow-up queries that fetch sample lines. */
+export interface QuerySource {
+  readonly runQuery: (userQuery: UserQuery) => Promise<QueryResponse>;
+  /** True for files and standard input, which have no default time range and need no selector. */
+  readonly isFileSearch: boolean;
   /** On a server, a query without bounds covers the last hour. */
   readonly isServer: boolean;
 }
 
-/** Returns undefined if the sample is inconclusive or cannot be fetched. */
+/**
+ * Returns a sentence that explains why the query found nothing, or undefined if the sample is
+ * inconclusive or cannot be fetched.
+ */
 export async function explainEmptyResult(
   userQuery: UserQuery,
-  sample: LineSample,
+  source: QuerySource,
 ): Promise<string | undefined> {
   try {
-    const isBare = sample.isText && /^\s*[|!]/.test(userQuery.text);
-    const expr = parseQuery(isBare ? `{a="b"} ${userQuery.text}` : userQuery.text);
+    const lacksSelector = source.isFileSearch && /^\s*[|!]/.test(userQuery.text);
+    const expr = parseQuery(lacksSelector ? `{a="b"} ${userQuery.text}` : userQuery.text);
     for (const log of collectLogExprs(expr)) {
-      const streams = isBare ? undefined : printMatchers(log.matchers);
-      const window = getScannedRange(expr, userQuery, sample);
-      const reason = await findReason(log, { streams, window, userQuery, sample });
+      const selector = lacksSelector ? undefined : printMatchers(log.matchers);
+      const window = getScannedRange(expr, userQuery, source);
+      const reason = await findReason(log, { selector, window, userQuery, source });
       if (reason !== undefined) return reason;
     }
     return undefined;
@@ -51,42 +55,42 @@ export async function explainEmptyResult(
 }
 
 interface Search {
-  /** The selector, undefined where the query has none. */
-  readonly streams: string | undefined;
+  /** The stream selector, or undefined if the query has none. */
+  readonly selector: string | undefined;
   readonly window: Pick<UserQuery, "start" | "end">;
   readonly userQuery: UserQuery;
-  readonly sample: LineSample;
+  readonly source: QuerySource;
 }
 
 async function findReason(log: LogExpr, search: Search): Promise<string | undefined> {
   const lines = await fetchNewest(search, search.window, SAMPLE_LINES);
   if (lines.length > 0) return describeDroppingStage(log, lines);
-  const { streams = "the text", window, sample } = search;
+  const { selector = "the text", window, source } = search;
   const now = systemClock.now();
-  const widestRange = sample.isServer
+  const widestRange = source.isServer
     ? { start: now - SERVER_LOOKBACK, end: now }
     : { start: undefined, end: undefined };
   const isBounded = window.start !== undefined || window.end !== undefined;
-  const [other] = isBounded ? await fetchNewest(search, widestRange, 1) : [];
-  if (other === undefined) {
-    const when = sample.isServer ? " in the last 30 days" : "";
-    return search.streams === undefined
+  const [newestOutsideRange] = isBounded ? await fetchNewest(search, widestRange, 1) : [];
+  if (newestOutsideRange === undefined) {
+    const when = source.isServer ? " in the last 30 days" : "";
+    return search.selector === undefined
       ? "there are no lines"
-      : `no stream matches ${streams}${when}`;
+      : `no stream matches ${selector}${when}`;
   }
-  const time = formatTime(other.time, "2006-01-02T15:04:05Z07:00", localZone());
-  return `${streams} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
+  const time = formatTime(newestOutsideRange.time, "2006-01-02T15:04:05Z07:00", localZone());
+  return `${selector} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
 }
 
 /** Fetches the newest lines that `streams` selects. */
 export async function fetchNewest(
-  { streams, userQuery, sample }: Search,
+  { selector, userQuery, source }: Search,
   { start, end }: Pick<UserQuery, "start" | "end">,
   limit: number,
 ): Promise<OutputEntry[]> {
-  const response = await sample.ask({
+  const response = await source.runQuery({
     ...userQuery,
-    text: streams ?? '|= ""',
+    text: selector ?? '|= ""',
     start,
     end,
     at: undefined,
@@ -104,9 +108,9 @@ export async function fetchNewest(
 }
 
 function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): string | undefined {
-  const loss = findDroppingStage(log, lines, portableSearch);
-  if (loss === undefined) return undefined;
-  const { stage, before, label } = loss;
+  const dropped = findDroppingStage(log, lines, portableSearch);
+  if (dropped === undefined) return undefined;
+  const { stage, before, label } = dropped;
   const sampleNote = lines.length === SAMPLE_LINES ? ` of the newest ${SAMPLE_LINES}` : "";
   const text = `${stage} ${before === 1 ? "did not match the only remaining line" : `matched none of the remaining ${before} lines`}${sampleNote}`;
   if (label === undefined) return text;
@@ -120,7 +124,7 @@ function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): str
 export function getScannedRange(
   expr: Expr,
   { start, end, at }: UserQuery,
-  { isServer }: LineSample,
+  { isServer }: QuerySource,
 ): Pick<UserQuery, "start" | "end"> {
   const lookback = longestLookback(expr);
   if (at !== undefined) return { start: at - lookback, end: at + 1n };

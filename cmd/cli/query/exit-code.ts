@@ -7,7 +7,7 @@ import { ExitError } from "../../platform/exit-error.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 
 export interface Outcome {
-  /** Lines or samples. */
+  /** The number of lines or samples that the query returned. */
   readonly found: number;
   /** False if some data could not be read. */
   readonly isComplete: boolean;
@@ -19,11 +19,12 @@ export function getExitCode(
   flags: Flags,
   { found, isComplete, isFailed = false }: Outcome,
 ): number {
-  const isGate = flags.on("fail-on-match") || flags.on("fail-on-empty");
+  const hasFailOnFlag = flags.on("fail-on-match") || flags.on("fail-on-empty");
   if (flags.on("fail-on-match") && found > 0) return 1;
   const hasFailed = isFailed || (flags.on("strict") && !isComplete);
-  if (hasFailed || (isGate && found === 0 && !isComplete)) return isGate ? 3 : 1;
-  // With --fail-on-match, "empty" is about the input, which the caller has checked.
+  if (hasFailed || (hasFailOnFlag && found === 0 && !isComplete)) return hasFailOnFlag ? 3 : 1;
+  // When both flags are set, --fail-on-empty refers to empty input instead of an empty result. The
+  // caller has already checked the input.
   return flags.on("fail-on-empty") && !flags.on("fail-on-match") && found === 0 ? 1 : 0;
 }
 
@@ -34,6 +35,6 @@ export function isStrictGate(flags: Flags): boolean {
 
 /** Gives the error exit code 3 if a --fail-on flag is set. */
 export function withExitCode(flags: Flags, error: unknown): unknown {
-  const isGate = flags.on("fail-on-match") || flags.on("fail-on-empty");
-  return !isGate || error instanceof UsageError ? error : new ExitError(error, 3);
+  const hasFailOnFlag = flags.on("fail-on-match") || flags.on("fail-on-empty");
+  return !hasFailOnFlag || error instanceof UsageError ? error : new ExitError(error, 3);
 }

@@ -59,7 +59,10 @@ async function expandPattern(pattern: string): Promise<readonly string[]> {
   return paths;
 }
 
-/** Node 20 has no glob. The fallback, the agent's matcher, finds files but not folders. */
+/**
+ * Expands a glob. Node 20 has no fs.glob, so there the log agent's glob scanner is used, which
+ * matches files but not folders.
+ */
 async function matchGlob(pattern: string): Promise<string[]> {
   if (typeof fs.glob !== "function") return new GlobScan().matching(pattern);
   return await Array.fromAsync(fs.glob(pattern));
@@ -94,7 +97,10 @@ function* walkFolder(folder: string, errors: string[], hidden: string[]): Genera
   }
 }
 
-/** A folder may contain both a file and links to it, as `/var/log` does for containers. */
+/**
+ * Drops files found in folders that resolve to an already listed file. A folder may contain both a
+ * file and symlinks to it, as `/var/log` does for containers.
+ */
 function deduplicate(paths: readonly string[], found: ReadonlySet<string>): string[] {
   const seen = new Set<string>();
   return paths.filter((path) => {

@@ -21,9 +21,9 @@ test("-C, --explain and the extension stages agree on files, a server and its bu
     const start = BigInt(Date.now()) * 1_000_000n - 60_000_000_000n;
     const rows = LINES.map((line, index) => [start + BigInt(index), line] as [bigint, string]);
     await pushLines(server.url, { filename: "a.log" }, rows);
-    const memory = ["--addr", server.url];
-    await check("files", ["a.log"]);
-    await check("server", memory);
+    const serverArgs = ["--addr", server.url];
+    await assertFeaturesWork("files", ["a.log"]);
+    await assertFeaturesWork("server", serverArgs);
 
     // This exceeds the server's page and entry limits; --limit 0 uses one streaming response.
     const many = Array.from({ length: 12_000 }, (_, index) => `line ${index}`);
@@ -37,18 +37,21 @@ test("-C, --explain and the extension stages agree on files, a server and its bu
       );
     }
     const all = ['{filename="many"}', "--forward", "-o", "raw", "--limit"];
-    assert.deepEqual(await runQuery([...all, "0", ...memory], cwd), many);
-    assert.deepEqual(await runQuery([...all, "2500", ...memory], cwd), many.slice(0, 2500));
+    assert.deepEqual(await runQuery([...all, "0", ...serverArgs], cwd), many);
+    assert.deepEqual(await runQuery([...all, "2500", ...serverArgs], cwd), many.slice(0, 2500));
 
     const chunks = join(cwd, "lokits-data/chunks");
     await flush(server.url, chunks);
     assert.equal(await server.stop(), 0);
-    await check("bucket", ["--store", `file://${chunks}`]);
+    await assertFeaturesWork("bucket", ["--store", `file://${chunks}`]);
 
-    async function check(source: string, sourceArgs: readonly string[]): Promise<void> {
-      const raw = (query: string, ...more: string[]) =>
+    async function assertFeaturesWork(
+      source: string,
+      sourceArgs: readonly string[],
+    ): Promise<void> {
+      const raw = (query: string, ...extraArgs: string[]) =>
         runQuery(
-          [`{filename="a.log"} ${query}`, ...sourceArgs, "-o", "raw", "--forward", ...more],
+          [`{filename="a.log"} ${query}`, ...sourceArgs, "-o", "raw", "--forward", ...extraArgs],
           cwd,
         );
       assert.deepEqual(
@@ -104,7 +107,7 @@ test("query --format prints the formatted query or its parse error", async () =>
   assert.match(bad.stderr, /parse error at line 1, col 5: /);
 });
 
-test("JSON lines say which line matched", async () => {
+test("JSONL output distinguishes matching lines from context lines", async () => {
   const run = await lokits(["query", '|= "b"', "--stdin", "--forward", "-C", "1", "-o", "jsonl"], {
     stdin: "a\nb\nc\n",
   });
@@ -148,9 +151,12 @@ test("query falls back to pagination on a server without streaming", async () =>
     const run = await lokits([...base, ...times, "--limit", "0"]);
     assert.equal(run.stdout.trimEnd().split("\n").length, 2300, run.stderr);
     assert.deepEqual(requests, ["true 0", "page 1000", "page 1000", "page 1000"]);
-    const around = await lokits([...base, ...times, "-C", "1"]);
-    assert.equal(around.code, 1);
-    assert.match(around.stderr, /requires streaming responses, which the server does not support/);
+    const withContext = await lokits([...base, ...times, "-C", "1"]);
+    assert.equal(withContext.code, 1);
+    assert.match(
+      withContext.stderr,
+      /requires streaming responses, which the server does not support/,
+    );
   } finally {
     await server.stop(true);
   }

@@ -11,9 +11,9 @@ import { openFiles } from "./input-files.ts";
 import { searchToLogql } from "./search-text.ts";
 import type { UserQuery } from "./user-query.ts";
 
-const FILES = unpack("files/samples.tar.gz");
-const WORDS = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
-const ALL: UserQuery = {
+const SAMPLES_DIR = unpack("files/samples.tar.gz");
+const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
+const UNLIMITED_QUERY: UserQuery = {
   text: "",
   start: undefined,
   end: undefined,
@@ -32,20 +32,24 @@ const ALL: UserQuery = {
 async function querySamples(
   names: string | readonly string[],
   { text = "{}", zone = "UTC", ...overrides }: Partial<UserQuery> & { zone?: string } = {},
-): Promise<{ lines: string[]; times: string[]; troubles: string[] }> {
-  const troubles: string[] = [];
+): Promise<{ lines: string[]; times: string[]; warnings: string[] }> {
+  const warnings: string[] = [];
   const files = await openFiles(
-    [names].flat().map((name) => join(FILES, name)),
+    [names].flat().map((name) => join(SAMPLES_DIR, name)),
     {
       labels: [],
       zone,
-      onTrouble: (text) => troubles.push(text),
-      onRemark: (text) => troubles.push(text),
+      onReadError: (text) => warnings.push(text),
+      onRemark: (text) => warnings.push(text),
     },
   );
-  const query = searchToLogql(text, '{filename=~".+"}', WORDS);
+  const query = searchToLogql(text, '{filename=~".+"}', DEFAULT_SEARCH);
   const options = { zone, numbered: false, onRemark: () => {} };
-  const response = await queryPlainFiles({ ...ALL, ...overrides, text: query }, files, options);
+  const response = await queryPlainFiles(
+    { ...UNLIMITED_QUERY, ...overrides, text: query },
+    files,
+    options,
+  );
   const lines: string[] = [];
   const times: string[] = [];
   for await (const batch of response.kind === "lines" ? response.lines : []) {
@@ -54,7 +58,7 @@ async function querySamples(
       times.push(new Date(Number(time / 1_000_000n)).toISOString().slice(5, -1));
     }
   }
-  return { lines, times, troubles };
+  return { lines, times, warnings };
 }
 
 test("timestamps are detected in every sample format", async () => {
@@ -120,14 +124,14 @@ test("compression is detected by content, and a truncated file yields its readab
     ],
   ]) {
     assert.deepEqual((await querySamples(`compressed/${name}`)).lines, [line], name);
-    const stdin = readFileSync(join(FILES, "compressed", name));
+    const stdin = readFileSync(join(SAMPLES_DIR, "compressed", name));
     const piped = await lokits(["query", "boom"], { stdin });
     assert.equal(piped.stdout, `${line}\n`, `${name} through a pipe: ${piped.stderr}`);
   }
   assert.deepEqual((await querySamples("compressed/multi.log.gz")).lines, [line, line]);
   const truncated = await querySamples("compressed/trunc.log.gz");
   assert.deepEqual(truncated.lines, ["202"]);
-  assert.match(truncated.troubles.join(), /compressed\/trunc\.log\.gz is truncated or damaged/);
+  assert.match(truncated.warnings.join(), /compressed\/trunc\.log\.gz is truncated or damaged/);
 });
 
 test("UTF-16 and byte order marks are decoded, and other bytes are preserved", async () => {
@@ -144,9 +148,9 @@ test("UTF-16 and byte order marks are decoded, and other bytes are preserved", a
     2,
   );
   assert.deepEqual((await querySamples("encodings/crlf.log")).lines, ["a", "b"]);
-  const latin = join(FILES, "encodings/latin1.jsonl");
-  const { troubles } = await querySamples("encodings/latin1.jsonl");
-  assert.match(troubles.join(), /latin1\.jsonl uses a legacy code page/);
+  const latin = join(SAMPLES_DIR, "encodings/latin1.jsonl");
+  const { warnings } = await querySamples("encodings/latin1.jsonl");
+  assert.match(warnings.join(), /latin1\.jsonl uses a legacy code page/);
   const printed = execFileSync("sh", [
     "-c",
     `"$@" query Jos "$0" -q | od -An -c`,
@@ -165,7 +169,7 @@ test("folders are searched, and an unreadable file is reported without stopping 
   assert.deepEqual((await querySamples("folders/nonl.log", { text: "ERROR" })).lines, [
     "no newline ERROR",
   ]);
-  const some = await lokits(["query", "boom", "nope.log", join(FILES, "compressed/a.log")]);
+  const some = await lokits(["query", "boom", "nope.log", join(SAMPLES_DIR, "compressed/a.log")]);
   assert.deepEqual([some.code, some.stderr], [1, "warning: nope.log: no such file\n"]);
   assert.match(some.stdout, /boom\n$/);
 });
@@ -173,13 +177,22 @@ test("folders are searched, and an unreadable file is reported without stopping 
 const exitCode = ({ code }: CommandResult) => code;
 
 test("query preserves line order, handles long lines and UTF-16, and sets exit codes", async () => {
-  const trace = join(FILES, "formats/traceback.log");
+  const trace = join(SAMPLES_DIR, "formats/traceback.log");
   const text = readFileSync(trace, "utf8");
-  const around = await lokits(["query", '|= "Traceback"', trace, "-C", "2", "-q", "-o", "raw"]);
-  assert.equal(around.stdout, text.split("\n").slice(0, 5).join("\n").concat("\n"));
+  const withContext = await lokits([
+    "query",
+    '|= "Traceback"',
+    trace,
+    "-C",
+    "2",
+    "-q",
+    "-o",
+    "raw",
+  ]);
+  assert.equal(withContext.stdout, text.split("\n").slice(0, 5).join("\n").concat("\n"));
   const piped = await lokits(["query", '|~ "."', "--stdin", "-q", "-o", "raw"], { stdin: text });
   assert.equal(piped.stdout, text);
-  const utf16 = join(FILES, "encodings/utf16.log");
+  const utf16 = join(SAMPLES_DIR, "encodings/utf16.log");
   assert.equal(exitCode(await lokits(["query", '|= "error"', utf16, "--fail-on-match"])), 1);
   await inFolder(async (cwd) => {
     writeFileSync(join(cwd, "big.log"), `${"a".repeat(18 << 20)} needle\nshort\n`);

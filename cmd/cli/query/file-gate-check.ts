@@ -4,7 +4,7 @@ import { printMatchers } from "../../../core/lib/labels/matcher.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { printStage } from "../../../core/logql/syntax/print.ts";
 import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
-import { fetchNewest, type LineSample } from "./empty-result.ts";
+import { fetchNewest, type QuerySource } from "./empty-result.ts";
 import { queryPlainFiles } from "./file-query.ts";
 import { type BlindSpot, findBlindSpot } from "./gate-check.ts";
 import type { InputFiles } from "./input-files.ts";
@@ -18,11 +18,11 @@ export async function findFileBlindSpot(
   { zone, isTextSearch }: { zone: string; isTextSearch: boolean },
 ): Promise<BlindSpot | undefined> {
   const { inputs, hidden = [] } = files;
-  const sample: LineSample = {
-    isText: true,
+  const sample: QuerySource = {
+    isFileSearch: true,
     isServer: false,
     // Any lines will do, and the first ones are found without reading to the end.
-    ask: (query) =>
+    runQuery: (query) =>
       queryPlainFiles(
         {
           ...query,
@@ -74,15 +74,20 @@ const UTF16_FILTERS = String.raw`|= "\x00" |~ "(?:[ -~]\\x00){5}"`;
 
 async function findEncodedText(
   userQuery: UserQuery,
-  sample: LineSample,
+  sample: QuerySource,
   encodings: readonly TextEncoding[],
 ): Promise<string | undefined> {
   for (const { matchers, stages } of collectLogExprs(parseQuery(userQuery.text))) {
     const hasLine = async (pipeline: string) => {
       const streams = `${printMatchers(matchers)} ${pipeline}`;
       return (
-        (await fetchNewest({ streams, window: userQuery, userQuery, sample }, userQuery, 1))
-          .length > 0
+        (
+          await fetchNewest(
+            { selector: streams, window: userQuery, userQuery, source: sample },
+            userQuery,
+            1,
+          )
+        ).length > 0
       );
     };
     if (await hasLine(UTF16_FILTERS))

@@ -15,10 +15,14 @@ async function countByLevel(bytes: Uint8Array, isSeekable: boolean) {
   const file = { ...createMemoryFile(about, bytes), openAt: isSeekable ? openAt : undefined };
   const remarks: string[] = [];
   const onRemark = (text: string) => void remarks.push(text);
-  const options = { labels: [], zone: "UTC", numbered: false, onRemark, onTrouble: onRemark };
+  const options = { labels: [], zone: "UTC", numbered: false, onRemark, onReadError: onRemark };
   const files = await openLogs([{ file, path: file.name }], { ...options, found: new Set() });
   const text = 'sum by (detected_level) (count_over_time({filename=~".+"}[10m]))';
-  const query = buildUserQuery(parseQueryFlags([text]), { text, instant: false, isText: true });
+  const query = buildUserQuery(parseQueryFlags([text]), {
+    text,
+    instant: false,
+    isFileSearch: true,
+  });
   const response = await queryPlainFiles(query, files, options);
   assert.ok(response.kind === "metric");
   return { answer: [response.result, remarks], passes: files.inputs[0]!.clocks.length };

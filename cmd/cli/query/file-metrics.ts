@@ -1,4 +1,7 @@
-/** Metric queries and plans over files. They need the whole querier, which a search for lines does not load. */
+/**
+ * Runs metric queries and --explain on local files. This module is loaded on demand, because it
+ * needs the full querier, which a simple line search does not.
+ */
 
 import type { TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
 import { nsToSeconds } from "../../../core/lib/go/civil-time.ts";
@@ -32,11 +35,16 @@ export async function queryFileMetrics(
   files: InputFiles,
   options: FileQueryOptions,
 ): Promise<QueryResponse> {
-  const { request, times, result, stats, warnings } =
-    (await runOnEstimatedSpan(expr, userQuery, files, options)) ??
-    (await runRequest(await buildRequest(expr, userQuery, files, options), userQuery, files));
+  const {
+    request,
+    times: lineCounts,
+    result,
+    stats,
+    warnings,
+  } = (await runOnEstimatedSpan(expr, userQuery, files, options)) ??
+  (await runRequest(await buildRequest(expr, userQuery, files, options), userQuery, files));
   if (result.kind === "streams") throw new Error("a metric query returned log lines");
-  if (times.untimed > 0) options.onRemark(describeUntimedLines(times));
+  if (lineCounts.untimed > 0) options.onRemark(describeUntimedLines(lineCounts));
   const gaps =
     request.kind === "range" && userQuery.step === undefined
       ? gapWarnings(expr, BigInt(request.stepMs) * 1_000_000n)
@@ -53,13 +61,17 @@ async function runRequest(
   { signal = NEVER_ABORTED }: UserQuery,
   files: InputFiles,
 ) {
-  const times = { lines: 0, untimed: 0, spans: [] as (TimeSpan | undefined)[] };
+  const lineCounts = { lines: 0, untimed: 0, spans: [] as (TimeSpan | undefined)[] };
   const querier = createFileQuerier(files, ({ lines, untimed, span }) => {
-    times.lines += lines;
-    times.untimed += untimed;
-    times.spans.push(span);
+    lineCounts.lines += lines;
+    lineCounts.untimed += untimed;
+    lineCounts.spans.push(span);
   });
-  return { ...(await querier.prepare([SINGLE_TENANT], request).run(signal)), request, times };
+  return {
+    ...(await querier.prepare([SINGLE_TENANT], request).run(signal)),
+    request,
+    times: lineCounts,
+  };
 }
 
 /**
@@ -141,7 +153,10 @@ function createFileQuerier(
   });
 }
 
-/** Uses the time span of the files where the user gave no bounds. */
+/**
+ * Builds the querier request. Time bounds that the user omitted default to the first and last
+ * timestamps in the files.
+ */
 async function buildRequest(
   expr: Expr,
   userQuery: UserQuery,
@@ -163,7 +178,7 @@ async function buildRequest(
   const isBounded = at === undefined && first !== undefined && last !== undefined;
   const spans: TimeSpan[] = isBounded ? [{ first, last }] : [];
   for (const file of inputs) {
-    await file.keep();
+    await file.spoolIfPipe();
     if (!isBounded) spans.push(await file.span());
   }
   const span = unionSpans(spans);
@@ -194,7 +209,7 @@ function unionSpans(spans: readonly TimeSpan[]): TimeSpan {
 // Chooses the default range and step of a metric query over files, so that each line is counted
 // once.
 
-/** Stays within Loki's limit on points per series. */
+/** The most points that a default step may produce. This is below Loki's limit per series. */
 const POINTS_MAX = 10_000n;
 const SECOND = 1_000_000_000n;
 
@@ -219,14 +234,18 @@ function chooseSteps(
   const step = requestedStep ?? deriveStep(expr, from, length);
   const offset = BigInt(zone.at(nsToSeconds(from)).seconds) * SECOND;
   const alignUp = (time: bigint) => -floorTo(-(time + offset), step) - offset;
-  // The first point looks back to `--from`, and not beyond.
+  // With --from and a derived step, the first point is one step after --from, so that it does not
+  // count earlier lines.
   const first =
     start === undefined ? alignUp(from) : requestedStep === undefined ? start + step : start;
   const last = end ?? (start === undefined ? alignUp(to) : first + -floorTo(first - to, step));
   return { start: first < last ? first : last, end: last, step };
 }
 
-/** A warning if points are so far apart that some lines are in none. */
+/**
+ * Returns a warning if the step is longer than the query's range, which leaves the lines between
+ * points uncounted.
+ */
 function gapWarnings(expr: Expr, step: bigint): string[] {
   if (collectRanges(expr).every(({ range }) => range >= step)) return [];
   return [
@@ -234,6 +253,10 @@ function gapWarnings(expr: Expr, step: bigint): string[] {
   ];
 }
 
+/**
+ * Returns the query's `[range]` as the step, or a multiple of it if there would be too many points.
+ * Falls back to Loki's default step if the query has no single range.
+ */
 function deriveStep(expr: Expr, from: bigint, length: bigint): bigint {
   const ranges = new Set(collectRanges(expr).map(({ range }) => range));
   const [range] = ranges;

@@ -16,6 +16,10 @@ import type { FileQueryOptions, InputFiles } from "./input-files.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 import { ALL_TIME, createDiagnostics } from "./user-query.ts";
 
+/**
+ * Runs any query on opened files. The code for metric queries and --explain is loaded only when
+ * needed.
+ */
 export async function queryPlainFiles(
   userQuery: UserQuery,
   files: InputFiles,
@@ -34,8 +38,8 @@ export async function queryPlainFiles(
 }
 
 /**
- * Returns lines in file order. With a limit these are the last lines, unless the user asked for the
- * first.
+ * Runs a log query on the files. With a limit, `userQuery.isLast` selects the last matches instead
+ * of the first.
  */
 export function queryFileLines(
   expr: LogExpr,
@@ -81,6 +85,7 @@ export function queryFileLines(
   };
 }
 
+/** Statistics of distributed execution, which are always zero for local files. */
 const NO_QUEUE = { queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
 
 async function* toOutputEntries(
@@ -96,6 +101,6 @@ async function* toOutputEntries(
 /** Returns the tail of each file, as a sample for explaining an empty result. */
 export async function readTails(files: InputFiles): Promise<InputFiles> {
   const inputs: InputFile[] = [];
-  for (const text of files.inputs) inputs.push((await text.tail()) ?? text);
+  for (const input of files.inputs) inputs.push((await input.tail()) ?? input);
   return { ...files, inputs };
 }

@@ -32,7 +32,7 @@ test("following a file through rotation loses and splits no line", async () => {
       zone: "UTC",
       numbered: false,
       signal: stop.signal,
-      onTrouble: assert.fail,
+      onReadError: assert.fail,
       onRemark: assert.fail,
     });
     const found: string[] = [];

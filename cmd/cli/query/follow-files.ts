@@ -15,12 +15,16 @@ import type { FileQueryOptions } from "./input-files.ts";
 import { type InputFiles, type InputFilesOptions, openLogs } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
 
-export interface Followed {
+export interface FollowResult {
   readonly files: InputFiles;
   /** Yields the last lines, then new ones until the signal is aborted. */
   readonly lines: AsyncIterable<readonly OutputEntry[]>;
 }
 
+/**
+ * Opens the files and starts following them. Throws UsageError for a metric query or a compressed
+ * file.
+ */
 export async function followFiles(
   userQuery: UserQuery,
   patterns: readonly string[],
@@ -30,7 +34,7 @@ export async function followFiles(
       /** Adapts the query once the first lines of the files are known. */
       readonly adapt?: (files: InputFiles) => UserQuery;
     },
-): Promise<Followed> {
+): Promise<FollowResult> {
   const parsed = parseQuery(userQuery.text);
   if (!isLogExpr(parsed)) throw new UsageError("a metric query cannot be followed");
   const followed = new Map<string, FollowedFile>();
@@ -49,21 +53,22 @@ export async function followFiles(
   const quietOptions = { ...options, onRemark: () => {} };
   async function* lines(): AsyncGenerator<readonly OutputEntry[]> {
     yield* queryFileLines(expr, userQuery, files.inputs, quietOptions).lines;
-    const all = { ...userQuery, limit: Number.POSITIVE_INFINITY, isLast: false };
+    const unlimitedQuery = { ...userQuery, limit: Number.POSITIVE_INFINITY, isLast: false };
     // Files are followed independently, so that an idle one does not block the others.
     yield* mergeByArrival(
       files.inputs.map((input) => {
-        const { coming } = followed.get(input.name)!;
+        const { coming: appendedData } = followed.get(input.name)!;
         const { stream, isAny, isMultiline } = input;
-        const open = () => LogReader.open(coming, input.continued);
+        const open = () => LogReader.open(appendedData, input.followOptions);
         const next = { stream, isAny, isMultiline, first: 0n, bytes: 0, open, done: () => {} };
-        return queryFileLines(expr, all, [next], quietOptions).lines;
+        return queryFileLines(expr, unlimitedQuery, [next], quietOptions).lines;
       }),
     );
   }
   return { files, lines: lines() };
 }
 
+/** Merges several async iterables, yielding each item as soon as it arrives. */
 async function* mergeByArrival<T>(sources: readonly AsyncIterable<T>[]): AsyncGenerator<T> {
   const next = (iterator: AsyncIterator<T>) =>
     iterator.next().then((result) => ({ iterator, result }));

@@ -19,7 +19,7 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import { warn } from "../../terminal/stderr-log.ts";
-import { fetchNewest, getScannedRange, type LineSample } from "./empty-result.ts";
+import { fetchNewest, getScannedRange, type QuerySource } from "./empty-result.ts";
 import type { UserQuery } from "./user-query.ts";
 
 /** A reason why an empty result proves nothing. */
@@ -39,7 +39,7 @@ const SECTION_LABELS = ["job", "step", "pod", "container", "filename"];
 
 export async function findBlindSpot(
   userQuery: UserQuery,
-  sample: LineSample,
+  sample: QuerySource,
 ): Promise<BlindSpot | undefined> {
   const expr = parseQuery(userQuery.text);
   const scans: readonly LogRange[] =
@@ -68,13 +68,13 @@ export function reportBlindSpot(flags: Flags, spot: BlindSpot | undefined): void
 async function checkScan(
   scan: LogRange,
   userQuery: UserQuery,
-  sample: LineSample,
+  sample: QuerySource,
 ): Promise<BlindSpot | undefined> {
   const { log, range, offset } = scan;
-  const { isText } = sample;
+  const { isFileSearch } = sample;
   const allTime = { start: undefined, end: undefined };
   const { start, end } =
-    isText && userQuery.at !== undefined && userQuery.isAtEnd
+    isFileSearch && userQuery.at !== undefined && userQuery.isAtEnd
       ? allTime
       : getScannedRange(log, userQuery, sample);
   const scanned = {
@@ -85,21 +85,23 @@ async function checkScan(
     (selector: string, window = scanned): Probe =>
     (stages, limit = 1) => {
       const streams = [selector, ...stages.map(printStage)].join(" ");
-      return fetchNewest({ streams, window, userQuery, sample }, window, limit);
+      return fetchNewest({ selector: streams, window, userQuery, source: sample }, window, limit);
     };
-  const impossible = log.matchers.map((matcher) => checkLevel(matcher, isText)).find(Boolean);
+  const impossible = log.matchers.map((matcher) => checkLevel(matcher, isFileSearch)).find(Boolean);
   const selector = printMatchers(log.matchers);
   if (impossible) return { kind: "filter", message: `${selector} cannot match: ${impossible}` };
-  const widened = printMatchers(withoutConditions(log.matchers, isText));
+  const widened = printMatchers(withoutConditions(log.matchers, isFileSearch));
   if ((await createProbe(selector)([])).length > 0) {
-    const message = await checkFilters(scan, createProbe(selector), isText);
+    const message = await checkFilters(scan, createProbe(selector), isFileSearch);
     return message === undefined ? undefined : { kind: "filter", message };
   }
   if (widened !== selector && (await createProbe(widened)([])).length > 0) return undefined;
-  if (isText && (await createProbe(widened, allTime)([])).length === 0)
+  if (isFileSearch && (await createProbe(widened, allTime)([])).length === 0)
     return { kind: "selector", message: `${selector} has no lines, so nothing was checked` };
   const subject =
-    /^\{(?:filename=~"\.\+"|source="logcli")\}$/.test(selector) && isText ? "the input" : selector;
+    /^\{(?:filename=~"\.\+"|source="logcli")\}$/.test(selector) && isFileSearch
+      ? "the input"
+      : selector;
   return {
     kind: "empty",
     message: `${subject} has no lines in the time range, so nothing was checked`,

@@ -1,4 +1,7 @@
-/** `query` as a gate in CI, and on the logs of CI systems and containers. */
+/**
+ * Tests `lokits query --fail-on-match` and `--fail-on-empty` as pass/fail checks in CI, and
+ * searches in CI and container logs with prefixes and colour codes.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,7 +11,7 @@ import { streamsJson, withFakeLoki } from "../../testing/fake-loki.ts";
 import { runCommands } from "../../testing/many-commands.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 
-const POD =
+const POD_LINE =
   '[pod/web/app] 2024-05-14T09:30:07Z {"msg":"no user info","level":"error","id":12345678901234567891,"stack":"a\\nb\\u0007"}\n';
 const FILES: Readonly<Record<string, string>> = {
   "empty.log": "",
@@ -26,39 +29,55 @@ const FILES: Readonly<Record<string, string>> = {
     .map((status) => `${JSON.stringify({ status, ts: 1715679000 + status }, null, 2)}\n`)
     .join(""),
   "mixed.log": `ERROR in the first part\n${"appended later\r\n".replace(/./gs, "$&\0")}`,
-  "pod.log": `${POD}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
+  "pod.log": `${POD_LINE}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
 };
-const HOURLY = 'count_over_time({} |= "boom" [1h])';
-const GATE = "--fail-on-match";
+const HOURLY_COUNT_QUERY = 'count_over_time({} |= "boom" [1h])';
+const FAIL_ON_MATCH = "--fail-on-match";
 
+/**
+ * Each case lists the arguments of `lokits query`, the expected exit code and the expected stdout
+ * plus stderr.
+ */
 const CASES: readonly (readonly [args: string[], code: number, output: RegExp | string])[] = [
-  [["x", "empty.log", GATE], 3, /no lines/],
-  [["x", "empty.log", GATE, "--allow-empty"], 0, ""],
-  [['{app="x"} |= "boom"', "plain.log", GATE], 3, /matches no file/],
-  [["boom", "plain.log", GATE, "--to", "2020-01-01", "-q"], 3, /no timestamp was found/],
-  [['sum(count_over_time(<filename=~".+">[1h]))', "plain.log", GATE], 1, /"1"/],
-  [['count_over_time(|= "boom" [1h])', "plain.log", GATE], 3, /parse error/],
-  [["ERROR.*boom", "plain.log", GATE], 0, /add -E/],
-  [["-E", "ERROR.*\\<boom", "plain.log", GATE], 1, /a boom/],
-  [["-E", "ERROR.*(boom|bang)", "plain.log", GATE], 1, /a boom/],
+  [["x", "empty.log", FAIL_ON_MATCH], 3, /no lines/],
+  [["x", "empty.log", FAIL_ON_MATCH, "--allow-empty"], 0, ""],
+  [['{app="x"} |= "boom"', "plain.log", FAIL_ON_MATCH], 3, /matches no file/],
+  [["boom", "plain.log", FAIL_ON_MATCH, "--to", "2020-01-01", "-q"], 3, /no timestamp was found/],
+  [['sum(count_over_time(<filename=~".+">[1h]))', "plain.log", FAIL_ON_MATCH], 1, /"1"/],
+  [['count_over_time(|= "boom" [1h])', "plain.log", FAIL_ON_MATCH], 3, /parse error/],
+  [["ERROR.*boom", "plain.log", FAIL_ON_MATCH], 0, /add -E/],
+  [["-E", "ERROR.*\\<boom", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
+  [["-E", "ERROR.*(boom|bang)", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
   [["-ic", "BOOM", "plain.log", "pod.log"], 0, /pod.log:0\n.*plain.log:1\n$/],
-  [["-E", "|x", "plain.log", GATE], 1, /a boom/],
-  [["-E", "(", "plain.log", GATE], 2, /-E: /],
-  [['| json | status="502"', "journal.log", GATE], 1, /web1 shop/],
-  [['count_over_time({} |= "boom" [1m])', "month.log", GATE], 3, /between them are not counted/],
-  [[HOURLY, "month.log", GATE], 1, /"1"/],
-  [[HOURLY, "month.log", GATE, "--to", "2024-05-14T09:45:00Z", "-z", "UTC"], 1, /"1"/],
-  [[HOURLY, "pod.log", GATE, "--to", "2024-05-14T10:45:00Z", "-z", "UTC"], 0, "[]"],
-  [["boom", "plain.log", GATE, "--fail-on-empty"], 1, /a boom/],
-  [["bang", "plain.log", GATE, "--fail-on-empty"], 0, ""],
+  [["-E", "|x", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
+  [["-E", "(", "plain.log", FAIL_ON_MATCH], 2, /-E: /],
+  [['| json | status="502"', "journal.log", FAIL_ON_MATCH], 1, /web1 shop/],
+  [
+    ['count_over_time({} |= "boom" [1m])', "month.log", FAIL_ON_MATCH],
+    3,
+    /between them are not counted/,
+  ],
+  [[HOURLY_COUNT_QUERY, "month.log", FAIL_ON_MATCH], 1, /"1"/],
+  [
+    [HOURLY_COUNT_QUERY, "month.log", FAIL_ON_MATCH, "--to", "2024-05-14T09:45:00Z", "-z", "UTC"],
+    1,
+    /"1"/,
+  ],
+  [
+    [HOURLY_COUNT_QUERY, "pod.log", FAIL_ON_MATCH, "--to", "2024-05-14T10:45:00Z", "-z", "UTC"],
+    0,
+    "[]",
+  ],
+  [["boom", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 1, /a boom/],
+  [["bang", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 0, ""],
   [["bang", "plain.log", "--fail-on-empty", "-q"], 1, ""],
-  [["<nil>", "plain.log", GATE], 1, /a boom/],
-  [["boom", "plain.log", GATE, "--explain"], 2, /does not work/],
+  [["<nil>", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
+  [["boom", "plain.log", FAIL_ON_MATCH, "--explain"], 2, /does not work/],
   [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],
   [["boom", "plain.log", "--step", "1m"], 0, /--step has no effect/],
-  [["error: could", "colour.log", GATE], 1, FILES["colour.log"]!],
-  [["error: no", "caret.log", GATE], 1, /linker/],
-  [["error: no", "late.log", GATE], 1, /linker/],
+  [["error: could", "colour.log", FAIL_ON_MATCH], 1, FILES["colour.log"]!],
+  [["error: no", "caret.log", FAIL_ON_MATCH], 1, /linker/],
+  [["error: no", "late.log", FAIL_ON_MATCH], 1, /linker/],
   [["-c", "error: no", "late.log"], 0, "1\n"],
   [["-cE", "^error: n.", "late.log"], 0, "1\n"],
   [["-c", "| json | status > 500", "stern.log"], 0, "2\n"],
@@ -66,13 +85,13 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [["-c", '| json | __error__=""', "docker.log"], 0, "3\n"],
   [["-c", '| json | line_format "{{.log}}" | json | status="502"', "docker.log"], 0, "1\n"],
   [["| json | status > 500", "indented.json", "-o", "jsonl", "-z", "UTC"], 0, /^.*09:38:22.*\n$/],
-  [["ERROR", "mixed.log", GATE], 3, /mixes UTF-16/],
-  [["x", "month.log", GATE, "--since", "1h", "--allow-empty"], 0, ""],
+  [["ERROR", "mixed.log", FAIL_ON_MATCH], 3, /mixes UTF-16/],
+  [["x", "month.log", FAIL_ON_MATCH, "--since", "1h", "--allow-empty"], 0, ""],
   [["-iw", "ERROR", "colour.log", "-c"], 0, "1\n"],
   [["-E", "^error: c", "colour.log"], 0, FILES["colour.log"]!],
   [["error", "colour.log", "-o", "github"], 0, /^::error .*::error: could not compile\n$/],
-  [['| json | level="error" |= "pod/web"', "pod.log", "-o", "raw"], 0, POD],
-  [['{container="app"}', "pod.log", "-o", "raw"], 0, POD],
+  [['| json | level="error" |= "pod/web"', "pod.log", "-o", "raw"], 0, POD_LINE],
+  [['{container="app"}', "pod.log", "-o", "raw"], 0, POD_LINE],
   [["sum by (container) (count_over_time({}[1h]))", "pod.log"], 0, /"app".*"proxy"/s],
   [['|= "boom"', "plain.log", "pod.log", "-q"], 0, /filename=".*plain.log"/],
   [
@@ -82,7 +101,7 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   ],
 ];
 
-test("a gate passes only when it has read the lines and understood the query", () =>
+test("file queries give the expected output and exit code, and fail if the input could not be checked", () =>
   inFolder(async (folder) => {
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
     const resolvePath = (arg: string) => (arg in FILES ? join(folder, arg) : arg);
@@ -92,8 +111,10 @@ test("a gate passes only when it has read the lines and understood the query", (
     const mismatches = CASES.flatMap(([args, code, output], index) => {
       const result = results[index]!;
       const text = result.stdout + result.stderr;
-      const fits = typeof output === "string" ? text === output : output.test(text);
-      return fits && result.code === code ? [] : [`${args.join(" ")}: ${result.code} ${text}`];
+      const outputMatches = typeof output === "string" ? text === output : output.test(text);
+      return outputMatches && result.code === code
+        ? []
+        : [`${args.join(" ")}: ${result.code} ${text}`];
     });
     assert.deepEqual(mismatches, []);
   }));
@@ -156,7 +177,7 @@ test("a gate warns when it could not have matched, and --fail-on-empty makes tha
       ...cases.flatMap(([query, input]) => {
         const [name, ...flags] = input.split(" ");
         const source = name === "bucket" ? store : [join(folder, name!), ...flags];
-        const args = ["query", query, ...source, GATE, "-q"];
+        const args = ["query", query, ...source, FAIL_ON_MATCH, "-q"];
         return [{ args }, { args: [...args, "--fail-on-empty"] }];
       }),
     ]);
@@ -169,14 +190,14 @@ test("a gate warns when it could not have matched, and --fail-on-empty makes tha
       }),
     );
     for (const [label, code] of Object.entries({ rare: 0, stauts: 3 })) {
-      const args = ["query", `| json | ${label} > 1`, GATE, "--fail-on-empty"];
+      const args = ["query", `| json | ${label} > 1`, FAIL_ON_MATCH, "--fail-on-empty"];
       const piped = await lokits(args, { stdin: app });
       if (piped.code !== code) mismatches.push(`piped ${label}: ${piped.code} ${piped.stderr}`);
     }
     assert.deepEqual(mismatches, []);
   }));
 
-test("a gate on a bucket or server warns or fails when its selector has no lines", () =>
+test("--fail-on-match on a bucket or server warns or fails if the selector matches no lines", () =>
   inFolder(async (folder) => {
     const file = join(folder, "shop.log");
     writeFileSync(file, "2024-05-14T09:30:07Z ready\n");
@@ -197,9 +218,11 @@ test("a gate on a bucket or server warns or fails when its selector has no lines
         ];
         const [, warned, allowed, ...results] = await runCommands([
           { args: ["ingest", file, "--label", "app=shop", "--label", "level=info", ...store] },
-          { args: ["query", '{app="shpo"}', GATE, "-q", ...addr] },
-          { args: ["query", '{app="shpo"}', GATE, "-q", "--allow-empty", ...addr] },
-          ...cases.map(([, ...args]) => ({ args: [...args, GATE, "--fail-on-empty", "-q"] })),
+          { args: ["query", '{app="shpo"}', FAIL_ON_MATCH, "-q", ...addr] },
+          { args: ["query", '{app="shpo"}', FAIL_ON_MATCH, "-q", "--allow-empty", ...addr] },
+          ...cases.map(([, ...args]) => ({
+            args: [...args, FAIL_ON_MATCH, "--fail-on-empty", "-q"],
+          })),
         ]);
         assert.deepEqual([warned!.code, allowed!.code, allowed!.stderr], [0, 0, ""]);
         assert.match(warned!.stderr, /^warning: .*nothing was checked/);
@@ -211,7 +234,7 @@ test("a gate on a bucket or server warns or fails when its selector has no lines
     );
   }));
 
-test("angle brackets are a selector wherever one may stand, and nowhere else", () => {
+test("expandAngleSelectors() rewrites <…> selectors but not strings or comparisons", () => {
   assert.equal(
     expandAngleSelectors('rate(<a=">", b!~`c`>[1m]) > rate( <a="b">[1m])'),
     'rate({a=">", b!~`c`}[1m]) > rate( {a="b"}[1m])',

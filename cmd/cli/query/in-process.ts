@@ -1,4 +1,7 @@
-/** Runs a query on buckets or files in this process: the querier without a server around it. */
+/**
+ * Runs a query with the query engine inside the CLI process, without a server. `lokits query
+ * --store` uses this to read buckets.
+ */
 
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -79,7 +82,10 @@ async function explainQuery(
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
 }
 
-/** Log queries ignore the step. */
+/**
+ * Builds the request for a log query. A step is required but ignored, so it is set to the whole
+ * range.
+ */
 function buildLogRequest(
   { start, end }: { start: bigint; end: bigint },
   { text: query, limit, direction, interval }: UserQuery,
@@ -99,8 +105,8 @@ async function buildMetricRequest(userQuery: LocalQuery): Promise<RangeRequest |
 
 async function resolveBounds({ start, end, bounds }: LocalQuery) {
   if (start !== undefined && end !== undefined) return { start, end };
-  const all = await bounds();
-  return { start: start ?? all.start, end: end ?? all.end };
+  const dataRange = await bounds();
+  return { start: start ?? dataRange.start, end: end ?? dataRange.end };
 }
 
 async function* toOutputEntries(

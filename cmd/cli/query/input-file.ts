@@ -1,4 +1,7 @@
-/** One input of a file query. It can be reopened, and tracks what is known about its timestamps. */
+/**
+ * A log file or pipe that `lokits query` searches. Opening it samples the first lines to detect its
+ * encoding, line prefixes and first timestamp. A regular file can then be read any number of times.
+ */
 
 import { createMemoryFile, spoolToTempFile } from "../../../adapters/disk/log-file.ts";
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
@@ -25,36 +28,43 @@ import type { FileStream } from "../../../core/query/engine/files/file-reader.ts
 
 export interface InputFileOptions {
   readonly stream: StreamId;
-  /** Every selector matches this input. */
+  /**
+   * If true, every stream selector matches this input. This is used for unlabelled standard input.
+   */
   readonly isAny: boolean;
   readonly reading: ReaderOptions;
   /** Whether the file may stay open after its first lines are sampled. */
   readonly keepsOpen: boolean;
   /** Called for each read error. */
-  readonly onTrouble: (text: string) => void;
+  readonly onReadError: (text: string) => void;
   /** Called with informational notes. */
   readonly onRemark: (text: string) => void;
 }
 
 export class InputFile implements FileStream {
   readonly stream: StreamId;
+  /** The timestamp at the start of the file, in Unix nanoseconds. */
   readonly first: bigint;
   readonly isBinary: boolean;
-  readonly isForeign: boolean;
+  readonly hasInvalidUtf8: boolean;
   readonly isEmpty: boolean;
   readonly isPipe: boolean;
   readonly isMultiline: boolean;
+  /** The prefixes or JSON envelope that a CI system or container runtime added to the lines. */
   readonly wrapping: Wrapping;
-  /** One clock per reader. Each records which timestamps were missing or guessed. */
+  /**
+   * The timestamp parser of each reader opened so far. Each records which timestamps were missing
+   * or guessed.
+   */
   readonly clocks: LineTimestamper[];
   /** Whether the file turned out to be truncated or corrupt. */
   isDamaged = false;
-  #tail: Uint8Array | undefined;
-  #clock: TimestamperState | undefined;
+  #lastBytes: Uint8Array | undefined;
+  #timestamperState: TimestamperState | undefined;
   #file: LogFile;
   readonly #options: InputFileOptions;
   #reader: LogReader | undefined;
-  readonly #reported = new Set<string>();
+  readonly #reportedErrors = new Set<string>();
 
   private constructor(file: LogFile, reader: LogReader, options: InputFileOptions) {
     const { seconds, nanos } = reader.clock.before;
@@ -69,14 +79,14 @@ export class InputFile implements FileStream {
     this.wrapping = sampleWrapping(reader.head ?? new Uint8Array(0));
     this.clocks = [reader.clock];
     this.isBinary = reader.isBinary;
-    this.isForeign = reader.hasInvalidUtf8;
+    this.hasInvalidUtf8 = reader.hasInvalidUtf8;
   }
 
   /** Samples the first lines. Rejects if the file cannot be read. */
   static async open(file: LogFile, options: InputFileOptions): Promise<InputFile> {
     const input = new InputFile(file, await LogReader.open(file, options.reading), options);
     if (!options.keepsOpen && file.size !== undefined) input.close();
-    if (input.isForeign)
+    if (input.hasInvalidUtf8)
       options.onRemark(
         `${file.name} uses a legacy code page, not UTF-8: non-ASCII characters are printed unchanged and will not match`,
       );
@@ -96,8 +106,8 @@ export class InputFile implements FileStream {
   }
 
   /** The reader options for lines that are appended later. */
-  get continued(): ReaderOptions {
-    return { ...this.#options.reading, clock: this.#clock };
+  get followOptions(): ReaderOptions {
+    return { ...this.#options.reading, clock: this.#timestamperState };
   }
 
   get bytes(): number {
@@ -118,14 +128,18 @@ export class InputFile implements FileStream {
     this.#reader = undefined;
   }
 
+  /**
+   * Must be called when a reader finishes. Reports its errors once, and saves the last lines and
+   * the timestamp parser's state.
+   */
   done(reader: LogReader): void {
     for (const fault of reader.faults()) {
-      if (!this.#reported.has(fault)) this.#options.onTrouble(fault);
-      this.#reported.add(fault);
+      if (!this.#reportedErrors.has(fault)) this.#options.onReadError(fault);
+      this.#reportedErrors.add(fault);
       this.isDamaged = true;
     }
-    this.#tail = reader.tail;
-    this.#clock = reader.clock.state;
+    this.#lastBytes = reader.tail;
+    this.#timestamperState = reader.clock.state;
   }
 
   /**
@@ -133,15 +147,15 @@ export class InputFile implements FileStream {
    * end.
    */
   async tail(): Promise<InputFile | undefined> {
-    if (this.#tail === undefined) return undefined;
-    return await InputFile.open(createMemoryFile(this.#file, this.#tail), this.#options);
+    if (this.#lastBytes === undefined) return undefined;
+    return await InputFile.open(createMemoryFile(this.#file, this.#lastBytes), this.#options);
   }
 
   /**
-   * Spools piped input, which can be read only once: a metric query needs the last timestamp before
-   * it starts.
+   * Copies piped input to a temporary file so that it can be read twice: a metric query needs the
+   * last timestamp before it starts. Does nothing for a regular file.
    */
-  async keep(): Promise<void> {
+  async spoolIfPipe(): Promise<void> {
     if (this.#file.size !== undefined) return;
     const reader = await this.open();
     async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -153,7 +167,11 @@ export class InputFile implements FileStream {
     reader.close();
   }
 
-  /** Scans a plain file, which costs far less than searching through colours that it does not have. */
+  /**
+   * Returns whether the file may contain ANSI colour codes. A seekable file is scanned, which is
+   * much cheaper than a needless colour-aware search. Other non-empty input is assumed to contain
+   * them.
+   */
   async mayHaveColours(): Promise<boolean> {
     if (this.#file.openAt === undefined) return !this.isEmpty;
     for await (const text of readBatches(this.#file)) if (hasColours(text)) return true;
@@ -165,6 +183,7 @@ export class InputFile implements FileStream {
     return this.isMultiline ? [] : await sampleTimeSpans(this.#file, this.clocks[0]!.state);
   }
 
+  /** Returns the time span of the file's lines. */
   async span(): Promise<TimeSpan> {
     const reader = await this.open();
     try {

@@ -1,4 +1,7 @@
-/** Opens the files named by `query FILE…`, or standard input. */
+/**
+ * Opens the log files, folders and globs given on the command line, or standard input, and assigns
+ * stream labels to each file.
+ */
 import { logFilesAt, recordPipe, standardInput } from "../../../adapters/disk/log-file.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
@@ -10,11 +13,11 @@ import { InputFile } from "./input-file.ts";
 export interface InputFilesOptions {
   /** Labels in addition to `filename`. */
   readonly labels: readonly Label[];
-  /** The zone of timestamps that have none. */
+  /** The time zone assumed for timestamps that do not specify one. */
   readonly zone: string;
   /** The timestamp format, if the user gave one. */
   readonly layout?: string | undefined;
-  /** The field that has the time. */
+  /** The JSON or logfmt field that contains the timestamp. */
   readonly field?: string | undefined;
   /** Whether to join stack traces to the preceding line. */
   readonly isMultiline?: boolean;
@@ -22,12 +25,12 @@ export interface InputFilesOptions {
   readonly joinsJson?: boolean;
   /** How much of a pipe is kept, so that it can be read again. */
   readonly recordsPipes?: "start" | "all" | undefined;
-  /** True for a metric query, which runs on all cores. */
-  readonly isCounted?: boolean;
+  /** True for a metric query, which reads larger blocks because they are sent to worker threads. */
+  readonly isMetricQuery?: boolean;
   /** Bytes read at a time, if not the default. */
   readonly pieceBytes?: number;
   /** Called as soon as something cannot be read. */
-  readonly onTrouble: (text: string) => void;
+  readonly onReadError: (text: string) => void;
   /** Called with informational notes about the files. */
   readonly onRemark: (text: string) => void;
 }
@@ -39,7 +42,10 @@ export interface FileQueryOptions {
   readonly numbered: boolean;
   /** Whether statistics are to count all lines that were searched. */
   readonly isMeasured?: boolean;
-  /** Neither query nor output uses the labels of single lines, such as the level. */
+  /**
+   * Skips extracting per-line labels, such as the level. Set it if neither the query nor the output
+   * uses them.
+   */
   readonly skipsLineLabels?: boolean;
   /** Called with informational notes about the result. */
   readonly onRemark: (text: string) => void;
@@ -50,7 +56,7 @@ export interface InputFiles {
   readonly inputs: readonly InputFile[];
   /** The number of explicitly named files that could not be read. */
   readonly unread: number;
-  /** Files in folders that could not be read. */
+  /** The number of unreadable files that were found by walking folders. */
   readonly skipped: number;
   /** Whether a file in a folder was skipped as binary, though it may be a damaged log. */
   readonly hasSkippedBinaries?: boolean;
@@ -66,7 +72,7 @@ const READ_BYTES = 1 << 20;
 const METRIC_READ_BYTES = 2 << 20;
 const READ_BYTES_MIN = 1 << 16;
 /** With up to this many files, each stays open after its first lines are sampled. */
-const OPEN_MAX = 32;
+const OPEN_FILES_MAX = 32;
 /** Test runs save screenshots and videos beside their logs. */
 const MEDIA_FILE = /\.(?:png|jpe?g|gif|webp|ico|mp4|webm|pdf|woff2?|ttf)$/i;
 
@@ -78,10 +84,10 @@ export async function openFiles(
   patterns: readonly string[],
   options: InputFilesOptions,
 ): Promise<InputFiles> {
-  const { onTrouble } = options;
+  const { onReadError } = options;
   const isStdin = patterns.length === 0;
   const { paths, errors, found, hidden } = await expandPaths(isStdin ? ["-"] : patterns);
-  for (const message of errors) onTrouble(message);
+  for (const message of errors) onReadError(message);
   const logs: NamedLog[] = [];
   const failures: Failure[] = [];
   for (const path of paths) {
@@ -112,6 +118,10 @@ interface Failure {
   readonly error: unknown;
 }
 
+/**
+ * Opens files whose paths are already resolved, and sorts them oldest first. Binary files that were
+ * found in folders are skipped.
+ */
 export async function openLogs(
   files: readonly NamedLog[],
   options: InputFilesOptions & {
@@ -120,27 +130,36 @@ export async function openLogs(
     readonly failures?: readonly Failure[];
   },
 ): Promise<InputFiles> {
-  const { labels, zone, layout, field, isMultiline = false, onTrouble, onRemark, found } = options;
+  const {
+    labels,
+    zone,
+    layout,
+    field,
+    isMultiline = false,
+    onReadError,
+    onRemark,
+    found,
+  } = options;
   const failures = [...(options.failures ?? [])];
   const bytesPerFile = Math.floor(BUFFER_BUDGET_BYTES / Math.max(1, files.length));
   const pieceBytes =
     options.pieceBytes ??
     Math.max(
       READ_BYTES_MIN,
-      Math.min(options.isCounted ? METRIC_READ_BYTES : READ_BYTES, bytesPerFile),
+      Math.min(options.isMetricQuery ? METRIC_READ_BYTES : READ_BYTES, bytesPerFile),
     );
   const reading = { zone, layout, field, pieceBytes, isMultiline, joinsJson: options.joinsJson };
   const inputs: InputFile[] = [];
   const binaries: string[] = [];
   for (const { file, path } of files) {
     const name: Label = path === "-" ? ["source", "logcli"] : ["filename", file.name];
-    // Members of a piped archive, and a pipe among files, need a name too.
-    const member: Label[] = files.length > 1 ? [["filename", file.name]] : [];
+    // With several inputs, each needs a `filename` label, even if it came from standard input.
+    const filenameLabels: Label[] = files.length > 1 ? [["filename", file.name]] : [];
     const stream = {
-      labels: createLabels([...new Map<string, string>([name, ...member, ...labels])]),
+      labels: createLabels([...new Map<string, string>([name, ...filenameLabels, ...labels])]),
       fingerprint: BigInt(inputs.length),
     };
-    const keepsOpen = files.length <= OPEN_MAX;
+    const keepsOpen = files.length <= OPEN_FILES_MAX;
     // As in logcli, any selector matches standard input, unless the user gave it labels.
     const isAny = path === "-" && labels.length === 0;
     try {
@@ -148,7 +167,7 @@ export async function openLogs(
         stream,
         isAny,
         reading,
-        onTrouble,
+        onReadError,
         onRemark,
         keepsOpen,
       });
@@ -161,10 +180,10 @@ export async function openLogs(
   const messages = failures.map(({ name, error }) => `${name}: ${describeFileError(error)}`);
   const unread = failures.filter(({ path }) => !found.has(path)).length;
   if (inputs.length === 0 && unread > 0) throw new Error(messages.join("\n"));
-  for (const message of messages) onTrouble(message);
+  for (const message of messages) onReadError(message);
   const suspect = binaries.find((name) => !MEDIA_FILE.test(name));
   if (binaries.length > 0)
-    onTrouble(
+    onReadError(
       `${binaries.length} binary files were skipped; name one to search it, such as ${suspect ?? binaries[0]}`,
     );
   return {

@@ -1,4 +1,7 @@
-/** Reads all lines of a query from a lokits server as one stream of NDJSON, which Loki's API does not have. */
+/**
+ * Fetches all lines of a log query as a single streaming NDJSON response. This is a lokits
+ * extension; Loki servers do not support it.
+ */
 import { parseRfc3339 } from "../../../core/lib/go/rfc3339.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { type Client, withParams } from "../../client/client.ts";
@@ -29,8 +32,9 @@ export async function openStream(
 ): Promise<Response | undefined> {
   const path = withParams(PATH, new URLSearchParams([...params, ["stream", "true"]]));
   const response = await client.send(path, init);
-  const isLines = response.headers.get("content-type")?.startsWith("application/x-ndjson") === true;
-  if (isLines) {
+  const isNdjson =
+    response.headers.get("content-type")?.startsWith("application/x-ndjson") === true;
+  if (isNdjson) {
     if (!quiet) logToStderr(client.base + path);
     return response;
   }
@@ -38,7 +42,7 @@ export async function openStream(
   return undefined;
 }
 
-/** Warnings are added to the list as they come. */
+/** Parses the response into batches of entries, and appends the server's warnings to `warnings`. */
 export async function* readStreamedEntries(
   response: Response,
   warnings: string[],
@@ -63,27 +67,33 @@ function toOutputEntry(
   labelCache: Map<string, Labels>,
 ): OutputEntry {
   const key = JSON.stringify(labels);
-  let set = labelCache.get(key);
-  if (set === undefined) {
+  let labelSet = labelCache.get(key);
+  if (labelSet === undefined) {
     if (labelCache.size > 10_000) labelCache.clear();
-    set = parseResponseLabels(labels);
-    labelCache.set(key, set);
+    labelSet = parseResponseLabels(labels);
+    labelCache.set(key, labelSet);
   }
   const time = parseRfc3339(timestamp);
   if (time === undefined)
     throw new Error(`the server returned the invalid timestamp "${timestamp}"`);
-  const around = group === undefined ? {} : { group, match: match === true };
-  return { time, labels: set, line, metadata: parseResponseLabels(structuredMetadata), ...around };
+  const contextFields = group === undefined ? {} : { group, match: match === true };
+  return {
+    time,
+    labels: labelSet,
+    line,
+    metadata: parseResponseLabels(structuredMetadata),
+    ...contextFields,
+  };
 }
 
 /** Splits a byte stream into batches of complete lines. */
 async function* splitLines(body: ReadableStream<Uint8Array>): AsyncGenerator<string[]> {
   const decoder = new TextDecoder();
-  let rest = "";
+  let partialLine = "";
   for await (const bytes of body as unknown as AsyncIterable<Uint8Array>) {
-    const lines = (rest + decoder.decode(bytes, { stream: true })).split("\n");
-    rest = lines.pop()!;
+    const lines = (partialLine + decoder.decode(bytes, { stream: true })).split("\n");
+    partialLine = lines.pop()!;
     if (lines.length > 0) yield lines;
   }
-  if (rest !== "") throw new Error("the server's response ends in the middle of a line");
+  if (partialLine !== "") throw new Error("the server's response ends in the middle of a line");
 }

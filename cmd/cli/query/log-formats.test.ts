@@ -84,7 +84,7 @@ const FORMATS: Readonly<
   csv: [1000, (at, n) => `${n};info;${at.date} ${at.time};"line; ${n}"`],
 };
 
-const ALL: UserQuery = {
+const UNLIMITED_QUERY: UserQuery = {
   text: '{filename=~".+"}',
   start: undefined,
   end: undefined,
@@ -101,28 +101,36 @@ const ALL: UserQuery = {
 const OPTIONS = { zone: "UTC", numbered: false, onRemark: assert.fail };
 
 test("every format yields correct timestamps, order across rotated files and hourly counts", async () => {
-  for (const [seed, [format, [unit, print]]] of Object.entries(FORMATS).entries()) {
+  for (const [seed, [format, [precisionMs, formatLine]]] of Object.entries(FORMATS).entries()) {
     const random = new Random(seed + 1);
     let ms = START;
     const generated = Array.from({ length: LINES }, (_, n) => {
       // Some lines share a timestamp.
       ms += random.int(0, 3) === 0 ? 0 : random.int(1, 60_000);
-      const truncatedMs = ms - (ms % unit);
-      return { ms: truncatedMs, line: print(toDateParts(truncatedMs), n) };
+      const truncatedMs = ms - (ms % precisionMs);
+      return { ms: truncatedMs, line: formatLine(toDateParts(truncatedMs), n) };
     });
     await inFolder(async (folder) => {
       const paths = ["app.log", "app.log.1", "app.log.2.gz", "app.log.3.zst"].map((name) =>
         join(folder, name),
       );
-      const head = format === "csv" ? ["n;level;time;text"] : [];
-      const cuts = [0, random.int(1, 300), random.int(301, 600), random.int(601, 900), LINES];
+      const headerLines = format === "csv" ? ["n;level;time;text"] : [];
+      const fileBoundaries = [
+        0,
+        random.int(1, 300),
+        random.int(301, 600),
+        random.int(601, 900),
+        LINES,
+      ];
       const encoders = [Buffer.from, Buffer.from, gzipSync, zstdCompressSync] as const;
       for (const [index, path] of paths.entries()) {
-        const from = cuts[3 - index]!;
-        const end = cuts[4 - index]!;
-        const text = [...head, ...generated.slice(from, end).map(({ line }) => line), ""].join(
-          "\n",
-        );
+        const from = fileBoundaries[3 - index]!;
+        const end = fileBoundaries[4 - index]!;
+        const text = [
+          ...headerLines,
+          ...generated.slice(from, end).map(({ line }) => line),
+          "",
+        ].join("\n");
         writeFileSync(path, encoders[index]!(text));
       }
       const files = () =>
@@ -131,22 +139,22 @@ test("every format yields correct timestamps, order across rotated files and hou
           {
             labels: [],
             zone: "UTC",
-            onTrouble: assert.fail,
+            onReadError: assert.fail,
             onRemark: assert.fail,
           },
         );
-      const response = await queryPlainFiles(ALL, await files(), OPTIONS);
+      const response = await queryPlainFiles(UNLIMITED_QUERY, await files(), OPTIONS);
       assert.equal(response.kind, "lines");
       const found: OutputEntry[] = [];
       for await (const batch of response.kind === "lines" ? response.lines : [])
-        found.push(...batch.filter(({ line }) => !head.includes(line)));
+        found.push(...batch.filter(({ line }) => !headerLines.includes(line)));
       assert.deepEqual(
         found.map(({ time, line }) => [Number(time / 1_000_000n), line]),
         generated.map(({ ms, line }) => [ms, line]),
         format,
       );
       const counted = await queryPlainFiles(
-        { ...ALL, text: 'sum(count_over_time({filename=~".+"} != "level;time" [1h]))' },
+        { ...UNLIMITED_QUERY, text: 'sum(count_over_time({filename=~".+"} != "level;time" [1h]))' },
         await files(),
         OPTIONS,
       );

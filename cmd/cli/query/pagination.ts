@@ -1,4 +1,4 @@
-/** Fetches lines of a server page by page, as logcli does with `--batch`. */
+/** Fetches the result of a log query from a server in pages of `--batch` lines, as logcli does. */
 import { byName, compareLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import type { Client } from "../../client/client.ts";
@@ -33,8 +33,9 @@ export class ServerDiagnostics implements Diagnostics {
 }
 
 /**
- * Each page starts at the timestamp of the previous page's last line, since more lines may share
- * it. Lines that were already printed are not printed again.
+ * Yields the result page by page. Each request starts at the timestamp of the previous page's last
+ * line, because more lines may share that timestamp. Entries that repeat as a result are marked
+ * `isPrinted`.
  */
 export async function* fetchPages(
   client: Client,
@@ -45,7 +46,7 @@ export async function* fetchPages(
   const forward = userQuery.direction === "forward";
   let { start, end } = userQuery;
   let remaining = userQuery.limit;
-  const boundary = new EmittedLines();
+  const boundaryLines = new EmittedLines();
   let overlap = 0;
   while (remaining > 0) {
     const size = Math.min(userQuery.batch, remaining + overlap);
@@ -53,25 +54,26 @@ export async function* fetchPages(
     const body =
       prefetched ?? (await fetchPage(client, { ...userQuery, start, end }, { size, quiet }));
     prefetched = undefined;
-    const all = parseEntries(body, forward);
+    const pageEntries = parseEntries(body, forward);
     diagnostics.record(body);
-    const fresh: OutputEntry[] = [];
-    const before: OutputEntry[] = [];
-    for (const entry of all) {
-      if (boundary.consume(entryKey(entry))) before.push({ ...entry, isPrinted: true });
-      else if (fresh.length < remaining) fresh.push(entry);
+    const newEntries: OutputEntry[] = [];
+    const repeatedEntries: OutputEntry[] = [];
+    for (const entry of pageEntries) {
+      if (boundaryLines.consume(entryKey(entry)))
+        repeatedEntries.push({ ...entry, isPrinted: true });
+      else if (newEntries.length < remaining) newEntries.push(entry);
     }
-    if (fresh.length > 0) yield [...before, ...fresh];
-    remaining -= fresh.length;
-    if (all.length < size) return;
-    if (fresh.length === 0) throw overlapError(userQuery.batch, all.length);
-    const last = all.at(-1)!.time;
+    if (newEntries.length > 0) yield [...repeatedEntries, ...newEntries];
+    remaining -= newEntries.length;
+    if (pageEntries.length < size) return;
+    if (newEntries.length === 0) throw overlapError(userQuery.batch, pageEntries.length);
+    const last = pageEntries.at(-1)!.time;
     if (forward) start = last;
     else end = last + 1n;
-    const overlapEntries = all.filter(({ time }) => time === last);
+    const overlapEntries = pageEntries.filter(({ time }) => time === last);
     overlap = overlapEntries.length;
-    boundary.clear();
-    for (const entry of overlapEntries) boundary.add(entryKey(entry));
+    boundaryLines.clear();
+    for (const entry of overlapEntries) boundaryLines.add(entryKey(entry));
   }
 }
 
@@ -81,18 +83,18 @@ export async function fetchPage(
   userQuery: BoundedQuery,
   { size = Math.min(userQuery.batch, userQuery.limit), quiet }: { size?: number; quiet: boolean },
 ): Promise<unknown> {
-  const params = linesParams(userQuery);
+  const params = buildLogQueryParams(userQuery);
   params.set("limit", String(size));
   return await getAndLog(
     client,
     "/loki/api/v1/query_range",
     params,
     quiet,
-    linesRequest(userQuery),
+    buildLogRequestInit(userQuery),
   );
 }
 
-export function linesRequest({ categorize }: UserQuery): RequestInit {
+export function buildLogRequestInit({ categorize }: UserQuery): RequestInit {
   return categorize ? { headers: { "X-Loki-Response-Encoding-Flags": "categorize-labels" } } : {};
 }
 
@@ -104,16 +106,20 @@ function overlapError(batch: number, lines: number): Error {
   );
 }
 
+/** Flattens the streams of a response into one list of entries, sorted by time. */
 export function parseEntries(body: unknown, forward: boolean): OutputEntry[] {
   const result = parseQueryResult(body);
   if (result.kind !== "streams")
     throw new Error(`the server returned a ${result.kind} instead of log lines`);
   const entries = result.streams.flatMap(({ labels, entries: list }) =>
     list.map(({ parsed = [], ...entry }) => {
-      const others = [...(entry.metadata ?? []), ...parsed];
+      const extraLabels = [...(entry.metadata ?? []), ...parsed];
       return {
         ...entry,
-        labels: others.length === 0 ? labels : [...new Map([...labels, ...others])].sort(byName),
+        labels:
+          extraLabels.length === 0
+            ? labels
+            : [...new Map([...labels, ...extraLabels])].sort(byName),
       };
     }),
   );
@@ -127,8 +133,8 @@ function entryKey({ time, line, labels }: OutputEntry): string {
   return `${time} ${printLabels(labels)} ${line}`;
 }
 
-/** Parameters of `query_range` for a query of lines. */
-export function linesParams({
+/** Builds the `query_range` URL parameters of a log query. */
+export function buildLogQueryParams({
   text,
   direction,
   start,

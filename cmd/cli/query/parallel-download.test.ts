@@ -1,4 +1,7 @@
-/** Tests parallel downloads into part files. */
+/**
+ * Tests `lokits query --parallel-max-workers`, which splits the time range into parts and downloads
+ * each to its own file.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
@@ -10,7 +13,7 @@ import { inFolder, lokits } from "../../testing/process.ts";
 const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 const TEN_MINUTES = 600_000_000_000n;
 const RANGE = ["--from", String(T0), "--to", String(T0 + 12n * TEN_MINUTES)];
-const PARTS = ["--parallel-max-workers", "3", "--parallel-duration", "30m", "-o", "raw"];
+const PARALLEL_FLAGS = ["--parallel-max-workers", "3", "--parallel-duration", "30m", "-o", "raw"];
 const NAMES = ["065545_20261123T072545", "072545_20261123T075545", "075545_20261123T082545"];
 
 /** Serves one line every ten minutes for two hours, without streaming support. */
@@ -28,19 +31,19 @@ function serveLines({ params }: RecordedRequest): Response {
   ]);
 }
 
-const FORWARD = Array.from({ length: 12 }, (_, index) => `line ${index}`);
+const ALL_LINES = Array.from({ length: 12 }, (_, index) => `line ${index}`);
 
 test("parts are printed in order, and completed parts are not downloaded again", async () => {
   await withFakeLoki(serveLines, async (addr, received) => {
     await inFolder(async (cwd) => {
-      const query = ["query", '{a="b"}', ...addr, ...RANGE, ...PARTS];
+      const query = ["query", '{a="b"}', ...addr, ...RANGE, ...PARALLEL_FLAGS];
       const run = async (...flags: string[]) => {
         (received as RecordedRequest[]).length = 0;
         const { code, stdout, stderr } = await lokits([...query, ...flags], { cwd });
         assert.equal(code, 0, stderr);
         return { printed: stdout.trimEnd().split("\n"), stderr };
       };
-      assert.deepEqual((await run()).printed, FORWARD.toReversed());
+      assert.deepEqual((await run()).printed, ALL_LINES.toReversed());
       assert.deepEqual(readdirSync(cwd), []);
       const parts = ["--forward", "--part-path-prefix", "out"];
       assert.deepEqual((await run(...parts)).printed, [""]);
@@ -51,23 +54,23 @@ test("parts are printed in order, and completed parts are not downloaded again",
       // Parts are printed only with --merge-parts, and --keep-parts retains them.
       assert.deepEqual((await run(...parts, "--keep-parts")).printed, [""]);
       const kept = await run(...parts, "--merge-parts", "--keep-parts");
-      assert.deepEqual([kept.printed, readdirSync(cwd).length, received.length], [FORWARD, 4, 0]);
+      assert.deepEqual([kept.printed, readdirSync(cwd).length, received.length], [ALL_LINES, 4, 0]);
       await run(...parts, "--overwrite-completed-parts");
       assert.equal(received.filter(({ params }) => !params.has("stream")).length, 4);
       const merged = await run(...parts, "--merge-parts");
-      assert.deepEqual([merged.printed, readdirSync(cwd), received.length], [FORWARD, [], 0]);
+      assert.deepEqual([merged.printed, readdirSync(cwd), received.length], [ALL_LINES, [], 0]);
       assert.equal(merged.stderr.match(/Skip range: .*: already downloaded/g)?.length, 4);
     });
   });
 });
 
-test("--since leaves no tiny extra part", async () => {
+test("--since 2h splits into exactly four 30-minute parts", async () => {
   await withFakeLoki(
     () => streamsJson(),
     async (addr) => {
       await inFolder(async (cwd) => {
         const flags = ["--since", "2h", "--part-path-prefix", "out", "-q"];
-        await lokits(["query", '{a="b"}', ...addr, ...PARTS, ...flags], { cwd });
+        await lokits(["query", '{a="b"}', ...addr, ...PARALLEL_FLAGS, ...flags], { cwd });
         assert.equal(readdirSync(cwd).length, 4);
       });
     },
@@ -84,20 +87,20 @@ test("unwritable parts and ineffective flags are reported, and metric queries ar
       await inFolder(async (cwd) => {
         const run = async (...flags: string[]) =>
           await lokits([...flags, ...addr, ...RANGE], { cwd });
-        const lost = await run(
+        const unwritable = await run(
           "query",
           '{a="b"}',
-          ...PARTS,
+          ...PARALLEL_FLAGS,
           "-q",
           "--part-path-prefix",
           "no/such/x",
         );
         assert.match(
-          lost.stderr,
+          unwritable.stderr,
           /^lokits query: part no\/such\/x_\S+\.part cannot be written: ENOENT: no such file or directory\n$/,
         );
-        assert.deepEqual([lost.code, lost.stdout], [1, ""]);
-        const none = await run(
+        assert.deepEqual([unwritable.code, unwritable.stdout], [1, ""]);
+        const zeroWorkers = await run(
           "query",
           '{a="b"}',
           "--parallel-max-workers",
@@ -107,13 +110,23 @@ test("unwritable parts and ineffective flags are reported, and metric queries ar
           "-oraw",
         );
         assert.match(
-          none.stderr,
+          zeroWorkers.stderr,
           /parallel-max-workers must be greater than 0, defaulting to 1\.\n/,
         );
-        assert.deepEqual([none.code, none.stdout], [0, "line 11\n"]);
-        const alone = await run("query", '{a="b"}', "--part-path-prefix", "x", "--limit", "1");
-        assert.match(alone.stderr, /no parts are written: .* of 2 or more\n/);
-        assert.equal((await run("query", 'rate({a="b"}[1m])', ...PARTS, "-q")).stdout, "[]");
+        assert.deepEqual([zeroWorkers.code, zeroWorkers.stdout], [0, "line 11\n"]);
+        const singleWorker = await run(
+          "query",
+          '{a="b"}',
+          "--part-path-prefix",
+          "x",
+          "--limit",
+          "1",
+        );
+        assert.match(singleWorker.stderr, /no parts are written: .* of 2 or more\n/);
+        assert.equal(
+          (await run("query", 'rate({a="b"}[1m])', ...PARALLEL_FLAGS, "-q")).stdout,
+          "[]",
+        );
       });
     },
   );
@@ -122,14 +135,22 @@ test("unwritable parts and ineffective flags are reported, and metric queries ar
 test("an interrupted run keeps its completed parts and removes temporary files", async () => {
   await withFakeLoki(
     async (received) => {
-      // The last two parts never come.
+      // Stall the requests for the last two parts.
       if (BigInt(received.params.get("start")!) >= T0 + 6n * TEN_MINUTES) await Bun.sleep(60_000);
       return serveLines(received);
     },
     async (addr) => {
       await inFolder(async (cwd) => {
         const launch = resolve(import.meta.dirname, "../../launch.mjs");
-        const query = [launch, "query", '{a="b"}', ...addr, ...RANGE, ...PARTS, "--forward"];
+        const query = [
+          launch,
+          "query",
+          '{a="b"}',
+          ...addr,
+          ...RANGE,
+          ...PARALLEL_FLAGS,
+          "--forward",
+        ];
         const interruptWhen = async (ready: () => boolean, ...flags: string[]) => {
           const child = spawn("node", [...query, ...flags], {
             cwd,
@@ -145,8 +166,8 @@ test("an interrupted run keeps its completed parts and removes temporary files",
         assert.equal(await interruptWhen(hasTwoParts, "--part-path-prefix", join(cwd, "own")), 130);
         assert.equal(hasTwoParts(), true);
         for (const name of parts()) await Bun.file(join(cwd, name)).delete();
-        const begun = () => parts().some((name) => name.endsWith(".part.tmp"));
-        assert.deepEqual([await interruptWhen(begun), parts()], [130, []]);
+        const hasTemporaryPart = () => parts().some((name) => name.endsWith(".part.tmp"));
+        assert.deepEqual([await interruptWhen(hasTemporaryPart), parts()], [130, []]);
       });
     },
   );

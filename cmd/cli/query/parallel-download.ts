@@ -54,7 +54,10 @@ export interface PartsPlan {
   readonly keep: boolean;
 }
 
-/** Returns undefined if the query is not to be split. */
+/**
+ * Reads and validates the parallel download flags. Returns undefined if the query should not be
+ * split.
+ */
 export function planParts(flags: Flags, userQuery: UserQuery): PartsPlan | undefined {
   const { at, explain, around } = userQuery;
   const workers = flags.count("parallel-max-workers", Number.NEGATIVE_INFINITY) ?? 1;
@@ -89,21 +92,26 @@ interface Part {
   readonly file: string;
 }
 
+/**
+ * Downloads all parts and returns the exit code. They are printed too, unless --part-path-prefix is
+ * given without --merge-parts.
+ */
 export async function downloadParts(
   flags: Flags,
   userQuery: UserQuery,
   plan: PartsPlan,
 ): Promise<number> {
-  const folder =
+  const tempFolder =
     plan.prefix === undefined ? await mkdtemp(join(tmpdir(), "lokits-parts-")) : undefined;
-  const prefix = plan.prefix ?? join(folder!, "part");
+  const prefix = plan.prefix ?? join(tempFolder!, "part");
   // Ctrl-C removes temporary parts. Parts under --part-path-prefix stay, for resuming.
   const onStop = () => {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+    if (tempFolder !== undefined) rmSync(tempFolder, { recursive: true, force: true });
     process.exit(130);
   };
   process.once("SIGINT", onStop);
-  // A search of files loads this module for its flags, and needs no network code.
+  // The network code is imported lazily, because local file searches also load this module for its
+  // flag definitions.
   const { Client } = await import("../../client/client.ts");
   const { fetchLines, withBounds } = await import("./server.ts");
   const client = new Client(flags, "Query failed");
@@ -123,7 +131,7 @@ export async function downloadParts(
   async function download({ userQuery, file }: Part): Promise<void> {
     if (existsSync(file) && !plan.overwrite) {
       const range = [userQuery.start, userQuery.end]
-        .map((time) => formatTime(time, RANGE))
+        .map((time) => formatTime(time, LOG_TIME_LAYOUT))
         .join(" - ");
       if (!quiet) logToStderr(`Skip range: ${range}: already downloaded`);
       return;
@@ -133,32 +141,32 @@ export async function downloadParts(
     });
   }
 
-  // Parts are printed in order, each as soon as it and all before it are there.
-  const done = parts.map(() => Promise.withResolvers<void>());
-  for (const completion of done) completion.promise.catch(() => {});
+  // Print the parts in order, each as soon as it and all earlier parts have been downloaded.
+  const completions = parts.map(() => Promise.withResolvers<void>());
+  for (const completion of completions) completion.promise.catch(() => {});
   const downloads = mapConcurrent([...parts.entries()], plan.workers, async ([index, part]) => {
     await download(part);
-    done[index]!.resolve();
+    completions[index]!.resolve();
   }).catch((error) => {
-    for (const completion of done) completion.reject(error);
+    for (const completion of completions) completion.reject(error);
   });
   try {
     for (const [index, { file }] of parts.entries()) {
-      await done[index]!.promise;
-      if (folder === undefined && !plan.merge) continue;
+      await completions[index]!.promise;
+      if (tempFolder === undefined && !plan.merge) continue;
       await printFile(file, getWriter(options.mode));
-      if (folder !== undefined || !plan.keep) await rm(file);
+      if (tempFolder !== undefined || !plan.keep) await rm(file);
     }
   } finally {
     await downloads;
     process.off("SIGINT", onStop);
-    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
+    if (tempFolder !== undefined) await rm(tempFolder, { recursive: true, force: true });
   }
   return 0;
 }
 
-const STAMP = "20060102T150405";
-const RANGE = "2006-01-02 15:04:05";
+const FILE_NAME_TIME_LAYOUT = "20060102T150405";
+const LOG_TIME_LAYOUT = "2006-01-02 15:04:05";
 
 /**
  * Splits the range at multiples of the part length from its start, ordered by the query's
@@ -169,7 +177,7 @@ function splitIntoParts(userQuery: BoundedQuery, { lengthNs }: PartsPlan, prefix
   for (let start = userQuery.start; start < userQuery.end; start += lengthNs) {
     const limit = start + lengthNs;
     const end = limit < userQuery.end ? limit : userQuery.end;
-    const file = `${prefix}_${formatTime(start, STAMP)}_${formatTime(end, STAMP)}.part`;
+    const file = `${prefix}_${formatTime(start, FILE_NAME_TIME_LAYOUT)}_${formatTime(end, FILE_NAME_TIME_LAYOUT)}.part`;
     parts.push({ userQuery: { ...userQuery, start, end }, file });
   }
   return userQuery.direction === "forward" ? parts : parts.reverse();

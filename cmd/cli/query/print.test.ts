@@ -94,7 +94,10 @@ test("label filters are noted once on stderr, except with --quiet", async () => 
   );
 });
 
-/** Commands that print in one piece, in many, and without a server. */
+/**
+ * Commands with their stub server responses. They cover large output, small output and a command
+ * that needs no server.
+ */
 const COMMANDS: readonly (readonly [string[], unknown])[] = [
   [["labels"], { data: Array.from({ length: 50_000 }, (_, index) => `label_${index}`) }],
   [["volume", "{}"], { data: { resultType: "vector", result: [{ metric: {}, value: [1, "2"] }] } }],

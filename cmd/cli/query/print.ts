@@ -26,9 +26,9 @@ export class Printer {
   readonly #options: PrinterOptions;
   readonly #format: LineFormat;
   #diagnostics: Diagnostics | undefined;
-  #group: number | undefined;
+  #lastGroup: number | undefined;
   #hasLoggedFilters = false;
-  #common = "";
+  #lastCommonLabels = "";
 
   constructor(output: Output, options: PrinterOptions) {
     this.#output = output;
@@ -36,7 +36,7 @@ export class Printer {
     this.#format = new LineFormat(options);
   }
 
-  /** Gives the number of lines or samples that were found. */
+  /** Prints the result and its warnings. Returns the number of matching lines or samples. */
   async print(response: QueryResponse): Promise<number> {
     this.#diagnostics = response.diagnostics;
     const found = await this.#print(response).finally(() => this.#output.flush());
@@ -84,7 +84,7 @@ export class Printer {
       buffered = [];
     };
     try {
-      for await (const entries of whenIdle(lines, async () => {
+      for await (const entries of withIdleCallback(lines, async () => {
         await flushBuffer();
         await this.#output.flush();
         await this.#options.pager?.release();
@@ -101,22 +101,22 @@ export class Printer {
   }
 
   async #printBatch(entries: readonly OutputEntry[]): Promise<void> {
-    const common = this.#format.common(entries);
+    const common = this.#format.findCommonLabels(entries);
     this.#logCommonLabels(printLabels(common));
     this.#logLabelFilters(entries);
     const texts = this.#format.print(entries, common);
     for (let index = 0; index < entries.length; index++) {
       const { group, isPrinted } = entries[index]!;
       if (isPrinted) continue;
-      if (group !== undefined) await this.#separate(group);
+      if (group !== undefined) await this.#printGroupSeparator(group);
       await this.#output.text(`${texts[index]!}\n`);
     }
   }
 
   /** Logs the common labels only when they change. */
   #logCommonLabels(common: string): void {
-    if (common === this.#common) return;
-    this.#common = common;
+    if (common === this.#lastCommonLabels) return;
+    this.#lastCommonLabels = common;
     if (common !== "{}" && !this.#options.quiet) logToStderr(`Common labels: ${common}`);
   }
 
@@ -128,11 +128,11 @@ export class Printer {
   }
 
   /** Separates context groups with `--`, as grep does. */
-  async #separate(group: number): Promise<void> {
+  async #printGroupSeparator(group: number): Promise<void> {
     const { mode } = this.#options;
     if (mode === "jsonl" || mode === "github") return;
-    if (this.#group !== undefined && this.#group !== group) await this.#output.line("--");
-    this.#group = group;
+    if (this.#lastGroup !== undefined && this.#lastGroup !== group) await this.#output.line("--");
+    this.#lastGroup = group;
   }
 
   async #writeLines(lines: Iterable<string>): Promise<void> {
@@ -140,7 +140,7 @@ export class Printer {
   }
 
   /** Whether the response had warnings, so that the output may be incomplete. */
-  get warned(): boolean {
+  get hasWarnings(): boolean {
     return (this.#diagnostics?.warnings.length ?? 0) > 0;
   }
 
@@ -154,8 +154,11 @@ export class Printer {
 /** A source counts as idle after this long. */
 const IDLE_MS = 100;
 
-/** Passes the items through and calls `onIdle` when the next one is slow. */
-async function* whenIdle<T>(
+/**
+ * Yields the items unchanged, and calls `onIdle` whenever the next one takes longer than IDLE_MS to
+ * arrive.
+ */
+async function* withIdleCallback<T>(
   items: AsyncIterable<T>,
   onIdle: () => Promise<void>,
 ): AsyncGenerator<T> {

@@ -133,11 +133,16 @@ export function parseQueryFlags(
 
 export interface QueryInput {
   readonly text: string;
+  /** True for `lokits instant-query`. */
   readonly instant: boolean;
-  readonly isText: boolean;
+  /** True if the query runs on files or standard input instead of a server or bucket. */
+  readonly isFileSearch: boolean;
 }
 
-export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInput): UserQuery {
+export function buildUserQuery(
+  flags: Flags,
+  { text, instant, isFileSearch }: QueryInput,
+): UserQuery {
   const step = flags.text("step");
   const interval = flags.text("interval");
   const at = flags.text("now");
@@ -147,7 +152,7 @@ export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInp
   if (isForward && isBackward) throw new UsageError("use either --forward or --backward, not both");
   // Like logcli on stdin, a file search is unlimited unless --limit is given.
   const isFollowed = flags.on("tail") || flags.on("follow");
-  const isUnlimited = isText && !isFollowed && !flags.given("limit");
+  const isUnlimited = isFileSearch && !isFollowed && !flags.given("limit");
   const limit = isUnlimited ? 0 : flags.count("limit");
   return {
     text:
@@ -164,8 +169,8 @@ export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInp
     interval: interval === undefined ? 0n : parseDuration("interval", interval),
     batch: flags.count("batch", 1) ?? 1000,
     limit: limit === 0 || limit === undefined ? Number.POSITIVE_INFINITY : limit,
-    direction: isForward || (isText && !isBackward) ? "forward" : "backward",
-    isLast: isText && !isForward && !isBackward,
+    direction: isForward || (isFileSearch && !isBackward) ? "forward" : "backward",
+    isLast: isFileSearch && !isForward && !isBackward,
     categorize: flags.text("output") === "jsonl",
     around: parseContextFlags(flags),
     explain: flags.on("analyze") ? "analyze" : flags.on("explain") ? "plan" : undefined,

@@ -1,4 +1,7 @@
-/** Options of `query`, `instant-query` and `tail` on time range, bucket and form of the output. */
+/**
+ * Defines the flags that the query commands share (time range, text search, bucket and output
+ * format), and converts them to printing options.
+ */
 import type { ArgsDef } from "citty";
 import { GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
@@ -192,7 +195,9 @@ export interface PrinterOptions extends LineOptions {
   readonly pager?: Pager | undefined;
 }
 
-/** `patterns` are the texts that the query looks for. */
+/**
+ * Builds the printer's options from the flags. `patterns` are the regular expressions to highlight.
+ */
 export function printerOptions(
   flags: Flags,
   { batch, patterns }: { batch: number; patterns: readonly string[] },
@@ -211,7 +216,7 @@ export function printerOptions(
   };
 }
 
-/** logcli's notes on labels that are left out by `--exclude-label` and `--include-label`. */
+/** Returns the messages that logcli prints when `--exclude-label` or `--include-label` is used. */
 export function labelFilterNotes({ exclude, include }: LineOptions): string[] {
   return [
     ...(exclude.length > 0 ? [`Ignoring labels key: ${exclude.join(",")}`] : []),

@@ -1,6 +1,6 @@
 /**
- * End-to-end tests of `query` on recorded buckets, files and stdin, including formats and exit
- * codes.
+ * End-to-end tests of `lokits query`, `wal-replay` and `ingest` on local files, stdin, and buckets
+ * and WALs recorded from Loki.
  */
 import assert from "node:assert/strict";
 import { cpSync, existsSync, readdirSync } from "node:fs";
@@ -18,7 +18,7 @@ import {
 } from "../../testing/corpus.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 
-test("query --store gives exactly the lines of every recorded bucket, in order, tenants apart", async () => {
+test("query --store returns each tenant's lines of every recorded bucket in time order", async () => {
   const buckets = readdirSync(BUCKETS);
   assert.equal(buckets.length, 19);
   for (const bucket of buckets) {
@@ -84,15 +84,15 @@ test("query --store prints metric results and defaults to the bucket's time rang
 });
 
 test("wal-replay gives exactly the lines of every recorded WAL", async () => {
-  const five = { seed: 5, lines: 900, pods: 1 };
+  const baseCorpus = { seed: 5, lines: 900, pods: 1 };
   const expected: Record<string, string[]> = {
-    "291": corpusEntries(five),
+    "291": corpusEntries(baseCorpus),
     "mixed-291": [
-      ...corpusEntries(five),
+      ...corpusEntries(baseCorpus),
       ...corpusEntries({ seed: 6, lines: 300, pods: 1 }),
     ].sort(),
-    "nocheckpoint-291": corpusEntries(five),
-    "37": corpusEntries({ ...five, meta: true }),
+    "nocheckpoint-291": corpusEntries(baseCorpus),
+    "37": corpusEntries({ ...baseCorpus, meta: true }),
   };
   for (const [name, entries] of Object.entries(expected)) {
     const dir = join(GOLDEN, "wal", name);
@@ -180,12 +180,15 @@ test("query prints a large file in order, its last lines with --limit, and rever
       (_, index) => `line ${index} ${"x".repeat(index % 97)}`,
     );
     await Bun.write(join(cwd, "big.log"), `${lines.join("\n")}\n`);
-    const raw = async (...more: string[]) =>
-      (await lokits(["query", '{filename="big.log"}', "big.log", "-o", "raw", ...more], { cwd }))
-        .stdout;
+    const raw = async (...extraArgs: string[]) =>
+      (
+        await lokits(["query", '{filename="big.log"}', "big.log", "-o", "raw", ...extraArgs], {
+          cwd,
+        })
+      ).stdout;
     const text = (some: readonly string[]) => `${some.join("\n")}\n`;
-    assert.ok((await raw()) === text(lines), "as it is");
-    assert.ok((await raw("--backward")) === text(lines.toReversed()), "turned round");
+    assert.ok((await raw()) === text(lines), "lines are in file order");
+    assert.ok((await raw("--backward")) === text(lines.toReversed()), "lines are in reverse order");
     assert.equal(await raw("--limit", "3"), text(lines.slice(-3)));
     assert.equal(await raw("--limit", "3", "--forward"), text(lines.slice(0, 3)));
     assert.equal(await raw("--limit", "3", "--backward"), text(lines.slice(-3).reverse()));
@@ -206,7 +209,7 @@ test("exit codes distinguish matches, failures and usage errors", async () => {
   assert.match((await lokits(["query", "{a=", "--stdin"])).stderr, /parse error at line 1, col 4/);
 });
 
-test("ingest writes old lines into a bucket at their own times, from text and from JSON", async () => {
+test("ingest preserves old timestamps when it writes text or JSON input to a bucket", async () => {
   await inFolder(async (cwd) => {
     const text = "2021-03-04T05:06:07.123Z first\n  at stack\n2021-03-05T00:00:00Z second\n";
     await Bun.write(join(cwd, "old.log"), text);

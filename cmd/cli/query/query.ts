@@ -16,9 +16,9 @@ import { createOutput, Printer } from "./print.ts";
 import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
 import { printerOptions } from "./query-flags.ts";
 import {
+  getLooksLikeRegexWarning,
   getQueryHighlights,
   hasNoSelector,
-  misreadWarning,
   parseSearchFlags,
   searchToLogql,
 } from "./search-text.ts";
@@ -45,7 +45,9 @@ Examples:
   run: ({ rawArgs }) => query(rawArgs),
 });
 
-/** logcli's name for a metric query at one time. */
+/**
+ * `lokits instant-query`, logcli's command for evaluating a metric query at a single point in time.
+ */
 export const instantCommand = defineCommand({
   meta: {
     name: "instant-query",
@@ -74,52 +76,57 @@ async function runQuery(
   { text, files, instant }: { text: string; files: readonly string[]; instant: boolean },
 ): Promise<number> {
   const logql = expandAngleSelectors(text);
-  const isText = !flags.on("format") && searchesFiles(flags, logql, files);
-  const search = isText ? undefined : toAllStreamsQuery(text, flags);
-  if (search) {
-    const code = await runQuery(search.flags, { text: search.text, files, instant });
-    const isMisread = misreadWarning(text, parseSearchFlags(flags)) !== undefined;
+  const isFileSearch = !flags.on("format") && searchesFiles(flags, logql, files);
+  const allStreamsQuery = isFileSearch ? undefined : toAllStreamsQuery(text, flags);
+  if (allStreamsQuery) {
+    const code = await runQuery(allStreamsQuery.flags, {
+      text: allStreamsQuery.text,
+      files,
+      instant,
+    });
+    const isMisread = getLooksLikeRegexWarning(text, parseSearchFlags(flags)) !== undefined;
     return code === 0 && isMisread && isStrictGate(flags) ? 3 : code;
   }
-  const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
-  const fullQuery = isText ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
+  const source = isFileSearch ? "files" : isServer(flags) ? "server" : "bucket";
+  const fullQuery = isFileSearch ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
   checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery) });
   closedPipe.exitCode = flags.on("fail-on-match") ? 1 : 0;
   if (flags.on("format")) {
     await print([prettyExpr(parseQuery(logql))]);
     return 0;
   }
-  if (!isText && (flags.on("tail") || flags.on("follow")))
+  if (!isFileSearch && (flags.on("tail") || flags.on("follow")))
     return await (await import("../tail/tail.ts")).follow(flags, text);
-  const userQuery = buildUserQuery(flags, { text, instant, isText });
-  const parts = planParts(flags, userQuery);
-  if (parts !== undefined) return await downloadParts(flags, userQuery, parts);
-  if (isText) return await (await import("./search-files.ts")).searchFiles(flags, userQuery, files);
+  const userQuery = buildUserQuery(flags, { text, instant, isFileSearch });
+  const downloadPlan = planParts(flags, userQuery);
+  if (downloadPlan !== undefined) return await downloadParts(flags, userQuery, downloadPlan);
+  if (isFileSearch)
+    return await (await import("./search-files.ts")).searchFiles(flags, userQuery, files);
   const patterns = getQueryHighlights(userQuery.text);
   const options = printerOptions(flags, { batch: userQuery.batch, patterns });
   const printer = new Printer(createOutput(options), options);
   const found = await printer.print(await fetchResponse(flags, userQuery));
-  const sample = {
-    ask: (other: UserQuery) => fetchResponse(withQuiet(flags), other),
-    isText: false,
+  const querySource = {
+    runQuery: (followUp: UserQuery) => fetchResponse(withQuiet(flags), followUp),
+    isFileSearch: false,
     isServer: isServer(flags),
   };
   // With --fail-on-match an empty result is expected and needs no explanation.
   const wantsReason = !flags.on("quiet") && !flags.on("fail-on-match") && !userQuery.explain;
   if (found === 0 && wantsReason) {
-    const reason = await explainEmptyResult(userQuery, sample);
+    const reason = await explainEmptyResult(userQuery, querySource);
     if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
   }
   if (flags.on("stats")) printer.printStats();
-  if (found === 0 && flags.on("fail-on-match") && !printer.warned) {
+  if (found === 0 && flags.on("fail-on-match") && !printer.hasWarnings) {
     const { findBlindSpot, reportBlindSpot } = await import("./gate-check.ts");
-    const spot = await findBlindSpot(userQuery, sample).catch(({ message }: Error) => ({
+    const spot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({
       kind: "empty" as const,
       message: `cannot tell whether the query could have matched: ${message}`,
     }));
     reportBlindSpot(flags, spot);
   }
-  return getExitCode(flags, { found, isComplete: !printer.warned });
+  return getExitCode(flags, { found, isComplete: !printer.hasWarnings });
 }
 
 /** Adds --quiet, for internal follow-up queries. */

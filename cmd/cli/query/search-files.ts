@@ -1,4 +1,7 @@
-/** `query` over files and piped input, from flags to exit code. */
+/**
+ * Implements `lokits query` for local files and piped input. It converts the search to LogQL, opens
+ * the files, adapts the query to their format, and prints the matches or counts.
+ */
 
 import { compileMatcher, matchesAll } from "../../../core/lib/labels/matcher.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -24,10 +27,10 @@ import {
 import { createOutput, Printer } from "./print.ts";
 import { type PrinterOptions, printerOptions } from "./query-flags.ts";
 import {
-  filtersThroughColours,
+  buildColourAwareFilters,
+  getLooksLikeRegexWarning,
   getSearchHighlights,
   isPlainSearch,
-  misreadWarning,
   parseSearchFlags,
   searchToLogql,
 } from "./search-text.ts";
@@ -36,14 +39,17 @@ import type { UserQuery } from "./user-query.ts";
 import { isMetric } from "./user-query.ts";
 import { adaptToWrappedLogs, parsesJson } from "./wrapped-query.ts";
 
-/** Returns the exit code. */
+/**
+ * Searches the files that match `patterns`, or standard input if there are none. Returns the exit
+ * code.
+ */
 export async function searchFiles(
   flags: Flags,
   request: UserQuery,
   patterns: readonly string[],
 ): Promise<number> {
   const quiet = flags.on("quiet");
-  const remark = (text: string) => {
+  const logNote = (text: string) => {
     if (!quiet) logToStderr(escapeForTerminal(text));
   };
   const search = parseSearchFlags(flags);
@@ -58,10 +64,10 @@ export async function searchFiles(
     field: flags.text("timestamp-field"),
     isMultiline: flags.on("multiline"),
     joinsJson: !isPlainSearch(request.text, search) && parsesJson(userQuery.text),
-    isCounted: isMetric(userQuery.text),
+    isMetricQuery: isMetric(userQuery.text),
     // Warnings about missing lines are printed even with --quiet.
-    onTrouble: warn,
-    onRemark: remark,
+    onReadError: warn,
+    onRemark: logNote,
   };
   const highlights = getSearchHighlights(request.text, userQuery.text, search);
   const options = printerOptions(flags, { batch: userQuery.batch, patterns: highlights });
@@ -72,13 +78,14 @@ export async function searchFiles(
     zone,
     numbered: isNumbered,
     isMeasured: flags.on("stats"),
-    onRemark: remark,
+    onRemark: logNote,
   };
+  /** Rewrites the query so that line prefixes and colour codes in the files do not hide matches. */
   const adapt = ({ inputs }: InputFiles, mayHaveColours = true): UserQuery => {
     if (!isPlainSearch(request.text, search))
       return { ...userQuery, text: adaptToWrappedLogs(userQuery.text, inputs) };
     return mayHaveColours
-      ? { ...userQuery, text: `${selector} ${filtersThroughColours(request.text, search)}` }
+      ? { ...userQuery, text: `${selector} ${buildColourAwareFilters(request.text, search)}` }
       : userQuery;
   };
   if (flags.on("follow") || flags.on("tail"))
@@ -91,32 +98,36 @@ export async function searchFiles(
   const isPlain = isPlainSearch(request.text, search);
   // A gate reads its input again to check an empty result. For a text search the start is enough.
   const extent = isPlain && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
-  const recordsPipes = flags.on("fail-on-match") && !readOptions.isCounted ? extent : undefined;
+  const recordsPipes = flags.on("fail-on-match") && !readOptions.isMetricQuery ? extent : undefined;
   const files = await openFiles(patterns, { ...readOptions, recordsPipes });
-  const isCounted = flags.on("count") || flags.on("files-with-matches");
+  const printsCounts = flags.on("count") || flags.on("files-with-matches");
   const isLiteral = isPlain && !(search.isRegex || search.wholeWords || search.isInverted);
   const counter =
-    isCounted && userQuery.explain === undefined && !FULL_COUNT_FLAGS.some(flags.given)
+    printsCounts && userQuery.explain === undefined && !FULL_COUNT_FLAGS.some(flags.given)
       ? ((isLiteral ? literalCounter(request.text, search.ignoresCase) : undefined) ??
         queryCounter(adapt(files, false).text, files))
       : undefined;
   const counts = await countInText(counter, files, { ignoresColours: isPlain });
   const adapted = adapt(files, isPlain && counts === undefined && (await anyMayHaveColours(files)));
+  /** Prints warnings about timestamps and suspicious empty results, then computes the exit code. */
   const finish = async (found: number, isComplete: boolean): Promise<number> => {
     const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
     const showsTimes =
-      !isCounted && found > 0 && (files.inputs.length > 1 || TIMED_MODES.includes(mode));
+      !printsCounts && found > 0 && (files.inputs.length > 1 || TIMED_MODES.includes(mode));
     const hasTimeFlags = (readOptions.layout ?? readOptions.field) !== undefined;
     if (filtersByTime || showsTimes || hasTimeFlags) {
-      // A metric query has counted its untimed lines itself. Local times are printed as they were read.
+      // A metric query reports missing timestamps itself. An assumed time zone is mentioned only if
+      // it matters, which is for time filters and JSONL output.
       const missing =
-        readOptions.isCounted && !(filtersByTime && quiet) ? [] : missingTimeRemarks(files.inputs);
+        readOptions.isMetricQuery && !(filtersByTime && quiet)
+          ? []
+          : missingTimeRemarks(files.inputs);
       const isZoneGiven = flags.given("timezone") || !(filtersByTime || mode === "jsonl");
       for (const text of [...missing, ...guessedTimeRemarks(files.inputs, zone, { isZoneGiven })])
-        (filtersByTime ? warn : remark)(text);
+        (filtersByTime ? warn : logNote)(text);
     }
-    const misread = found === 0 ? misreadWarning(request.text, search) : undefined;
-    if (misread !== undefined) warn(misread);
+    const regexWarning = found === 0 ? getLooksLikeRegexWarning(request.text, search) : undefined;
+    if (regexWarning !== undefined) warn(regexWarning);
     if (found === 0 && flags.on("fail-on-match")) {
       const uncheckedReason = findUncheckedReason(adapted, files, flags);
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
@@ -126,7 +137,7 @@ export async function searchFiles(
         flags,
         await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlain }),
       );
-      if (files.hasSkippedBinaries || (misread !== undefined && isStrictGate(flags))) return 3;
+      if (files.hasSkippedBinaries || (regexWarning !== undefined && isStrictGate(flags))) return 3;
     }
     return getExitCode(flags, {
       found,
@@ -137,24 +148,25 @@ export async function searchFiles(
   const printsTextOnly = (mode === "lines" || mode === "raw") && options.colour === "none";
   const response = await queryPlainFiles(adapted, files, {
     ...queryOptions,
-    numbered: isNumbered && !isCounted,
-    skipsLineLabels: isPlainSearch(request.text, search) && (isCounted || printsTextOnly),
+    numbered: isNumbered && !printsCounts,
+    skipsLineLabels: isPlainSearch(request.text, search) && (printsCounts || printsTextOnly),
   });
-  if (isCounted) {
+  if (printsCounts) {
     if (response.kind !== "lines") throw new UsageError("-c and -l do not apply to a metric query");
     const found = await printCounts(counts ?? (await countEntries(response.lines, files)), {
       onlyNames: flags.on("files-with-matches"),
     });
     return await finish(found, true);
   }
-  const several = files.inputs.length > 1;
-  // A script must learn the file of each line, also when all matches are in one of several.
+  const hasMultipleFiles = files.inputs.length > 1;
+  // When output is piped, keep all labels on every line. Otherwise `filename` would be omitted as a
+  // common label if only one file has matches.
   const isPiped = process.stdout.isTTY !== true && !Number.isFinite(userQuery.limit);
-  const commonLabels = options.commonLabels || (several && isPiped);
+  const commonLabels = options.commonLabels || (hasMultipleFiles && isPiped);
   const printer = new Printer(createOutput({ ...options, mode }), {
     ...options,
     mode,
-    several,
+    hasMultipleFiles,
     commonLabels,
   });
   const found = await printer.print(response);
@@ -166,7 +178,7 @@ export async function searchFiles(
   )
     await logEmptyReason(userQuery, files, zone);
   if (flags.on("stats")) printer.printStats();
-  return await finish(found, !printer.warned);
+  return await finish(found, !printer.hasWarnings);
 }
 
 /** Flags with which a count, or a remark on it, depends on more than the text of each line. */
@@ -185,7 +197,8 @@ const FULL_COUNT_FLAGS = [
 const TIMED_MODES = ["default", "jsonl", "pretty"];
 
 /**
- * Explains why an empty result proves nothing. Returns undefined if lines were actually searched.
+ * For --fail-on-match: returns an error message if the result is empty only because input was not
+ * searched, and otherwise undefined.
  */
 function findUncheckedReason(
   { text, end }: UserQuery,
@@ -233,9 +246,9 @@ async function follow(
   try {
     const { signal } = stop;
     const { files, lines } = await followFiles(userQuery, patterns, { ...options, signal });
-    const several = files.inputs.length > 1;
+    const hasMultipleFiles = files.inputs.length > 1;
     const diagnostics = { warnings: [], stats: () => [] };
-    await new Printer(createOutput(printer), { ...printer, several }).print({
+    await new Printer(createOutput(printer), { ...printer, hasMultipleFiles }).print({
       kind: "lines",
       lines,
       diagnostics,
@@ -263,8 +276,8 @@ async function logEmptyReason(
   const tails = await readTails(files);
   const options = { zone, numbered: false, onRemark: () => {} };
   const reason = await explainEmptyResult(userQuery, {
-    ask: (other) => queryPlainFiles(other, tails, options),
-    isText: true,
+    runQuery: (followUp) => queryPlainFiles(followUp, tails, options),
+    isFileSearch: true,
     isServer: false,
   });
   if (reason === undefined) return;

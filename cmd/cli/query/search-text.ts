@@ -63,7 +63,8 @@ export function isPlainSearch(
   if (CALL.test(text) || RANGE_CALL.test(text)) return false;
   if (!text.includes("{")) return true;
   try {
-    // `500` and `1 + 1` are queries too, but read nothing.
+    // Input that parses as LogQL but has no selector reads no logs, so it is treated as search
+    // text.
     return collectSelectors(parseQuery(withSelector(text, '{a="b"}'))).length === 0;
   } catch {
     return true;
@@ -107,10 +108,10 @@ export function searchToLogql(text: string, selector: string, search: TextSearch
     parseQuery(fullQuery);
   } catch (error) {
     if (!(error instanceof ParseError)) throw error;
-    const added = fullQuery.length - text.length;
+    const prefixLength = fullQuery.length - text.length;
     error.message = error.message.replace(
       /(line [01], col )(\d+)/,
-      (_, prefix: string, column: string) => `${prefix}${Number(column) - added}`,
+      (_, prefix: string, column: string) => `${prefix}${Number(column) - prefixLength}`,
     );
     throw error;
   }
@@ -138,7 +139,7 @@ function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: TextSear
 }
 
 function grepRegex(text: string): string {
-  // RE2 would take grep's word edges for literal brackets.
+  // Translate grep's word boundaries `\<` and `\>`, which RE2 would read as literal angle brackets.
   const pattern = text.replace(/\\./gs, (pair) =>
     pair === "\\<" || pair === "\\>" ? "\\b" : pair,
   );
@@ -147,12 +148,16 @@ function grepRegex(text: string): string {
   } catch (error) {
     throw new UsageError(`-E: ${(error as Error).message}`);
   }
-  // A Loki server turns some simple expressions into substring tests that match other lines. Any anchor prevents that.
+  // Append a no-op anchor. Without one, Loki simplifies some regular expressions into substring
+  // tests that match different lines.
   return `(?:${pattern})(?:|$)`;
 }
 
-/** Filters that also find the words where colour codes interrupt them. */
-export function filtersThroughColours(text: string, search: TextSearch): string {
+/**
+ * Builds LogQL line filters that match the search text even if ANSI colour codes appear in the
+ * middle of it.
+ */
+export function buildColourAwareFilters(text: string, search: TextSearch): string {
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
   // The first filter is a cheap prefilter for the second.
   const candidates = [buildRegex(text, search), ...COLOUR_STARTS.map(literalPattern)].join("|");
@@ -170,8 +175,8 @@ export function filtersThroughColours(text: string, search: TextSearch): string 
     : `|= ${[text, ...COLOUR_STARTS].map((literal) => JSON.stringify(literal)).join(" or ")} |~ ${exact}`;
 }
 
-/** For literal text that found nothing and was probably meant as something else. */
-export function misreadWarning(text: string, search: TextSearch): string | undefined {
+/** Returns a warning if the text is searched literally but looks like a regular expression. */
+export function getLooksLikeRegexWarning(text: string, search: TextSearch): string | undefined {
   if (search.isFixed || search.isRegex || !isPlainSearch(text, search)) return undefined;
   if (!/\.[*+?]|\||^\^|\$$|\\[\w.<(]|\[[^\]]*\w-\w|\[[A-Z][a-z]\]|[\])][*+?{]|\(\?|\*/.test(text))
     return undefined;

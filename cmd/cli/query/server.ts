@@ -12,18 +12,22 @@ import { defaultToLastHour } from "../../terminal/time-flags.ts";
 import { openStream, readStreamedEntries } from "./line-stream.ts";
 import {
   type BoundedQuery,
+  buildLogQueryParams,
+  buildLogRequestInit,
   durationParams,
   fetchPage,
   fetchPages,
   getAndLog,
-  linesParams,
-  linesRequest,
   parseEntries,
   ServerDiagnostics,
 } from "./pagination.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 import { isMetric, tryParseQuery } from "./user-query.ts";
 
+/**
+ * Runs the query. If it cannot be parsed locally it is sent anyway, and the first response shows
+ * whether it returns lines or metrics.
+ */
 export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
   const client = new Client(flags, "Query failed", userQuery.signal);
   const quiet = flags.on("quiet");
@@ -42,7 +46,7 @@ export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<Q
   return { kind: "lines", lines, paged: true, diagnostics };
 }
 
-/** The bounds of a query without --from and --to: the last hour. */
+/** Fills in missing time bounds. The default range is the last hour. */
 export function withBounds(userQuery: UserQuery): BoundedQuery {
   return { ...userQuery, ...defaultToLastHour(userQuery, systemClock.now()) };
 }
@@ -73,21 +77,21 @@ async function tryOpenStream(
   const { around, limit } = userQuery;
   const expr = tryParseQuery(userQuery.text);
   const needsWholeResult = expr?.kind === "log" && expr.stages.some(isExtensionStage);
-  const isNeeded = around !== undefined || needsWholeResult;
-  if (!isNeeded && Number.isFinite(limit)) return undefined;
-  const params = linesParams(userQuery);
+  const requiresStreaming = around !== undefined || needsWholeResult;
+  if (!requiresStreaming && Number.isFinite(limit)) return undefined;
+  const params = buildLogQueryParams(userQuery);
   params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
   for (const [name, count] of Object.entries(around ?? {})) params.set(name, String(count));
   try {
-    const stream = await openStream(client, params, quiet, linesRequest(userQuery));
-    if (stream === undefined && isNeeded) {
+    const stream = await openStream(client, params, quiet, buildLogRequestInit(userQuery));
+    if (stream === undefined && requiresStreaming) {
       throw new Error(
         "this requires streaming responses, which the server does not support; use a lokits server",
       );
     }
     return stream;
   } catch (error) {
-    if (isNeeded) throw error;
+    if (requiresStreaming) throw error;
     // Loki rejects a query without a limit. Any other error will recur on the first page.
     return undefined;
   }
@@ -98,7 +102,7 @@ async function explainQuery(
   userQuery: BoundedQuery,
   isLogQuery: boolean,
 ): Promise<QueryResponse> {
-  const params = isLogQuery ? linesParams(userQuery) : metricParams(userQuery);
+  const params = isLogQuery ? buildLogQueryParams(userQuery) : metricParams(userQuery);
   if (isLogQuery && Number.isFinite(userQuery.limit)) params.set("limit", String(userQuery.limit));
   if (userQuery.explain === "analyze") params.set("analyze", "true");
   params.set("format", "json");
@@ -134,7 +138,10 @@ async function* once<T>(value: T): AsyncGenerator<T> {
   yield value;
 }
 
-/** logcli sends limit and direction with all queries. */
+/**
+ * Builds the URL parameters of a metric or instant query. Limit and direction are included because
+ * logcli always sends them.
+ */
 function metricParams(userQuery: BoundedQuery): URLSearchParams {
   const { text, start, end, at, step, limit, batch, direction, interval } = userQuery;
   const requestLimit = at === undefined ? Math.min(limit, batch) : limit;

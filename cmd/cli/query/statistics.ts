@@ -2,7 +2,7 @@
 import { printSpacedByteSize } from "../../../core/lib/go/byte-size.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
 
-/** The `stats` of Loki's JSON. */
+/** The `stats` object in Loki's JSON query response. */
 export interface WireStats {
   readonly summary: Numbers;
   readonly querier: { readonly store: WireStore };
@@ -19,13 +19,13 @@ interface WireStore {
   readonly chunk: Numbers;
 }
 
-/** Lines `key<tab>value`, keys padded to one width. */
+/** Formats the statistics as aligned `key<tab>value` lines. */
 export function printStats({ summary, querier, ingester, cache }: WireStats): string[] {
   const rows: [string, string][] = [
-    ["Ingester.TotalReached", count(ingester["totalReached"])],
-    ["Ingester.TotalChunksMatched", count(ingester["totalChunksMatched"])],
-    ["Ingester.TotalBatches", count(ingester["totalBatches"])],
-    ["Ingester.TotalLinesSent", count(ingester["totalLinesSent"])],
+    ["Ingester.TotalReached", formatCount(ingester["totalReached"])],
+    ["Ingester.TotalChunksMatched", formatCount(ingester["totalChunksMatched"])],
+    ["Ingester.TotalBatches", formatCount(ingester["totalBatches"])],
+    ["Ingester.TotalLinesSent", formatCount(ingester["totalLinesSent"])],
     ...storeRows("Ingester", ingester.store),
     ...storeRows("Querier", querier.store),
   ];
@@ -37,13 +37,13 @@ export function printStats({ summary, querier, ingester, cache }: WireStats): st
   ] as const;
   for (const [title, name] of caches) rows.push(...cacheRows(title, cache[name] ?? {}));
   rows.push(
-    ["Summary.BytesProcessedPerSecond", bytes(summary["bytesProcessedPerSecond"])],
-    ["Summary.LinesProcessedPerSecond", count(summary["linesProcessedPerSecond"])],
-    ["Summary.TotalBytesProcessed", bytes(summary["totalBytesProcessed"])],
-    ["Summary.TotalLinesProcessed", count(summary["totalLinesProcessed"])],
-    ["Summary.PostFilterLines", count(summary["totalPostFilterLines"])],
-    ["Summary.ExecTime", seconds(summary["execTime"])],
-    ["Summary.QueueTime", seconds(summary["queueTime"])],
+    ["Summary.BytesProcessedPerSecond", formatBytes(summary["bytesProcessedPerSecond"])],
+    ["Summary.LinesProcessedPerSecond", formatCount(summary["linesProcessedPerSecond"])],
+    ["Summary.TotalBytesProcessed", formatBytes(summary["totalBytesProcessed"])],
+    ["Summary.TotalLinesProcessed", formatCount(summary["totalLinesProcessed"])],
+    ["Summary.PostFilterLines", formatCount(summary["totalPostFilterLines"])],
+    ["Summary.ExecTime", formatSeconds(summary["execTime"])],
+    ["Summary.QueueTime", formatSeconds(summary["queueTime"])],
   );
   const width = Math.max(...rows.map(([key]) => key.length));
   return rows.map(([key, value]) => `${key.padEnd(width)} \t ${value}`);
@@ -52,44 +52,45 @@ export function printStats({ summary, querier, ingester, cache }: WireStats): st
 function storeRows(title: string, store: WireStore): [string, string][] {
   const { chunk } = store;
   return [
-    [`${title}.TotalChunksRef`, count(store.totalChunksRef)],
-    [`${title}.TotalChunksDownloaded`, count(store.totalChunksDownloaded)],
-    [`${title}.ChunksDownloadTime`, duration(store.chunksDownloadTime)],
-    [`${title}.HeadChunkBytes`, bytes(chunk["headChunkBytes"])],
-    [`${title}.HeadChunkLines`, count(chunk["headChunkLines"])],
-    [`${title}.DecompressedBytes`, bytes(chunk["decompressedBytes"])],
-    [`${title}.DecompressedLines`, count(chunk["decompressedLines"])],
-    [`${title}.PostFilterLInes`, count(chunk["postFilterLines"])],
-    [`${title}.CompressedBytes`, bytes(chunk["compressedBytes"])],
-    [`${title}.TotalDuplicates`, count(chunk["totalDuplicates"])],
+    [`${title}.TotalChunksRef`, formatCount(store.totalChunksRef)],
+    [`${title}.TotalChunksDownloaded`, formatCount(store.totalChunksDownloaded)],
+    [`${title}.ChunksDownloadTime`, formatNanos(store.chunksDownloadTime)],
+    [`${title}.HeadChunkBytes`, formatBytes(chunk["headChunkBytes"])],
+    [`${title}.HeadChunkLines`, formatCount(chunk["headChunkLines"])],
+    [`${title}.DecompressedBytes`, formatBytes(chunk["decompressedBytes"])],
+    [`${title}.DecompressedLines`, formatCount(chunk["decompressedLines"])],
+    [`${title}.PostFilterLInes`, formatCount(chunk["postFilterLines"])],
+    [`${title}.CompressedBytes`, formatBytes(chunk["compressedBytes"])],
+    [`${title}.TotalDuplicates`, formatCount(chunk["totalDuplicates"])],
   ];
 }
 
 function cacheRows(title: string, cache: Numbers): [string, string][] {
-  const time = title === "StatsResult" ? "Result" : title;
+  /** logcli prints the download time of the StatsResult cache under the name "Result". */
+  const downloadTimeTitle = title === "StatsResult" ? "Result" : title;
   return [
-    [`Cache.${title}.Requests`, count(cache["requests"])],
-    [`Cache.${title}.EntriesRequested`, count(cache["entriesRequested"])],
-    [`Cache.${title}.EntriesFound`, count(cache["entriesFound"])],
-    [`Cache.${title}.EntriesStored`, count(cache["entriesStored"])],
-    [`Cache.${title}.BytesSent`, bytes(cache["bytesSent"])],
-    [`Cache.${title}.BytesReceived`, bytes(cache["bytesReceived"])],
-    [`Cache.${time}.DownloadTime`, duration(cache["downloadTime"])],
+    [`Cache.${title}.Requests`, formatCount(cache["requests"])],
+    [`Cache.${title}.EntriesRequested`, formatCount(cache["entriesRequested"])],
+    [`Cache.${title}.EntriesFound`, formatCount(cache["entriesFound"])],
+    [`Cache.${title}.EntriesStored`, formatCount(cache["entriesStored"])],
+    [`Cache.${title}.BytesSent`, formatBytes(cache["bytesSent"])],
+    [`Cache.${title}.BytesReceived`, formatBytes(cache["bytesReceived"])],
+    [`Cache.${downloadTimeTitle}.DownloadTime`, formatNanos(cache["downloadTime"])],
   ];
 }
 
-function count(value = 0): string {
+function formatCount(value = 0): string {
   return String(value);
 }
 
-function seconds(value = 0): string {
-  return duration(value * 1e9);
+function formatSeconds(value = 0): string {
+  return formatNanos(value * 1e9);
 }
 
-function duration(ns = 0): string {
+function formatNanos(ns = 0): string {
   return printGoDuration(BigInt(Math.round(ns)));
 }
 
-function bytes(value = 0): string {
+function formatBytes(value = 0): string {
   return printSpacedByteSize(value);
 }

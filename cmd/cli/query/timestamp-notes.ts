@@ -1,8 +1,11 @@
-/** Builds the notes about missing or guessed timestamps. */
+/**
+ * Builds the messages that tell the user when timestamps in log files were missing or had to be
+ * guessed.
+ */
 import type { TimeGuess } from "../../../core/analysis/logfile/time-of-day-parser.ts";
 import type { InputFile } from "./input-file.ts";
 
-const GUESSES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
+const GUESS_MESSAGES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
   zone: (zone) => `times without a zone were read as ${zone} (see --timezone)`,
   abbreviation: (zone) =>
     `a zone abbreviation is ambiguous, so times were read as ${zone} (see --timezone)`,
@@ -15,47 +18,56 @@ const GUESSES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
     `times in the hour that ${zone} repeats were placed by the order of the lines`,
 };
 
-const NAMES_MAX = 3;
+const LISTED_FILES_MAX = 3;
 
 export function hasNoTimes({ clocks, isEmpty }: InputFile): boolean {
   return !isEmpty && !clocks.some(({ isKnown }) => isKnown);
 }
 
+/**
+ * Returns messages about files that have no timestamps at all, and files in which only some lines
+ * lack one.
+ */
 export function missingTimeRemarks(inputs: readonly InputFile[]): string[] {
   const hint = "(see --time-format and --timestamp-field)";
-  const untimed = ({ clocks }: InputFile) => Math.max(...clocks.map((clock) => clock.untimed));
-  const count = inputs.reduce((sum, input) => sum + untimed(input), 0);
+  const countUntimedLines = ({ clocks }: InputFile) =>
+    Math.max(...clocks.map((clock) => clock.untimed));
+  const count = inputs.reduce((sum, input) => sum + countUntimedLines(input), 0);
   return [
     ...withFileNames(
       inputs.filter(hasNoTimes),
       `no timestamp was found in the lines, so the modification time is used ${hint}`,
     ),
     ...withFileNames(
-      inputs.filter((input) => untimed(input) > 0),
+      inputs.filter((input) => countUntimedLines(input) > 0),
       `no timestamp was found in ${count} of the lines, so the previous line's timestamp is used ${hint}`,
     ),
   ];
 }
 
-/** The zone is no guess when the user has named it. */
+/**
+ * Returns one message for each kind of guess that was made. The time zone message is omitted if the
+ * user specified a zone.
+ */
 export function guessedTimeRemarks(
   inputs: readonly InputFile[],
   zone: string,
   { isZoneGiven }: { isZoneGiven: boolean },
 ): string[] {
-  return (Object.keys(GUESSES) as TimeGuess[])
+  return (Object.keys(GUESS_MESSAGES) as TimeGuess[])
     .filter((guess) => guess !== "zone" || !isZoneGiven)
     .flatMap((guess) =>
       withFileNames(
         inputs.filter(({ clocks }) => clocks.some(({ guesses }) => guesses.has(guess))),
-        GUESSES[guess](zone),
+        GUESS_MESSAGES[guess](zone),
       ),
     );
 }
 
 function withFileNames(inputs: readonly InputFile[], remark: string): string[] {
   if (inputs.length === 0) return [];
-  const names = inputs.slice(0, NAMES_MAX).map(({ name }) => name);
-  const more = inputs.length > NAMES_MAX ? ` and ${inputs.length - NAMES_MAX} more` : "";
-  return [`${names.join(", ")}${more}: ${remark}`];
+  const names = inputs.slice(0, LISTED_FILES_MAX).map(({ name }) => name);
+  const overflowNote =
+    inputs.length > LISTED_FILES_MAX ? ` and ${inputs.length - LISTED_FILES_MAX} more` : "";
+  return [`${names.join(", ")}${overflowNote}: ${remark}`];
 }

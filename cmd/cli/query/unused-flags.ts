@@ -4,15 +4,19 @@ import { warn } from "../../terminal/stderr-log.ts";
 
 interface Rule {
   readonly applies: boolean;
+  /** Describes the situation in the message, as in "--step has no effect on a log query". */
   readonly where: string;
-  /** Ignoring these flags would make the result or exit code wrong. */
+  /**
+   * Flags that cause a usage error, because ignoring them would make the result or exit code wrong.
+   */
   readonly rejected?: readonly string[];
+  /** Flags that only cause a warning. */
   readonly harmless?: readonly string[];
 }
 
-const GATES = ["fail-on-match", "fail-on-empty"];
-const COUNTS = ["count", "files-with-matches"];
-const CONTEXT = ["context", "after-context", "before-context"];
+const FAIL_ON_FLAGS = ["fail-on-match", "fail-on-empty"];
+const COUNT_FLAGS = ["count", "files-with-matches"];
+const CONTEXT_FLAGS = ["context", "after-context", "before-context"];
 
 export function checkUnusedFlags(
   flags: Flags,
@@ -30,7 +34,7 @@ export function checkUnusedFlags(
         "invert-match",
         "fixed-strings",
         "extended-regexp",
-        ...COUNTS,
+        ...COUNT_FLAGS,
       ],
       harmless: ["line-number", "time-format", "timestamp-field", "multiline", "label"],
     },
@@ -53,12 +57,12 @@ export function checkUnusedFlags(
     {
       applies: isFollowed,
       where: "with --follow",
-      rejected: [...GATES, ...COUNTS, "explain", "analyze"],
+      rejected: [...FAIL_ON_FLAGS, ...COUNT_FLAGS, "explain", "analyze"],
       harmless: [
         "stats",
         "strict",
         "now",
-        ...(source === "server" ? ["to", "backward", "interval", ...CONTEXT] : []),
+        ...(source === "server" ? ["to", "backward", "interval", ...CONTEXT_FLAGS] : []),
       ],
     },
     {
@@ -69,9 +73,13 @@ export function checkUnusedFlags(
     {
       applies: ["explain", "analyze", "format"].some(flags.on),
       where: "when only the query is shown",
-      rejected: GATES,
+      rejected: FAIL_ON_FLAGS,
     },
-    { applies: isParallel && !isMetric, where: "with --parallel-max-workers", rejected: GATES },
+    {
+      applies: isParallel && !isMetric,
+      where: "with --parallel-max-workers",
+      rejected: FAIL_ON_FLAGS,
+    },
     {
       applies: !isParallel,
       where: "without --parallel-max-workers",
@@ -80,7 +88,7 @@ export function checkUnusedFlags(
     {
       applies: isMetric,
       where: "on a metric query",
-      harmless: [...CONTEXT, "line-number", "interval", "parallel-max-workers"],
+      harmless: [...CONTEXT_FLAGS, "line-number", "interval", "parallel-max-workers"],
     },
     {
       applies: !isMetric && source !== "server",
@@ -88,9 +96,9 @@ export function checkUnusedFlags(
       harmless: ["step", "now", "table"],
     },
     {
-      applies: COUNTS.some(flags.on),
+      applies: COUNT_FLAGS.some(flags.on),
       where: "with -c and -l",
-      harmless: ["output", "stats", "line-number", ...CONTEXT],
+      harmless: ["output", "stats", "line-number", ...CONTEXT_FLAGS],
     },
     {
       applies: flags.on("fail-on-empty"),

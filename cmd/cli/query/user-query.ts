@@ -1,4 +1,7 @@
-/** A query as the command line gives it, and its response, the same for servers, buckets and files. */
+/**
+ * The query and response types of `lokits query`. They are the same whether the source is a server,
+ * a bucket or local files.
+ */
 
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -17,9 +20,12 @@ export interface UserQuery {
   readonly end: bigint | undefined;
   /** The evaluation time of an instant query. */
   readonly at: bigint | undefined;
-  /** The user gave no evaluation time, so files use their last timestamp. */
+  /**
+   * True if --now was not given. An instant query on files is then evaluated at their last
+   * timestamp.
+   */
   readonly isAtEnd?: boolean;
-  /** Nanoseconds. */
+  /** The interval between the points of a metric query, in nanoseconds. */
   readonly step: bigint | undefined;
   /** The minimum distance between returned entries of a stream, in nanoseconds. */
   readonly interval: bigint;
@@ -34,7 +40,10 @@ export interface UserQuery {
   readonly categorize?: boolean;
   /** Context lines around each match. */
   readonly around: ContextSize | undefined;
-  /** Show how the query is run, not its result. */
+  /**
+   * Requests the query plan instead of the result. "analyze" also runs the query and adds
+   * measurements.
+   */
   readonly explain: "plan" | "analyze" | undefined;
 }
 
@@ -74,7 +83,10 @@ export function defaultStep(start: bigint, end: bigint): bigint {
   return (seconds < 1n ? 1n : seconds) * 1_000_000_000n;
 }
 
-/** Wider than any bucket, narrower than 64 bits with room to subtract. */
+/**
+ * The range of an unbounded query. It covers any realistic timestamp and leaves headroom for 64-bit
+ * arithmetic.
+ */
 export const ALL_TIME = { start: -(2n ** 62n), end: 2n ** 62n };
 
 /** Converts local statistics to the format of a server's response. */

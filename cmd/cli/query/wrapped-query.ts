@@ -1,6 +1,8 @@
 /**
- * Adapts a query to logs of CI systems and containers. Their lines are printed as they are in the file, so it is the
- * query that looks behind prefixes and colours.
+ * Rewrites queries for "wrapped" logs, in which a CI system or container runtime has added a
+ * prefix, colour codes or a JSON envelope to each line. Lines must be printed unchanged, so the
+ * rewritten query strips the wrapping temporarily, runs the user's stage, and restores the original
+ * line.
  */
 import { LINE_LABELS } from "../../../core/analysis/logfile/line-labels.ts";
 import {
@@ -16,7 +18,10 @@ import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
 import type { Matcher } from "../../../core/model/matcher.ts";
 import type { InputFile } from "./input-file.ts";
 
-/** Runs stages on the line without what the patterns match, and then puts the line back. */
+/**
+ * Returns LogQL that removes all matches of `patterns` from the line, runs `stages`, and restores
+ * the line.
+ */
 export function onUnwrappedText(stages: string, patterns: readonly string[]): string {
   return onFormattedText(stages, stripTemplate(patterns));
 }
@@ -31,6 +36,10 @@ function stripTemplate(patterns: readonly string[]): string {
   return `{{${stripped}}}`;
 }
 
+/**
+ * Returns LogQL that saves the line in a temporary label, reformats it with `template`, runs
+ * `stages`, and restores it.
+ */
 function onFormattedText(stages: string, template: string): string {
   return `| label_format original_line_="{{__line__}}" | line_format ${JSON.stringify(template)} ${stages} | line_format "{{.original_line_}}" | drop original_line_`;
 }
@@ -41,13 +50,16 @@ export function parsesJson(query: string): boolean {
   );
 }
 
-/** `{step="build"}` selects lines, and `| json` parses what follows a prefix. */
+/**
+ * Applies two rewrites. Matchers on labels that come from line prefixes, such as `{step="build"}`,
+ * become label filters. A `| json` stage is made to parse the message inside the wrapping.
+ */
 export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]): string {
   const [first] = inputs;
   if (first === undefined) return query;
   const streamLabels = first.stream.labels.map(([name]) => name);
-  // As in logcli, any selector matches standard input, so there the log must actually have the
-  // label.
+  // Any selector matches standard input, as in logcli. A matcher is therefore moved only if the
+  // piped lines really have that label.
   const isLineLabel = ({ name }: Matcher) =>
     LINE_LABELS.includes(name) &&
     !streamLabels.includes(name) &&
@@ -56,22 +68,22 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
   const expr = structuredClone(parseQuery(query));
   let isChanged = false;
   for (const log of collectLogExprs(expr)) {
-    const moved = log.matchers.filter(isLineLabel);
+    const lineMatchers = log.matchers.filter(isLineLabel);
     const parser = log.stages.find(({ kind }) => kind === "json" || kind === "line-format");
-    // A query with a second `| json` opens Docker's `log` field itself.
+    // If the query has a second `| json`, the user is already unpacking Docker's `log` field.
     const isDocker =
       inputs.some(({ wrapping }) => wrapping.isDocker) &&
       log.stages.filter(({ kind }) => kind === "json").length === 1;
-    const wrapped = (isWrapped || isDocker) && parser?.kind === "json" ? parser : undefined;
-    if (moved.length === 0 && wrapped === undefined) continue;
+    const jsonStage = (isWrapped || isDocker) && parser?.kind === "json" ? parser : undefined;
+    if (lineMatchers.length === 0 && jsonStage === undefined) continue;
     const matchers = log.matchers.filter((matcher) => !isLineLabel(matcher));
-    if (moved.length > 0) matchers.push({ name: streamLabels[0]!, op: "=~", value: ".+" });
+    if (lineMatchers.length > 0) matchers.push({ name: streamLabels[0]!, op: "=~", value: ".+" });
     const stages = [
-      ...moved.map(
+      ...lineMatchers.map(
         (matcher): Stage => ({ kind: "label-filter", filter: { kind: "string", matcher } }),
       ),
       ...log.stages.flatMap((stage) =>
-        stage === wrapped ? behindPrefixes(stage, isDocker) : stage,
+        stage === jsonStage ? applyToUnwrappedLine(stage, isDocker) : stage,
       ),
     ];
     Object.assign(log, { matchers, stages });
@@ -81,15 +93,15 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
 }
 
 /** Appends the fields of the object in Docker's `log` field to those of the line. */
-function dockerTemplate(otherwise: string): string {
+function dockerTemplate(fallbackTemplate: string): string {
   return [
     `{{$log := ""}}{{if hasPrefix ${JSON.stringify(`${DOCKER_START}{`)} __line__}}`,
     "{{with fromJson __line__}}{{if fromJson .log}}{{$log = trim .log}}{{end}}{{end}}{{end}}",
-    `{{if $log}}{{trimSuffix "}" __line__}},{{trimPrefix "{" $log}}{{else}}${otherwise}{{end}}`,
+    `{{if $log}}{{trimSuffix "}" __line__}},{{trimPrefix "{" $log}}{{else}}${fallbackTemplate}{{end}}`,
   ].join("");
 }
 
-function behindPrefixes(stage: Stage, isDocker: boolean): readonly Stage[] {
+function applyToUnwrappedLine(stage: Stage, isDocker: boolean): readonly Stage[] {
   const template = stripTemplate([ESCAPE_SEQUENCE, JSON_PREFIX]);
   const stages = onFormattedText(printStage(stage), isDocker ? dockerTemplate(template) : template);
   return (parseQuery(`{a="b"} ${stages}`) as LogExpr).stages;

@@ -23,25 +23,25 @@ test("a distributor finds an ingester, and lokits ring shows both", async () => 
 });
 
 async function runScenario(cwd: string, started: RunningServer[]): Promise<void> {
-  const first = await freePort();
-  const second = await freePort();
-  const start = async (target: string, gossip: number) => {
+  const ingesterPort = await freePort();
+  const distributorPort = await freePort();
+  const start = async (target: string, gossipPort: number) => {
     const server = await startServer(
       [
         ...[`-target=${target}`, `-ingester.lifecycler.ID=${target}-0`, `-log.level=info`],
         ...[`-distributor.ring.instance-id=${target}-0`, "-distributor.replication-factor=1"],
         ...[`-server.grpc-listen-port=${await freePort()}`, "-ingester.min-ready-duration=0s"],
         ...[`-ingester.lifecycler.addr=${HOST}`, `-distributor.ring.instance-addr=${HOST}`],
-        ...[`-memberlist.bind-addr=${HOST}`, `-memberlist.bind-port=${gossip}`],
-        ...[`-memberlist.join=${HOST}:${first}`, "-memberlist.cluster-label=test"],
+        ...[`-memberlist.bind-addr=${HOST}`, `-memberlist.bind-port=${gossipPort}`],
+        ...[`-memberlist.join=${HOST}:${ingesterPort}`, "-memberlist.cluster-label=test"],
       ],
       { cwd },
     );
     started.push(server);
     return server;
   };
-  const ingester = await start("ingester", first);
-  const distributor = await start("distributor", second);
+  const ingester = await start("ingester", ingesterPort);
+  const distributor = await start("distributor", distributorPort);
   await eventually(async () => {
     const ring = await fetch(`${distributor.url}/ring`, {
       headers: { Accept: "application/json" },
@@ -57,13 +57,14 @@ async function runScenario(cwd: string, started: RunningServer[]): Promise<void>
   assert.match(metrics, /^loki_ingester_memory_streams\{tenant="fake"\} 1$/m);
   assert.match(await (await fetch(`${distributor.url}/memberlist`)).text(), /collectors\/ring/);
 
-  const runRing = (...args: string[]) => lokits(["ring", "--join", `${HOST}:${second}`, ...args]);
+  const runRing = (...args: string[]) =>
+    lokits(["ring", "--join", `${HOST}:${distributorPort}`, ...args]);
   const { stdout, stderr } = await runRing("--label", "test");
   assert.match(stdout, /^ingester-0 +ACTIVE +127\.0\.0\.1:\d+ +128 +100\.0% +\d+s$/m, stderr);
   assert.match(stdout, /^collectors\/distributor$/m);
-  const wrong = await runRing("--label", "other");
-  assert.deepEqual([wrong.code, wrong.stdout], [1, ""]);
-  assert.match(wrong.stderr, /its cluster has another label/);
+  const wrongLabel = await runRing("--label", "other");
+  assert.deepEqual([wrongLabel.code, wrongLabel.stdout], [1, ""]);
+  assert.match(wrongLabel.stderr, /its cluster has another label/);
 
   assert.equal(await ingester.stop(), 0);
   await eventually(async () => {

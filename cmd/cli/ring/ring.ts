@@ -60,7 +60,8 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   const seed = flags.text("join") ?? flags.positionals[0];
   if (seed === undefined) throw new UsageError("--join HOST is required: a member of the cluster");
   const keyring = await readKeyring(flags.text("secret-file"));
-  // A member that is still in `accept` mode responds unencrypted.
+  // "send" mode encrypts the request but tolerates a plaintext response, which a member with
+  // `cluster_auth.mode: accept` sends.
   const envelope = new Envelope({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
   const remoteState = await fetchState(
     await findMembers(seed, systemResolver, DEFAULT_PORT),
@@ -112,11 +113,11 @@ type RingList = readonly (readonly [key: string, instances: readonly RingInstanc
 function formatText({ nodes }: PushPull, ringList: RingList): string[] {
   const lines: string[] = [];
   for (const [key, instances] of ringList) {
-    const shares = computeOwnership(instances);
+    const ownership = computeOwnership(instances);
     const rows = instances
-      .map((instance, at) => [
+      .map((instance, index) => [
         ...[instance.id, instance.state, instance.address, instance.zone],
-        ...[String(instance.tokens.length), `${(100 * shares[at]!).toFixed(1)}%`],
+        ...[String(instance.tokens.length), `${(100 * ownership[index]!).toFixed(1)}%`],
         `${Math.round(runtime.clock.nowMs() / 1000 - instance.heartbeatSeconds)}s`,
       ])
       .sort((a, b) => (a[0]! < b[0]! ? -1 : 1));

@@ -37,7 +37,7 @@ import {
   FILES_ARG,
   INTERVAL_ARG,
   parseIntervalMs,
-  parseToolFlags,
+  parseSubcommandFlags,
   readValidRuleFiles,
 } from "./rule-files.ts";
 
@@ -71,10 +71,10 @@ Examples:
   lokits rules backfill shop.yaml --since 1h --remote-write http://localhost:9090/api/v1/write`,
   },
   args,
-  run: ({ rawArgs }) => run(parseToolFlags(rawArgs, args)),
+  run: ({ rawArgs }) => run(parseSubcommandFlags(rawArgs, args)),
 });
 
-const STEPS_MAX = 5000;
+const STEPS_PER_QUERY_MAX = 5000;
 const DAY_MS = 86_400_000;
 /**
  * Prometheus rejects samples an hour older than its newest, so all rules advance together in
@@ -89,11 +89,11 @@ async function run(flags: Flags): Promise<number> {
   const fullRange = { firstMs: nsToMsCeil(start), lastMs: nsToMs(end) };
   const write = createRemoteWriter(flags);
   const recordings = await loadRecordingRules(flags);
-  const lengthMs = recordings.reduce(
-    (ms, { intervalMs }) => Math.min(ms, intervalMs * STEPS_MAX),
+  const windowMs = recordings.reduce(
+    (ms, { intervalMs }) => Math.min(ms, intervalMs * STEPS_PER_QUERY_MAX),
     write ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
   );
-  const ranges = [...splitRange(fullRange, lengthMs)];
+  const ranges = [...splitRange(fullRange, windowMs)];
   const runQuery = await createQuerier(flags);
   const progress = new Progress("backfill", {
     quiet: flags.on("quiet"),
@@ -192,10 +192,13 @@ async function createQuerier(
 
 // Sends backfilled samples to the `--remote-write` endpoint.
 
-const SAMPLES_MAX = 2000;
+const SAMPLES_PER_WRITE_MAX = 2000;
 const ATTEMPTS_MAX = 5;
 
-/** Returns undefined if the flag is not set. */
+/**
+ * Returns a function that sends series in batches with retries, or undefined if --remote-write is
+ * not set.
+ */
 function createRemoteWriter(
   flags: Flags,
 ): ((series: AsyncIterable<MatrixSeries>) => Promise<void>) | undefined {
@@ -227,7 +230,8 @@ function createRemoteWriter(
     const points: Point[] = [];
     for await (const { labels, times, values } of series) {
       points.push(...times.map((timeMs, at) => ({ labels, timeMs, value: values[at]! })));
-      while (points.length >= SAMPLES_MAX) await send(points.splice(0, SAMPLES_MAX));
+      while (points.length >= SAMPLES_PER_WRITE_MAX)
+        await send(points.splice(0, SAMPLES_PER_WRITE_MAX));
     }
     if (points.length > 0) await send(points);
   };

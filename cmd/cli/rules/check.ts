@@ -1,4 +1,7 @@
-/** `lokits rules check` and `lokits rules lint`. */
+/**
+ * `lokits rules check` reports errors that would make the ruler reject a rule file. `lokits rules
+ * lint` also warns about rules that are valid but probably wrong.
+ */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { lintRules } from "../../../core/ruler/tools/lint.ts";
 import type { Flags } from "../../terminal/flags.ts";
@@ -12,7 +15,7 @@ import {
   listErrors,
   type NamedFile,
   parseIntervalMs,
-  parseToolFlags,
+  parseSubcommandFlags,
   REPORT_ARG,
   readRuleFiles,
 } from "./rule-files.ts";
@@ -30,7 +33,7 @@ Examples:
   lokits rules check shop.yaml --output github`,
   },
   args: checkArgs,
-  run: ({ rawArgs }) => report(parseToolFlags(rawArgs, checkArgs), listErrors),
+  run: ({ rawArgs }) => report(parseSubcommandFlags(rawArgs, checkArgs), listErrors),
 });
 
 export const lintCommand: CommandDef = defineCommand({
@@ -43,7 +46,7 @@ Examples:
   },
   args: lintArgs,
   run: ({ rawArgs }) => {
-    const flags = parseToolFlags(rawArgs, lintArgs);
+    const flags = parseSubcommandFlags(rawArgs, lintArgs);
     const options = { intervalMs: parseIntervalMs(flags), seen: new Map<string, string>() };
     return report(flags, (file) =>
       file.problems.length > 0
@@ -57,9 +60,10 @@ Examples:
   },
 });
 
-async function report(flags: Flags, find: (file: NamedFile) => Finding[]): Promise<number> {
+/** Prints the problems of every rule file and a summary. Returns exit code 1 if there are any. */
+async function report(flags: Flags, findProblems: (file: NamedFile) => Finding[]): Promise<number> {
   const files = await readRuleFiles(flags.positionals);
-  const findings = files.flatMap(find);
+  const findings = files.flatMap(findProblems);
   await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
   const rules = files.flatMap(({ groups }) => groups.flatMap((group) => group.rules));
   console.error(

@@ -21,7 +21,7 @@ import {
 } from "./testing/services.ts";
 
 /** Enough groups that both rulers own some. */
-const NAMES = Array.from({ length: 20 }, (_, at) => `${at} of many`);
+const GROUP_NAMES = Array.from({ length: 20 }, (_, at) => `${at} of many`);
 
 test("rulers shard the groups, list all alerts, and take over those of a killed ruler", async () => {
   const s3 = await startS3rver();
@@ -56,15 +56,15 @@ async function runScenario(hook: Webhook, start: Start): Promise<void> {
     `-gateway.distributor-url=${main.url}`,
     `-gateway.query-frontend-url=${main.url}`,
   );
-  const members = async ({ url }: RunningServer) =>
+  const countActiveMembers = async ({ url }: RunningServer) =>
     (
       await (await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } })).text()
     ).match(/ACTIVE/g)?.length;
-  await eventuallyEquals(() => Promise.all([local, remote].map(members)), [2, 2]);
+  await eventuallyEquals(() => Promise.all([local, remote].map(countActiveMembers)), [2, 2]);
   await eventually(() =>
     pushLines(gateway.url, { app: "pay" }, [[BigInt(Date.now()) * 1_000_000n, "timeout"]]),
   );
-  for (const name of NAMES) {
+  for (const name of GROUP_NAMES) {
     const rules = [
       {
         alert: name,
@@ -82,14 +82,14 @@ async function runScenario(hook: Webhook, start: Start): Promise<void> {
     getJson<{ data: { alerts: ApiAlert[] } }>(`${gateway.url}/prometheus/api/v1/alerts`);
   await eventuallyEquals(
     async () => (await listAlerts()).data.alerts.map(({ annotations }) => annotations["line"]),
-    NAMES.map(() => "timeout"),
+    GROUP_NAMES.map(() => "timeout"),
   );
-  const sent = () => hook.requests.flatMap(({ body }): ApiAlert[] => JSON.parse(body));
-  const starts = () =>
-    new Set(sent().map(({ labels, startsAt }) => `${labels["alertname"]} ${startsAt}`)).size;
-  await eventuallyEquals(starts, NAMES.length);
-  const before = await listAlerts();
-  const count = sent().length;
+  const sentAlerts = () => hook.requests.flatMap(({ body }): ApiAlert[] => JSON.parse(body));
+  const countDistinctFirings = () =>
+    new Set(sentAlerts().map(({ labels, startsAt }) => `${labels["alertname"]} ${startsAt}`)).size;
+  await eventuallyEquals(countDistinctFirings, GROUP_NAMES.length);
+  const alertsBeforeKill = await listAlerts();
+  const sentBeforeKill = sentAlerts().length;
   for (const ruler of [local, remote])
     assert.match(ruler.log(), /rule groups running" groups=[1-9]/);
 
@@ -100,10 +100,10 @@ async function runScenario(hook: Webhook, start: Start): Promise<void> {
     body: new URLSearchParams({ forget: "member-1" }),
     redirect: "manual",
   });
-  await eventuallyEquals(() => sent().length > count, true);
-  await eventuallyEquals(listAlerts, before);
+  await eventuallyEquals(() => sentAlerts().length > sentBeforeKill, true);
+  await eventuallyEquals(listAlerts, alertsBeforeKill);
   assert.equal(await remote.stop(), 0);
-  assert.equal(starts(), NAMES.length);
+  assert.equal(countDistinctFirings(), GROUP_NAMES.length);
 }
 
 async function createStarter({

@@ -18,9 +18,10 @@ import {
   writeJson,
 } from "./testing/services.ts";
 
-const count = (word: string) => `sum by (app) (count_over_time({app="pay"} |= "${word}" [1h]))`;
+const countQuery = (word: string) =>
+  `sum by (app) (count_over_time({app="pay"} |= "${word}" [1h]))`;
 /** A log line resolves the alert, so the test does not depend on elapsed time. */
-const expr = `${count("timeout")} unless ${count("mended")}`;
+const expr = `${countQuery("timeout")} unless ${countQuery("mended")}`;
 const RULES = [
   {
     alert: "Timeouts",
@@ -62,7 +63,7 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
   const received = (path: string) =>
     hook.requests.filter((request) => request.path === path).map(({ body }) => JSON.parse(body));
 
-  const paged = () => received("/pager").map(({ status }) => status);
+  const notificationStatuses = () => received("/pager").map(({ status }) => status);
   let server = await startServer(flags, { cwd });
   const push = (...lines: string[]) =>
     pushLines(
@@ -77,7 +78,7 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
       (await lokits(["rules", "sync", file, "--addr", server.url])).stdout,
       "create shop/pay\n",
     );
-    await eventuallyEquals(paged, ["firing"]);
+    await eventuallyEquals(notificationStatuses, ["firing"]);
     const [first] = (await alerts()) as [ApiAlert];
     const { lokits_url: link, ...annotations } = first.annotations;
     assert.deepEqual(first.labels, { alertname: "Timeouts", app: "pay", region: "eu" });
@@ -88,13 +89,14 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
     assert.equal(parseFragment(new URL(link!).hash).query, '{app="pay"} |= "timeout" | app="pay"');
     await eventuallyEquals(() => queryValues(prometheus, 'pay:timeouts{app="pay"}'), ["3"]);
 
-    // A batch in flight would be resent after the restart, and Prometheus would reject the duplicate.
+    // Wait for remote write to drain. A batch in flight would be resent after the restart, and
+    // Prometheus would reject the duplicate.
     await eventuallyEquals(async () => {
       const metrics = await (await fetch(`${server.url}/metrics`)).text();
       return metrics.match(/remote_storage_samples_pending\{.*\} (\d+)/)?.[1];
     }, "0");
     await server.stop("SIGKILL");
-    // The other version of the Alertmanager's API.
+    // Restart with Alertmanager API v1, so that the test covers both API versions.
     server = await startServer([...flags, "-ruler.alertmanager-use-v2=false"], { cwd });
     await eventuallyEquals(async () => (await alerts())[0]!.endsAt > first.endsAt, true);
 
@@ -109,7 +111,7 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
     await amtool("silence", "expire", silence.trim());
 
     await push("mended");
-    await eventuallyEquals(paged, ["firing", "resolved"]);
+    await eventuallyEquals(notificationStatuses, ["firing", "resolved"]);
     await eventuallyEquals(() => queryValues(prometheus, '{__name__=~"pay:timeouts|ALERTS"}'), []);
     await eventuallyEquals(() => Date.parse(received("/own").at(-1)[0].endsAt) < Date.now(), true);
     for (const [{ startsAt }] of received("/own"))

@@ -1,3 +1,4 @@
+/** Tests how the `lokits rules` commands read rule files. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -5,7 +6,7 @@ import { test } from "node:test";
 import { inFolder } from "../../testing/process.ts";
 import { readValidRuleFiles } from "./rule-files.ts";
 
-test("readValidRuleFiles() rejects a second YAML document, whose groups a sync would delete", () =>
+test("readValidRuleFiles() rejects a file with a second YAML document instead of ignoring its groups", () =>
   inFolder(async (folder) => {
     const path = join(folder, "r.yaml");
     writeFileSync(path, "---\ngroups: [{name: a}]\n---\n");

@@ -32,7 +32,10 @@ export const INTERVAL_ARG = {
   description: "Default evaluation interval of rule groups",
 } as const;
 
-/** A ruler ignores a second document, so a sync would delete its groups. */
+/**
+ * The error for a file with several YAML documents. Only the first is read, so `rules sync` would
+ * otherwise delete the other documents' groups from the server.
+ */
 const SECOND_DOCUMENT = {
   kind: "rule",
   text: "only the first YAML document is read",
@@ -48,8 +51,11 @@ export interface Finding extends Omit<RuleProblem, "kind"> {
   readonly level: "error" | "warn";
 }
 
-/** The first argument is the subcommand's name. */
-export function parseToolFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
+/**
+ * Parses the flags of a `rules` subcommand, skipping its name in the first argument. At least one
+ * file or folder is required.
+ */
+export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
   const client =
     "addr" in args ? { repeatable: CLIENT_REPEATABLE, environment: CLIENT_ENVIRONMENT } : {};
   const flags = parseFlags(rawArgs.slice(1), { args, ...client });
@@ -65,7 +71,10 @@ export function parseIntervalMs(flags: Flags): number {
   return ms;
 }
 
-/** A folder may mix rule files and test files. Test files have a top-level `tests` key. */
+/**
+ * Reads files and folders, and returns their contents by path. From a folder, only YAML files of
+ * the requested kind are read; test files are recognized by a top-level `tests` key.
+ */
 export async function readYamlFiles(
   names: readonly string[],
   kind: "rules" | "tests",
@@ -94,8 +103,9 @@ export async function readYamlFiles(
 export async function readRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
   return [...(await readYamlFiles(names, "rules"))].map(([path, text]) => {
     const file = readRuleFile(text, { mayNameNamespace: true });
-    const unread = file.rest === undefined ? [] : [{ ...file.rest, ...SECOND_DOCUMENT }];
-    return { path, ...file, problems: [...file.problems, ...unread] };
+    const extraDocumentProblems =
+      file.rest === undefined ? [] : [{ ...file.rest, ...SECOND_DOCUMENT }];
+    return { path, ...file, problems: [...file.problems, ...extraDocumentProblems] };
   });
 }
 

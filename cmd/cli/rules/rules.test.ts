@@ -78,7 +78,7 @@ test("lint reports valid but suspicious rules, and not correct ones", () =>
     );
   }));
 
-test("sync changes what diff shows, and other namespaces only with --prune", () =>
+test("sync applies the changes that diff shows, and deletes other namespaces only with --prune", () =>
   inFolder(async (cwd) => {
     const groups = (...names: string[]) => ({
       groups: names.map((name) => ({

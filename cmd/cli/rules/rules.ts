@@ -1,8 +1,11 @@
-/** `lokits rules`: tools for files of alerting and recording rules. */
+/**
+ * `lokits rules`: dispatches to the subcommands that check, test and upload alerting and recording
+ * rules.
+ */
 import { type CommandDef, defineCommand } from "citty";
 import { UsageError } from "../../terminal/flags.ts";
 
-const TOOLS: ReadonlyMap<string, () => Promise<CommandDef>> = new Map([
+const SUBCOMMANDS: ReadonlyMap<string, () => Promise<CommandDef>> = new Map([
   ["check", async () => (await import("./check.ts")).checkCommand],
   ["lint", async () => (await import("./check.ts")).lintCommand],
   ["test", async () => (await import("./unit-tests.ts")).command],
@@ -11,8 +14,14 @@ const TOOLS: ReadonlyMap<string, () => Promise<CommandDef>> = new Map([
   ["backfill", async () => (await import("./backfill.ts")).command],
 ]);
 
-export async function commandOf([word = ""]: readonly string[]): Promise<CommandDef> {
-  return (await TOOLS.get(word)?.()) ?? command;
+/**
+ * Loads the subcommand named by the first argument. Falls back to the parent command, which
+ * provides the help and a usage error.
+ */
+export async function resolveRulesCommand([
+  subcommand = "",
+]: readonly string[]): Promise<CommandDef> {
+  return (await SUBCOMMANDS.get(subcommand)?.()) ?? command;
 }
 
 const command: CommandDef = defineCommand({
@@ -33,7 +42,9 @@ Tools:
   rules backfill  Evaluate recording rules on past logs`,
   },
   args: {},
-  run: ({ rawArgs: [word = ""] }) => {
-    throw new UsageError(`expected one of ${[...TOOLS.keys()].join(", ")} but got "${word}"`);
+  run: ({ rawArgs: [subcommand = ""] }) => {
+    throw new UsageError(
+      `expected one of ${[...SUBCOMMANDS.keys()].join(", ")} but got "${subcommand}"`,
+    );
   },
 });

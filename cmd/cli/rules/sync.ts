@@ -14,7 +14,12 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { pluralize } from "../../terminal/pluralize.ts";
-import { FILES_ARG, type NamedFile, parseToolFlags, readValidRuleFiles } from "./rule-files.ts";
+import {
+  FILES_ARG,
+  type NamedFile,
+  parseSubcommandFlags,
+  readValidRuleFiles,
+} from "./rule-files.ts";
 
 const PATH = "/loki/api/v1/rules";
 
@@ -45,7 +50,7 @@ Examples:
   },
   args: diffArgs,
   run: async ({ rawArgs }) => {
-    const flags = parseToolFlags(rawArgs, diffArgs);
+    const flags = parseSubcommandFlags(rawArgs, diffArgs);
     const changes = await plan(flags, new Client(flags));
     for (const change of changes) await printChange(flags, change, formatDiff(change));
     console.error(`${pluralize(changes.length, "group")} to change`);
@@ -64,7 +69,7 @@ Examples:
   },
   args: syncArgs,
   run: async ({ rawArgs }) => {
-    const flags = parseToolFlags(rawArgs, syncArgs);
+    const flags = parseSubcommandFlags(rawArgs, syncArgs);
     const client = new Client(flags);
     const changes = await plan(flags, client);
     for (const change of changes) {
@@ -126,7 +131,8 @@ async function fetchNamespaces(client: Client): Promise<Namespaces> {
 }
 
 async function apply(client: Client, { action, namespace, group, after }: Change): Promise<void> {
-  // Servers decode names twice, and a path segment of only dots would select another route.
+  // Servers URL-decode names twice, so `%` and `/` are encoded twice. The names `.` and `..` are
+  // escaped too, because URL normalization would remove them.
   const encodeSegment = (name: string) =>
     encodeURIComponent(name.replace(/[%/]/g, encodeURIComponent).replace(/^\.(?=\.?$)/, "%2E"));
   try {
@@ -170,7 +176,10 @@ interface Change {
   readonly action: "create" | "update" | "delete";
   readonly namespace: string;
   readonly group: string;
-  /** "" if the group does not exist on that side. */
+  /**
+   * The group's YAML on the server (`before`) and in the files (`after`), or "" where it does not
+   * exist.
+   */
   readonly before: string;
   readonly after: string;
 }
@@ -207,7 +216,10 @@ function diffNamespaces(
   return changes;
 }
 
-/** Shows the group header and each rule that has no identical text on the other side. */
+/**
+ * Splits both versions into the group header and individual rules, and formats those that differ as
+ * `-` and `+` lines.
+ */
 function formatDiff({ before, after }: Change): string[] {
   const [old, updated] = [before, after].map((text) =>
     text.split(/^(?= {4}- )/m).filter((part) => part !== ""),

@@ -1,4 +1,7 @@
-/** `lokits rules test`: unit tests of rules, without a server. */
+/**
+ * `lokits rules test`: runs the user's YAML unit tests, which evaluate rules against sample log
+ * lines without a server.
+ */
 import { dirname, isAbsolute, join } from "node:path";
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { runTest } from "../../../core/ruler/tools/run-test.ts";
@@ -12,7 +15,7 @@ import {
   type Finding,
   formatFinding,
   listErrors,
-  parseToolFlags,
+  parseSubcommandFlags,
   REPORT_ARG,
   readRuleFiles,
   readYamlFiles,
@@ -34,7 +37,7 @@ Examples:
   lokits rules test rules/ --run timeout`,
   },
   args,
-  run: ({ rawArgs }) => run(parseToolFlags(rawArgs, args)),
+  run: ({ rawArgs }) => run(parseSubcommandFlags(rawArgs, args)),
 });
 
 async function run(flags: Flags): Promise<number> {

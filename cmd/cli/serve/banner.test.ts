@@ -1,3 +1,7 @@
+/**
+ * Runs the example push and query commands from the server's startup banner in a shell, to test
+ * that they work when authentication is enabled.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -10,8 +14,8 @@ const SECRET = "a-secret-of-more-than-thirty-two-characters";
 const ACCOUNT = { name: "ann", read: ["*"], write: ["*"] };
 
 for (const [name, config] of Object.entries({
-  "a token": { auth: { tokens: [{ ...ACCOUNT, token_file: "token" }] } },
-  "a user and tenants": {
+  "bearer token authentication": { auth: { tokens: [{ ...ACCOUNT, token_file: "token" }] } },
+  "basic authentication and multi-tenancy": {
     auth_enabled: true,
     auth: { users: [{ ...ACCOUNT, password_hash: hashSync(SECRET, 10) }] },
   },

@@ -1,24 +1,27 @@
-/** The start banner of the default server, with commands that can be pasted into a shell. */
+/** The banner that `lokits serve` prints when it starts with the default setup. */
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsJwt, hasAuthentication } from "../../../core/config/validate-auth.ts";
 import type { AppSettings } from "../../server/config.ts";
 
-/** What a newcomer needs to see something. */
-export function welcome(url: string, { dataDir, storage, loaded }: AppSettings): void {
+/**
+ * Prints the server's URL and data directory, and example commands for pushing and querying a first
+ * line.
+ */
+export function printBanner(url: string, { dataDir, storage, loaded }: AppSettings): void {
   const { folder, remote, name } = storage.stores[0]!;
-  const store =
+  const storeLine =
     folder === resolve(dataDir, "chunks")
       ? ""
       : `\nChunks and index are in ${folder ?? remote ?? name}`;
-  const page = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${url}/` : "";
+  const webUiLine = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${url}/` : "";
   const address = url === "http://127.0.0.1:3100" ? "" : ` --addr ${url}`;
   const access = accessOptions(loaded.config);
   const variables = access.lokits.match(/(?<=\$)\w+/g);
   const hint = variables ? ` (set ${variables.join(", ")} first)` : "";
-  console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${store}
-${page}
+  console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${storeLine}
+${webUiLine}
   Send a line${hint}:
     curl${access.curl} -H 'Content-Type: application/json' ${url}/loki/api/v1/push -d \\
       "{\\"streams\\":[{\\"stream\\":{\\"app\\":\\"hello\\"},\\"values\\":[[\\"$(date +%s%N)\\",\\"it works\\"]]}]}"
@@ -27,18 +30,22 @@ ${page}
 `);
 }
 
-/** How the user runs this program in another shell. */
+/** Returns the command with which the user can run lokits from another shell. */
 function commandName(): string {
   const { argv0, env } = process;
   if (globalThis.Bun?.isStandaloneExecutable) return argv0.includes(" ") ? `"${argv0}"` : argv0;
-  // npm adds its folders to the PATH only for the commands that it runs.
+  // Ignore node_modules folders: npm adds them to the PATH of this process, but another shell will
+  // not have them.
   const folders = (env["PATH"] ?? "")
     .split(delimiter)
     .filter((path) => !path.includes("node_modules"));
   return folders.some((folder) => existsSync(join(folder, "lokits"))) ? "lokits" : "npx lokits";
 }
 
-/** Options for curl and lokits. They name shell variables, because the banner ends up in logs. */
+/**
+ * Returns the credential and tenant flags for the example commands. They refer to shell variables
+ * instead of real secrets, because the banner may be logged.
+ */
 function accessOptions(config: Config): { curl: string; lokits: string } {
   const { curl, lokits } = credentialOptions(config);
   if (!config.bool("auth_enabled")) return { curl, lokits };

@@ -11,7 +11,10 @@ import type { CheckedSettings } from "../../server/config.ts";
 /** Below the usual health check timeout of five seconds. */
 const TIMEOUT_MS = 4000;
 
-/** Returns the exit code. */
+/**
+ * Requests `url`, or the configured server's /ready if `url` is empty. Returns exit code 0 if the
+ * status is 200, and 1 otherwise.
+ */
 export async function health(settings: CheckedSettings, url: string): Promise<number> {
   try {
     const { status } = await fetchWithTransport(url === "" ? buildReadyUrl(settings) : url, {
@@ -37,8 +40,9 @@ function buildReadyUrl({ http, loaded: { config } }: CheckedSettings): string {
 }
 
 /**
- * Skips verification, since the certificate names the external host, and presents that certificate
- * for mutual TLS.
+ * Returns TLS options for connecting to the local server. Verification is skipped, because the
+ * certificate is issued for the external host name. The server's own certificate serves as the
+ * client certificate for mutual TLS.
  */
 async function loadTlsOptions({ loaded: { config } }: CheckedSettings): Promise<object> {
   if (!isTlsEnabled(config)) return {};

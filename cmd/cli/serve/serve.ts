@@ -1,4 +1,7 @@
-/** `lokits serve`: the daemon. Its flags are Loki's own, so they are read by the configuration, not by citty. */
+/**
+ * `lokits serve`: starts the server and shuts it down gracefully on a signal. It accepts Loki's
+ * flags, so its arguments are parsed by the configuration loader instead of the CLI's flag parser.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { defineCommand } from "citty";
@@ -11,7 +14,7 @@ import { startGateway } from "../../server/cluster/gateway.ts";
 import { loadSettings, type VerifiedSettings } from "../../server/config.ts";
 import { findStartProblems } from "../../server/verify-config.ts";
 import { print } from "../../terminal/output.ts";
-import { welcome } from "./banner.ts";
+import { printBanner } from "./banner.ts";
 
 export const command = defineCommand({
   meta: {
@@ -30,7 +33,10 @@ Examples:
   run: ({ rawArgs }) => serve(rawArgs),
 });
 
-/** Runs until asked to stop. `onStart` takes the place of the banner. */
+/**
+ * Runs the server until it is asked to stop, and returns the exit code. If `onStart` is given, it
+ * is called instead of printing the banner.
+ */
 export async function serve(
   rawArgs: readonly string[],
   onStart?: (url: string) => Promise<void>,
@@ -42,8 +48,8 @@ export async function serve(
   const { health } = settings.loaded;
   if (health !== undefined) return (await import("./health.ts")).health(settings, health);
   if (settings.verifyOnly) return verifyConfig(settings);
-  const missing = targetProblem(settings.target);
-  if (missing !== undefined) return reportFailure(new Error(missing), settings.logFormat);
+  const targetError = targetProblem(settings.target);
+  if (targetError !== undefined) return reportFailure(new Error(targetError), settings.logFormat);
   const started = performance.now();
   const isGateway = settings.target.includes("gateway");
   const start = isGateway ? startGateway : startApp;
@@ -57,7 +63,7 @@ export async function serve(
       throw error;
     });
   } else if (settings.zeroConfig && !isGateway && settings.logFormat !== "json")
-    welcome(app.url, settings);
+    printBanner(app.url, settings);
   app.logger.log("info", "lokits started", {
     url: app.url,
     startup_ms: Math.round(performance.now() - started),
@@ -95,7 +101,10 @@ function reportConfigError(error: unknown): number {
   return error.kind === "flag" ? 2 : 1;
 }
 
-/** Uses the logger, because log collectors expect a level on every line. */
+/**
+ * Logs a fatal error and returns exit code 1. It uses the logger because log collectors expect a
+ * level on every line.
+ */
 function reportFailure(error: unknown, format?: "logfmt" | "json"): number {
   stderrLogger("error", format).log("error", "error running lokits", {
     err: error instanceof Error ? error.message : String(error),
@@ -123,7 +132,8 @@ async function verifyConfig(settings: VerifiedSettings): Promise<number> {
 
 async function waitForStopRequest(app: App): Promise<void> {
   await new Promise<void>((resolve) => {
-    // SIGHUP also terminates Loki. Changed files are reloaded without a signal.
+    // As in Loki, SIGHUP stops the server. It is not needed for reloading, which happens
+    // automatically.
     onStop(["SIGINT", "SIGTERM", "SIGHUP"], resolve);
     void app.stopRequested.then(resolve);
   });

@@ -144,7 +144,7 @@ async function run(flags: Flags): Promise<number> {
       layout: flags.text("time-format"),
       field: flags.text("timestamp-field"),
       pieceBytes: READ_SIZE_BYTES,
-      onTrouble: note,
+      onReadError: note,
       onRemark: warn,
     });
     isIncomplete ||= unread > 0;
@@ -157,7 +157,7 @@ async function run(flags: Flags): Promise<number> {
       ? readFileLines(texts, range, progress)
       : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), note, progress);
   // Both windows read the same input, so a pipe must be buffered.
-  if (earlier !== undefined) for (const text of texts) await text.keep();
+  if (earlier !== undefined) for (const text of texts) await text.spoolIfPipe();
   const baseline = flags.given("baseline")
     ? readFileLines(await open(flags.list("baseline")), {}, progress)
     : earlier && read(earlier);

@@ -1,14 +1,17 @@
-/** One WebSocket connection of `tail`, and why it ended. */
+/**
+ * Manages a single WebSocket connection for `lokits tail`, and explains why a connection closed or
+ * failed.
+ */
 
 import { authHint, type Client } from "../../client/client.ts";
 import { describeConnectionError, excerpt } from "../../client/response.ts";
 import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 
-export const NORMAL = 1000;
+export const CLOSE_NORMAL = 1000;
 /** Sent on a graceful shutdown, so a reconnect may soon succeed. */
-export const GOING_AWAY = 1001;
-export const ABNORMAL = 1006;
+export const CLOSE_GOING_AWAY = 1001;
+export const CLOSE_ABNORMAL = 1006;
 
 /** The timeout of the HTTP request that diagnoses a failed connection. */
 const DIAGNOSE_TIMEOUT_MS = 5000;
@@ -18,7 +21,7 @@ const CLOSE_TIMEOUT_MS = 1000;
 export interface CloseInfo {
   readonly code: number;
   readonly reason: string;
-  /** False when there never was a connection. */
+  /** False if the connection was never established. */
   readonly opened: boolean;
 }
 
@@ -34,6 +37,10 @@ export function webSocketBase({ base }: Client): string {
   return base.replace(/^http/, "ws");
 }
 
+/**
+ * Connects and passes each frame to the listener. Resolves with the close code and reason when the
+ * connection ends.
+ */
 export async function listen(
   client: Client,
   target: string,
@@ -46,8 +53,8 @@ export async function listen(
     let queue = Promise.resolve();
     let closeTimer: ReturnType<typeof setTimeout> | undefined;
     const onStop = () => {
-      socket.close(NORMAL);
-      const closeInfo = { code: NORMAL, reason: "", opened };
+      socket.close(CLOSE_NORMAL);
+      const closeInfo = { code: CLOSE_NORMAL, reason: "", opened };
       closeTimer = setTimeout(() => resolve(closeInfo), opened ? CLOSE_TIMEOUT_MS : 0);
     };
     if (signal.aborted) onStop();
@@ -55,7 +62,7 @@ export async function listen(
     const enqueue = (work: () => Promise<void>) => {
       queue = queue.then(work);
       queue.catch((error) => {
-        socket.close(NORMAL);
+        socket.close(CLOSE_NORMAL);
         reject(error);
       });
     };
@@ -72,8 +79,8 @@ export async function listen(
   });
 }
 
-/** The names of RFC 6455 as Go's library prints them. */
-const CODES: Readonly<Record<number, string>> = {
+/** Names of the RFC 6455 close codes, worded as logcli prints them. */
+const CLOSE_CODE_NAMES: Readonly<Record<number, string>> = {
   1000: "normal",
   1001: "going away",
   1002: "protocol error",
@@ -88,9 +95,9 @@ const CODES: Readonly<Record<number, string>> = {
   1015: "TLS handshake error",
 };
 
-/** `close 1011 (internal server error): the reason`. */
+/** Formats a close event, such as `close 1011 (internal server error): the reason`. */
 export function formatClose({ code, reason }: CloseInfo): string {
-  const name = CODES[code] === undefined ? "" : ` (${CODES[code]})`;
+  const name = CLOSE_CODE_NAMES[code] === undefined ? "" : ` (${CLOSE_CODE_NAMES[code]})`;
   return `close ${code}${name}${reason === "" ? "" : `: ${reason}`}`;
 }
 

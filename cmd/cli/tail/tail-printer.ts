@@ -18,8 +18,12 @@ import { labelFilterNotes, lineOptions } from "../query/query-flags.ts";
 /** The number of recent lines kept for deduplication. */
 const RECENT_MAX = 20_000;
 /** Senders batch lines, so a line may arrive this long after newer ones. */
-const LATE_NS = 10n * NS_PER_SECOND;
+const LATE_ARRIVAL_NS = 10n * NS_PER_SECOND;
 
+/**
+ * One JSON message of the tail WebSocket. `dropped_more` counts dropped entries beyond those
+ * listed.
+ */
 interface Frame {
   readonly streams?:
     | readonly {
@@ -33,7 +37,7 @@ interface Frame {
   readonly dropped_more?: number;
 }
 
-interface Recent {
+interface PrintedLine {
   readonly time: bigint;
   readonly key: string;
 }
@@ -43,9 +47,9 @@ export class TailPrinter {
   readonly #format: LineFormat;
   readonly #pendingNotes: string[];
   /** The timestamp of the newest line, or initially the start of the requested range. */
-  #start: bigint;
+  #resumeTime: bigint;
   /** Recent lines in print order. */
-  #recent: Recent[] = [];
+  #recent: PrintedLine[] = [];
   /** Printed lines that this connection may send again. */
   #duplicates = new EmittedLines();
   /** The time from which lines may be missing. */
@@ -56,7 +60,7 @@ export class TailPrinter {
     this.#output = new Output(getWriter(options.mode));
     this.#format = new LineFormat({ ...options, commonLabels: true });
     const now = runtime.clock.now();
-    this.#start = defaultToLastHour(
+    this.#resumeTime = defaultToLastHour(
       { start: parseWindow(flags, now).start, end: undefined },
       now,
     ).start;
@@ -64,7 +68,7 @@ export class TailPrinter {
   }
 
   get start(): string {
-    return String(this.#start);
+    return String(this.#resumeTime);
   }
 
   /**
@@ -82,12 +86,15 @@ export class TailPrinter {
     this.#gapStart = undefined;
   }
 
-  /** Prepares for the frames of a new connection, which begin with past lines. */
+  /**
+   * Resets duplicate detection for a new connection, whose first frames replay lines that may
+   * already have been printed.
+   */
   resume(): void {
     this.#duplicates = this.#collectPrinted();
   }
 
-  async show(text: string): Promise<void> {
+  async printFrame(text: string): Promise<void> {
     const frame = parseFrame(text);
     for (const note of this.#pendingNotes.splice(0)) logToStderr(note);
     for (const { stream, values } of frame.streams ?? []) {
@@ -102,7 +109,7 @@ export class TailPrinter {
   async #printEntry(entry: OutputEntry): Promise<void> {
     const key = `${entry.time} ${printLabels(entry.labels)} ${entry.line}`;
     if (this.#duplicates.consume(key)) return;
-    if (entry.time > this.#start) this.#start = entry.time;
+    if (entry.time > this.#resumeTime) this.#resumeTime = entry.time;
     this.#recent.push({ time: entry.time, key });
     if (this.#recent.length >= 2 * RECENT_MAX) this.#recent = this.#recent.slice(-RECENT_MAX);
     for (const text of this.#format.print([entry], [])) await this.#output.line(text);
@@ -114,10 +121,16 @@ export class TailPrinter {
     return shown;
   }
 
-  /** Lines before the returned timestamp were already printed or precede the requested range. */
+  /**
+   * Returns the timestamp from which to refetch after a reconnect: shortly before the newest
+   * printed line, to catch late arrivals, but not before the oldest remembered line.
+   */
   #findGapStart(): bigint {
-    const first = this.#recent.reduce((min, { time }) => (time < min ? time : min), this.#start);
-    const late = this.#start - LATE_NS;
+    const first = this.#recent.reduce(
+      (min, { time }) => (time < min ? time : min),
+      this.#resumeTime,
+    );
+    const late = this.#resumeTime - LATE_ARRIVAL_NS;
     return this.#recent.length > 0 && late > first ? late : first;
   }
 }
@@ -130,10 +143,10 @@ function parseFrame(text: string): Frame {
   }
 }
 
-function reportDropped({ dropped_entries: dropped, dropped_more: more = 0 }: Frame): void {
-  if ((dropped ?? []).length + more === 0) return;
+function reportDropped({ dropped_entries: dropped, dropped_more: unlistedCount = 0 }: Frame): void {
+  if ((dropped ?? []).length + unlistedCount === 0) return;
   console.error(`Server dropped following entries due to slow client`);
   for (const { timestamp, labels } of dropped ?? [])
     console.error(`${timestamp} ${printLabels(createLabels(labels))}`);
-  if (more > 0) console.error(`and ${more} more`);
+  if (unlistedCount > 0) console.error(`and ${unlistedCount} more`);
 }

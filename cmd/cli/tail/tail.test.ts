@@ -10,17 +10,20 @@ import { inFolder, lokits, pushLines, startServer } from "../../testing/process.
 
 const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 
-interface Opened {
+interface TailConnection {
   readonly socket: ServerWebSocket<URL>;
   readonly params: URLSearchParams;
 }
 
-/** Runs `step` for each connection, counted from 0. */
+/**
+ * Runs a WebSocket server that calls the first callback for each new connection, with its
+ * zero-based index.
+ */
 async function withTailServer<T>(
-  step: (opened: Opened, index: number) => void,
-  run: (addr: string[], opened: Opened[]) => Promise<T>,
+  onConnect: (opened: TailConnection, index: number) => void,
+  run: (addr: string[], opened: TailConnection[]) => Promise<T>,
 ): Promise<T> {
-  const all: Opened[] = [];
+  const all: TailConnection[] = [];
   const server = Bun.serve<URL>({
     port: 0,
     fetch: (request, upgrading) => {
@@ -31,7 +34,7 @@ async function withTailServer<T>(
       open: (socket) => {
         const opened = { socket, params: socket.data.searchParams };
         all.push(opened);
-        step(opened, all.length - 1);
+        onConnect(opened, all.length - 1);
       },
       message: () => {},
     },
@@ -50,9 +53,10 @@ const frame = (...lines: [bigint, string][]) =>
   });
 
 test("tail sends logcli's parameters, prints all labels and resumes at the last timestamp after a disconnect", async () => {
-  const step = ({ socket }: Opened, index: number) => {
+  const onConnect = ({ socket }: TailConnection, index: number) => {
     if (index === 0) {
-      // The last two differ in metadata that the query dropped.
+      // The last two entries are identical, as happens when a query drops the metadata that
+      // distinguished them.
       socket.send(frame([T0, " one "], [T0 + 1n, "two"], [T0 + 1n, "two"]));
       setTimeout(() => socket.terminate(), 100);
     } else {
@@ -63,7 +67,7 @@ test("tail sends logcli's parameters, prints all labels and resumes at the last 
       socket.close(1011, "enough");
     }
   };
-  await withTailServer(step, async (addr, opened) => {
+  await withTailServer(onConnect, async (addr, opened) => {
     const flags = ["--from", String(T0 - 5n), "--limit", "7", "--delay-for", "2", "-z", "UTC"];
     const run = await lokits([
       "query",
@@ -111,15 +115,18 @@ for (const signal of ["SIGKILL", "SIGTERM"] as const) {
       const tail = spawn("node", [resolve(import.meta.dirname, "../../launch.mjs"), ...args]);
       let text = "";
       tail.stdout.on("data", (bytes: Buffer) => (text += bytes.toString()));
-      await until("the past is there", () => text.includes("a 19"));
+      await until("the initial lines are printed", () => text.includes("a 19"));
       await first.stop(signal);
       const second = await startServer([port], { cwd });
-      // The other stream's lines are older than the last that was shown: its sender was slow.
+      // Simulate a slow sender: the lines of stream b are older than the last line that tail
+      // printed.
       await push(second.url, "b", 15, 3);
       await push(second.url, "a", 20, 2500);
-      await until("what came meanwhile is there", () => text.includes("a 2519"));
+      await until("the lines pushed during the disconnect are printed", () =>
+        text.includes("a 2519"),
+      );
       await push(second.url, "a", 2520, 5);
-      await until("what comes now is there", () => text.includes("a 2524"));
+      await until("new live lines are printed", () => text.includes("a 2524"));
       tail.kill("SIGINT");
       await second.stop();
       const lines = text.trimEnd().split("\n");
@@ -166,7 +173,7 @@ test("Ctrl-C closes the socket normally and exits with 0, also between reconnect
   } finally {
     await server.stop(true);
   }
-  const nowhere = [
+  const unreachableArgs = [
     "tail",
     "{}",
     "--addr",
@@ -174,7 +181,10 @@ test("Ctrl-C closes the socket normally and exits with 0, also between reconnect
     "--retries",
     "9",
   ];
-  assert.equal(await runAndInterrupt(nowhere, (text) => text.includes("Connecting again")), 0);
+  assert.equal(
+    await runAndInterrupt(unreachableArgs, (text) => text.includes("Connecting again")),
+    0,
+  );
 });
 
 test("tail reports an invalid frame, a rejected upgrade and --stdin", async () => {

@@ -16,12 +16,12 @@ import { LINE_ARGS, LINE_REPEATABLE } from "../query/query-flags.ts";
 import { fetchLines } from "../query/server.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 import {
-  ABNORMAL,
+  CLOSE_ABNORMAL,
+  CLOSE_GOING_AWAY,
+  CLOSE_NORMAL,
   diagnoseConnection,
   formatClose,
-  GOING_AWAY,
   listen,
-  NORMAL,
   sleep,
   webSocketBase,
 } from "./connection.ts";
@@ -96,31 +96,31 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   const stop = new AbortController();
   onStop(["SIGINT"], () => stop.abort());
   const client = new Client(flags);
-  let everOpen = false;
+  let hasConnected = false;
   for (let failures = 0; ; ) {
     const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.start }));
     if (failures === 0 && !flags.on("quiet")) logToStderr(webSocketBase(client) + target);
     const closed = await listen(client, target, {
       signal: stop.signal,
       onOpen: async () => {
-        if (everOpen && (await catchUp(client, params.query, printer))) failures = 0;
+        if (hasConnected && (await catchUp(client, params.query, printer))) failures = 0;
       },
       onFrame: async (text) => {
         failures = 0;
-        await printer.show(text);
+        await printer.printFrame(text);
       },
     });
-    if (closed.code === NORMAL || stop.signal.aborted) return 0;
-    everOpen ||= closed.opened;
-    if (closed.code !== ABNORMAL && closed.code !== GOING_AWAY) {
+    if (closed.code === CLOSE_NORMAL || stop.signal.aborted) return 0;
+    hasConnected ||= closed.opened;
+    if (closed.code !== CLOSE_ABNORMAL && closed.code !== CLOSE_GOING_AWAY) {
       throw new Error(`Error reading stream: websocket: ${formatClose(closed)}`);
     }
     // The first connection is retried only as often as --retries allows.
-    const tries = everOpen ? RECONNECTS_MAX : client.retries;
+    const retriesMax = hasConnected ? RECONNECTS_MAX : client.retries;
     const reason = closed.opened ? formatClose(closed) : await diagnoseConnection(client, target);
-    if (failures++ >= tries) {
+    if (failures++ >= retriesMax) {
       throw new Error(
-        everOpen
+        hasConnected
           ? `no connection after ${RECONNECTS_MAX} attempts: ${reason}`
           : `Tailing logs failed: ${reason}`,
       );
@@ -144,7 +144,7 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
     around: undefined,
     explain: undefined,
     limit: Number.POSITIVE_INFINITY,
-    batch: BATCH,
+    batch: CATCH_UP_PAGE_SIZE,
     direction: "forward" as const,
   };
   try {
@@ -164,4 +164,4 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
 }
 
 /** Lines per request; Loki's default limit is 5000. */
-const BATCH = 1000;
+const CATCH_UP_PAGE_SIZE = 1000;

@@ -1,4 +1,7 @@
-/** Runs the bundled worker in workerd, Cloudflare's runtime. */
+/**
+ * Test helpers that run the bundled serverless worker in workerd, Cloudflare's runtime, and send
+ * requests to it.
+ */
 import assert from "node:assert/strict";
 import { bundleWorker } from "../../../scripts/build/bundles.ts";
 import { startWorkerd, type WorkerdOptions } from "../../../scripts/integration/miniflare.ts";
@@ -6,7 +9,7 @@ import { type S3Service, TEST_KEYS } from "../../../scripts/integration/s3-servi
 
 export const TOKEN = "a-token-of-more-than-twenty-characters";
 
-/** All bindings except the bucket. */
+/** The worker variables that all tests share. Each test adds its own bucket. */
 export const SETTINGS = {
   LOKITS_TOKEN: TOKEN,
   LOKITS_CONFIG: `

@@ -11,7 +11,7 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
-import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { meteredHandlers } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -112,7 +112,7 @@ export async function grpcDialer(config: Config, client: string): Promise<RpcDia
 /** Reads a gRPC client's TLS settings. Returns undefined if `tls_enabled` is off. */
 export async function clientTls(config: Config, client: string) {
   if (!config.bool(`${client}.tls_enabled`)) return undefined;
-  if (config.text(`${client}.tls_ca_path`) === "") await trustSystemAuthorities();
+  if (config.text(`${client}.tls_ca_path`) === "") await loadSystemCaCertificates();
   const read = async (key: string) => {
     const file = config.text(`${client}.${key}`);
     return file === "" ? undefined : await readFile(file);

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import type { TcpTransportOptions } from "../../../adapters/cluster/memberlist/tcp.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
-import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 
 export async function readMemberTls(config: Config): Promise<TcpTransportOptions["tls"]> {
   if (!config.bool("memberlist.tls_enabled")) return undefined;
@@ -16,7 +16,7 @@ export async function readMemberTls(config: Config): Promise<TcpTransportOptions
   const [cert, key, ca] = await Promise.all(
     ["tls_cert_path", "tls_key_path", "tls_ca_path"].map(readPem),
   );
-  if (ca === undefined) await trustSystemAuthorities();
+  if (ca === undefined) await loadSystemCaCertificates();
   const versions = { minVersion: tlsVersionMin(text("tls_min_version")) ?? "TLSv1.2" } as const;
   const ciphers = tlsCiphers(text("tls_cipher_suites"))?.join(":");
   const sharedOptions = {

@@ -9,7 +9,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { KeyValueStore } from "../../../core/ports/key-value.ts";
 import { RING_KEYS, type RingName, type RingStore } from "../../../core/ports/ring.ts";
 import { findRingBackend, ringKey } from "../../../core/server/settings/ring-settings.ts";
-import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { meteredConsul } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -118,7 +118,7 @@ async function openEtcd(
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
   const tls = await clientTls(config, `${block}.etcd`);
   const endpoints = config.list(`${block}.etcd.endpoints`);
-  if (tls === undefined) for (const url of endpoints) await trustSystemAuthorities(url);
+  if (tls === undefined) for (const url of endpoints) await loadSystemCaCertificates(url);
   const peers = endpoints.map((url) => {
     const options = { ...MESSAGE_BYTES, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
     const peer = new GrpcDialer(options).connect(url.replaceAll(/^https?:\/\/|\/$/g, ""));

@@ -10,7 +10,7 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/storage/store/objects/cached-objects.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
-import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { meteredMemcached } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -133,7 +133,7 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
   const tls = memcachedTls(config, block);
   const lookup = addressLookup(names, logger, MEMCACHED_PORT);
   const refreshServers = async () => {
-    if (tls !== undefined) await trustSystemAuthorities();
+    if (tls !== undefined) await loadSystemCaCertificates();
     for (let failures = 0; !signal.aborted; ) {
       try {
         servers = await lookup();

@@ -5,7 +5,7 @@
 
 import type { OtelTracer } from "../../../adapters/tracing/tracer.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { VERSION } from "../../platform/version.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -19,7 +19,7 @@ export async function openTracer(
   const envUrl = env["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] ?? env["OTEL_EXPORTER_OTLP_ENDPOINT"];
   if (!config.bool("tracing.enabled") || (url === "" && (envUrl ?? "") === "")) return undefined;
   const { otelTracer } = await import("../../../adapters/tracing/tracer.ts");
-  await trustSystemAuthorities(url || envUrl);
+  await loadSystemCaCertificates(url || envUrl);
   return otelTracer({
     url: url === "" ? undefined : url,
     serviceName: env["OTEL_SERVICE_NAME"] ?? `lokits-${config.text("target")}`,

@@ -1,6 +1,9 @@
-/** Recognises a configuration of Grafana Alloy, Promtail's successor, which is not YAML. */
+/**
+ * Detects a configuration file for Grafana Alloy (promtail's successor, which does not use YAML),
+ * so that the agent can give advice instead of a parse error.
+ */
 
-/** A block such as `loki.write "default" {` or `logging {`. */
+/** Whether the text contains an Alloy block, such as `loki.write "default" {` or `logging {`. */
 export function isAlloyConfig(text: string): boolean {
   return /^[ \t]*(?:[a-z]\w*(?:\.\w+)+[ \t]+"\w+"|declare[ \t]+"\w+"|logging|remotecfg)[ \t]*\{/m.test(
     text,

@@ -71,9 +71,9 @@ export function parseClient(item: Item, node: YamlNode | undefined): ClientConfi
       `client has the URL "${maskUrls(url)}", want one such as http://loki:3100/loki/api/v1/push`,
     );
   }
-  const listed = nodeAt(node, "headers");
+  const headersNode = nodeAt(node, "headers");
   const headers = Object.fromEntries(
-    (listed?.kind === "map" ? listed.entries : []).map(({ key, value }) => [
+    (headersNode?.kind === "map" ? headersNode.entries : []).map(({ key, value }) => [
       key,
       value.kind === "scalar" ? value.text : "",
     ]),

@@ -39,7 +39,7 @@ export interface ScrapeConfig {
   };
 }
 
-/** A block of a scrape config that is a source by itself. */
+/** The `journal`, `syslog` or `loki_push_api` block of a scrape config. */
 export interface SourceConfig {
   readonly labels: readonly Label[];
   readonly settings: Item;
@@ -48,7 +48,7 @@ export interface SourceConfig {
 export interface AgentConfig {
   /** The text of the configuration file. */
   readonly text: string;
-  /** Everything outside of lists, by path, defaults included. */
+  /** All settings by dotted path, including defaults. A list is stored as a single value. */
   readonly settings: Item;
   readonly clients: readonly ClientConfig[];
   readonly scrapes: readonly ScrapeConfig[];
@@ -58,7 +58,7 @@ export interface AgentConfig {
 
 const NO_FLAGS: Layer = new Map();
 
-/** Flags override the file. Throws GoError with promtail's messages. */
+/** Parses the configuration; flags override the file. Throws GoError with promtail's messages. */
 export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentConfig {
   const { layer, problems, broken } = readFileLayer(text, AGENT_KEY_TREE);
   if (problems.length > 0) {
@@ -86,7 +86,7 @@ export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentCon
     );
     clients.unshift(parseClient(item, nodeAt(root, "client")));
   }
-  const common = parseLabelsFlag(flags.get("client.external_labels"));
+  const flagLabels = parseLabelsFlag(flags.get("client.external_labels"));
   const scrapes = asItems(settings["scrape_configs"]).map((item, index) =>
     parseScrapeConfig(item, nodeAt(root, "scrape_configs", index)),
   );
@@ -100,7 +100,7 @@ export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentCon
     settings,
     clients: clients.map((client) => ({
       ...client,
-      externalLabels: [...new Map([...common, ...client.externalLabels])],
+      externalLabels: [...new Map([...flagLabels, ...client.externalLabels])],
     })),
     scrapes,
     hasPositionsFile: layer.has("positions.filename") || flags.has("positions.filename"),
@@ -116,7 +116,7 @@ export function printClient({ http }: ClientConfig): string {
   return writeYaml(toPrintableItem([...keysIn(buildKeyTree(CLIENT))], http));
 }
 
-/** `-client.external-labels=a=b,c=d` */
+/** Parses the value of `-client.external-labels`, such as `a=b,c=d`. */
 function parseLabelsFlag(value: Value | undefined): Label[] {
   const texts = typeof value === "string" ? [value] : asStrings(value);
   return texts
@@ -152,12 +152,12 @@ function parseScrapeConfig(item: Item, node: YamlNode | undefined): ScrapeConfig
       `scrape config "${jobName}" has ${unsupported}, which lokits does not support`,
     );
   }
-  const role = asItems(item["kubernetes_sd_configs"])
+  const unsupportedRole = asItems(item["kubernetes_sd_configs"])
     .map((value) => value["role"])
     .find((value) => value !== "pod");
-  if (role !== undefined) {
+  if (unsupportedRole !== undefined) {
     throw new GoError(
-      `scrape config "${jobName}" has the Kubernetes role "${role}", only the role pod is supported`,
+      `scrape config "${jobName}" has the Kubernetes role "${unsupportedRole}", only the role pod is supported`,
     );
   }
   const stages = nodeAt(node, "pipeline_stages");
@@ -166,7 +166,7 @@ function parseScrapeConfig(item: Item, node: YamlNode | undefined): ScrapeConfig
       `yaml: unmarshal errors:\n  line ${stages.line}: cannot unmarshal !!map into []interface {}`,
     );
   }
-  const block = (name: string): SourceConfig | undefined => {
+  const readSourceBlock = (name: string): SourceConfig | undefined => {
     const blockNode = nodeAt(node, name);
     if (blockNode?.kind !== "map") return undefined;
     const prefix = `${name}.`;
@@ -191,9 +191,9 @@ function parseScrapeConfig(item: Item, node: YamlNode | undefined): ScrapeConfig
     fileDiscovery: asItems(item["file_sd_configs"]),
     kubernetes: asItems(item["kubernetes_sd_configs"]),
     docker: asItems(item["docker_sd_configs"]),
-    journal: block("journal"),
-    syslog: block("syslog"),
-    pushApi: block("loki_push_api"),
+    journal: readSourceBlock("journal"),
+    syslog: readSourceBlock("syslog"),
+    pushApi: readSourceBlock("loki_push_api"),
     encoding: asString(item["encoding"]),
     decompression: {
       enabled: item["decompression.enabled"] === true,

@@ -43,7 +43,7 @@ const AGENT_FLAGS: KnownFlags<AgentFlag> = {
   texts: STRING_FLAGS,
 };
 
-/** Throws ConfigError of kind "flag". */
+/** Parses the command line. Throws a ConfigError of kind "flag" for an invalid flag. */
 export function readAgentFlags(args: readonly string[]): ParsedFlags<AgentFlag> {
   return readProgramFlags(AGENT_FLAGS, args);
 }

@@ -1,4 +1,7 @@
-/** The HTTP client and server keys that several blocks of promtail's configuration share. */
+/**
+ * The HTTP client and server keys that several blocks of promtail's configuration share. Each row
+ * is [YAML path, type, default, command-line flag].
+ */
 import { SERVER } from "../../config/blocks/server.ts";
 import { type KeyDefinition, under } from "../../config/key-definition.ts";
 

@@ -1,4 +1,7 @@
-/** Defines every key of promtail's configuration, in the format of core/config. */
+/**
+ * Defines the keys of promtail's configuration file. Each row is [YAML path, type, default,
+ * command-line flag]. The type "free" accepts any YAML.
+ */
 
 import { type KeyDefinition, under } from "../../config/key-definition.ts";
 import { HTTP_CLIENT, serverKeys } from "./http-keys.ts";

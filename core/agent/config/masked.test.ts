@@ -1,10 +1,11 @@
+/** Tests that HTTP header values are masked when the agent or server configuration is printed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "../../config/config.ts";
 import { printConfig } from "../../config/print.ts";
 import { printAgentConfig, readAgentConfig } from "./config.ts";
 
-test("printed configurations hide the values of headers, whatever those are called", () => {
+test("a printed configuration shows header names but hides their values", () => {
   const agent = readAgentConfig(`clients:
 - url: http://server/push
   headers: {X-Api-Key: hidden}

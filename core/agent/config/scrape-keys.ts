@@ -1,4 +1,7 @@
-/** The keys of a scrape config. */
+/**
+ * Defines the keys of an entry in promtail's `scrape_configs`. Each row is [YAML path, type,
+ * default, command-line flag]. The type "free" accepts any YAML.
+ */
 import { type KeyDefinition, under } from "../../config/key-definition.ts";
 import { HTTP_CLIENT, serverKeys, TLS } from "./http-keys.ts";
 
@@ -91,7 +94,7 @@ const PUSH: readonly KeyDefinition[] = [
   ["use_incoming_timestamp", "bool", "false", ""],
 ];
 
-/** Sources that are not implemented. A configuration that uses one is rejected with its name. */
+/** Promtail sources that lokits does not implement. Using one is an error that names the source. */
 export const UNSUPPORTED_SOURCES: readonly string[] = [
   "gcplog",
   "kafka",

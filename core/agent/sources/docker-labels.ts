@@ -29,7 +29,10 @@ export interface Network {
   readonly Labels?: StringMap;
 }
 
-/** A container has only one log, so only its first network and port are used. */
+/**
+ * Returns a container's `__meta_docker_*` labels. Prometheus makes a target per network and port,
+ * but a container has only one log, so only the first of each is used.
+ */
 export function containerLabels(
   container: Container,
   { networks, port, host }: { networks: readonly Network[]; port: number; host: string },

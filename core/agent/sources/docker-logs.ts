@@ -34,10 +34,15 @@ export class DockerLogs {
     DockerLine["stream"],
     { time: bigint | undefined; text: ByteWriter }
   >();
-  /** Detected from the first byte, since a timestamp starts with a digit. */
+  /**
+   * Whether the response is framed. A frame starts with a byte up to 3, and a plain line with a
+   * digit.
+   */
   #hasFrames: boolean | undefined;
 
-  /** Throws Corrupt for an invalid stream. */
+  /**
+   * Consumes a chunk and yields the lines that it completes. Throws Corrupt for an invalid stream.
+   */
   *add(chunk: Uint8Array): Generator<DockerLine> {
     if (chunk.length === 0) return;
     this.#buffer.add(chunk);

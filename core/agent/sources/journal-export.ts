@@ -1,5 +1,6 @@
 /**
- * systemd's Journal Export Format. Entries end with an empty line, and a field is one of
+ * Decodes systemd's Journal Export Format, as printed by `journalctl --output=export`. An entry
+ * ends with an empty line. Each field is either text or binary:
  *
  *   NAME=text \n
  *   NAME \n size (u64, little-endian) bytes \n

@@ -39,17 +39,17 @@ export interface Pod extends KubernetesObject {
 }
 
 /**
- * Returns one target per container port, or one for a container without ports. A pod without an IP
- * address yet has none.
+ * Returns one target per container port, or one for a container without ports. Returns no targets
+ * for a pod that has not been assigned an IP address yet.
  */
 export function podTargets(pod: Pod, node?: KubernetesObject): Map<string, string>[] {
   const { metadata, spec = {}, status = {} } = pod;
   const { podIP: ip = "", containerStatuses = [], initContainerStatuses = [] } = status;
-  // A pod that has ended may have lost its address, and still has its logs.
+  // A finished pod may no longer have an IP address, but its logs must still be read.
   if (ip === "" && status.phase !== "Failed" && status.phase !== "Succeeded") return [];
   const owner = metadata.ownerReferences?.find(({ controller }) => controller);
   const ready = status.conditions?.find(({ type }) => type === "Ready")?.status ?? "unknown";
-  const common = [
+  const podLabels = [
     ...metaLabels("", { namespace: metadata.namespace }),
     ...objectLabels("pod_", pod),
     ...metaLabels("pod_", {
@@ -67,7 +67,10 @@ export function podTargets(pod: Pod, node?: KubernetesObject): Map<string, strin
   return [...containers, ...initContainers].flatMap(({ name, image, ports = [] }, index) => {
     const id = statuses.find((container) => container.name === name)?.containerID;
     const init = index >= containers.length;
-    const containerLabels = [...common, ...metaLabels("pod_container_", { name, image, id, init })];
+    const containerLabels = [
+      ...podLabels,
+      ...metaLabels("pod_container_", { name, image, id, init }),
+    ];
     if (ports.length === 0) return [new Map(containerLabels).set("__address__", ip)];
     return ports.map(({ name, containerPort: number, protocol }) => {
       const labels = new Map([

@@ -41,7 +41,7 @@ export interface ReceiverOptions {
 
 interface ReceivedStream {
   readonly labels: Labels;
-  /** Raw lines have no timestamps. */
+  /** The stream's lines. `times` is empty for the raw endpoint, which receives no timestamps. */
   readonly rows: Block;
 }
 
@@ -62,9 +62,9 @@ export function pushReceiver(
 ): (request: Request, path: string) => Promise<Response> {
   const { job, scrape, processor, clock, meter } = options;
   const readTimeoutMs = asMillis(scrape.pushApi?.settings["server.http_server_read_timeout"]);
-  const gate = new InflightPushLimiter({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
+  const limiter = new InflightPushLimiter({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
   const context = {
-    limiter: gate,
+    limiter,
     clock,
     settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs },
   };
@@ -96,7 +96,7 @@ export function pushReceiver(
       return new Response(null, { status: 204 });
     } catch (error) {
       const { status, text } = toHttpError(error);
-      // OTLP exporters do not retry a 500.
+      // Report a 500 as 503, because OTLP exporters do not retry a 500.
       return textResponse(status === 500 ? 503 : status, text);
     }
   };
@@ -114,10 +114,10 @@ function processStream(
   for (let row = 0; row < rows.rows; row++) {
     const line = rawText(rows.text.subarray(rows.starts[row], rows.ends[row]));
     const entry = new Entry(labels, times[row] ?? now + BigInt(row), line);
-    const texts = pairsToStrings(getRowPairs(rows.metadata, row));
-    if (texts.length > 0)
-      entry.metadata = texts.flatMap((name, at): Label[] =>
-        at % 2 ? [] : [[name, texts[at + 1]!]],
+    const namesAndValues = pairsToStrings(getRowPairs(rows.metadata, row));
+    if (namesAndValues.length > 0)
+      entry.metadata = namesAndValues.flatMap((name, at): Label[] =>
+        at % 2 ? [] : [[name, namesAndValues[at + 1]!]],
       );
     processor.process(job, entry);
   }

@@ -4,7 +4,7 @@ export class ReadBuffer {
   #start = 0;
   #end = 0;
 
-  /** The view is valid until the next `add`. */
+  /** The unconsumed bytes, as a view that is valid until the next `add`. */
   get bytes(): Uint8Array {
     return this.#buffer.subarray(this.#start, this.#end);
   }

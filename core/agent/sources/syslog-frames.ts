@@ -1,13 +1,13 @@
 /**
- * Splits a byte stream into syslog messages (RFC 6587). Each has a length prefix, as in `11 <13>1 -
- * - …`, or ends with a newline.
+ * Splits a byte stream into syslog messages (RFC 6587). Each message either ends with a newline or
+ * starts with its length, as in `9 <13>hello`.
  */
 import { rawText } from "../../lib/bytes/raw-text.ts";
 import { ReadBuffer } from "./read-buffer.ts";
 
 const NEWLINE = 10;
 /** The longest length prefix, including the space and `<`. */
-const COUNT_BYTES_MAX = 11;
+const PREFIX_BYTES_MAX = 11;
 
 export class SyslogFrames {
   readonly #bytesMax: number;
@@ -26,7 +26,7 @@ export class SyslogFrames {
       yield* decodeMessage(next);
   }
 
-  /** The last message may have no newline. */
+  /** Returns the final, unterminated message at the end of the stream, if there is one. */
   end(): string[] {
     const buffer = this.#buffer;
     buffer.take(parseLengthPrefix(buffer.bytes)?.start ?? 0);
@@ -34,14 +34,14 @@ export class SyslogFrames {
   }
 
   /**
-   * A datagram is one message, newlines included, unless it has length prefixes or a later line
-   * starts with a priority.
+   * Splits a UDP datagram. It is normally one message, even if it contains newlines. It is split
+   * only if it has a length prefix, or if a later line starts with a priority such as `<13>`.
    */
   static ofDatagram(bytes: Uint8Array, bytesMax: number): string[] {
-    const hasMore = bytes.some(
+    const hasSeveralMessages = bytes.some(
       (byte, at) => byte === NEWLINE && /^<\d+>/.test(peekText(bytes, at + 1)),
     );
-    if (!hasMore && parseLengthPrefix(bytes) === undefined)
+    if (!hasSeveralMessages && parseLengthPrefix(bytes) === undefined)
       return decodeMessage(bytes.subarray(0, bytesMax));
     const frames = new SyslogFrames(bytesMax);
     return [...frames.add(bytes), ...frames.end()];
@@ -56,15 +56,15 @@ export class SyslogFrames {
       if (end > 0) this.#toSkip = 0;
     } else this.#toSkip -= buffer.take(this.#toSkip).length;
     const { bytes } = buffer;
-    const count = parseLengthPrefix(bytes);
-    if (count !== undefined) {
-      const size = Math.min(count.size, limit);
-      if (bytes.length < count.start + size) return undefined;
-      this.#toSkip = count.size - size;
-      return buffer.take(count.start + size).subarray(count.start);
+    const prefix = parseLengthPrefix(bytes);
+    if (prefix !== undefined) {
+      const size = Math.min(prefix.size, limit);
+      if (bytes.length < prefix.start + size) return undefined;
+      this.#toSkip = prefix.size - size;
+      return buffer.take(prefix.start + size).subarray(prefix.start);
     }
     const end = bytes.indexOf(NEWLINE);
-    if (end < 0 && bytes.length < Math.max(limit, COUNT_BYTES_MAX)) return undefined;
+    if (end < 0 && bytes.length < Math.max(limit, PREFIX_BYTES_MAX)) return undefined;
     this.#toSkip = "line";
     return buffer.take(end < 0 ? limit : Math.min(end, limit));
   }
@@ -76,7 +76,7 @@ function parseLengthPrefix(bytes: Uint8Array): { start: number; size: number } |
 }
 
 function peekText(bytes: Uint8Array, at: number): string {
-  return String.fromCharCode(...bytes.subarray(at, at + COUNT_BYTES_MAX));
+  return String.fromCharCode(...bytes.subarray(at, at + PREFIX_BYTES_MAX));
 }
 
 /** Strips trailing newlines and zeros. Returns nothing for a blank message. */

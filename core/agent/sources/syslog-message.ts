@@ -1,5 +1,5 @@
 /**
- * A message of syslog, in either form:
+ * Parses a syslog message in either of the two standard formats:
  *
  *   RFC 5424   <165>1 2003-10-11T22:14:15.003Z host app 4711 ID47 [origin ip="10.0.0.1"] text
  *   RFC 3164   <34>Oct 11 22:14:15 host app[4711]: text
@@ -11,7 +11,7 @@ import { sanitizeLabelName } from "../target.ts";
 export interface SyslogMessage {
   /** The `__syslog_message_…` labels of the fields that are present. */
   readonly labels: readonly Label[];
-  /** `__syslog_message_sd_…` */
+  /** The RFC 5424 structured data, as `__syslog_message_sd_<element>_<parameter>` labels. */
   readonly data: readonly Label[];
   readonly time: bigint | undefined;
   readonly text: string;
@@ -28,7 +28,10 @@ const FIELDS = ["severity", "facility", "hostname", "app_name", "proc_id", "msg_
 
 const RFC5424_HEADER = /^1 (\S+) (\S+) (\S+) (\S+) (\S+) /;
 const RFC3164_TIME = /^([A-Z][a-z]{2} [ \d]?\d \d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\dT\S+) /;
-/** A host does not end in a colon, a tag does. */
+/**
+ * Matches `host app[pid]: `, where each part is optional. The trailing colon distinguishes the
+ * application tag from the host.
+ */
 const RFC3164_HEADER = /^(?:(\S*[^\s:]) )?(?:([^\s:[]{1,48})(?:\[([^\s\]]{1,128})\])?: ?)?/;
 
 /**

@@ -12,7 +12,7 @@ export const CRI_SHAPE = {
 } as const;
 
 const PARTIAL_LINES_MAX = 100;
-/** A line that never ends is emitted in parts of this size. */
+/** A joined line is emitted once it reaches this size, even if its final part has not arrived. */
 const JOINED_CHARS_MAX = 4 << 20;
 
 /**
@@ -20,21 +20,22 @@ const JOINED_CHARS_MAX = 4 << 20;
  * joined.
  */
 export class CriStage implements BufferingStage {
-  readonly #timestamp: SimpleStage;
+  readonly #applyTimestamp: SimpleStage;
   readonly #deps: StageDeps;
   readonly #linesMax: number;
   /** A joined line is truncated to this many bytes. */
   readonly #sizeMax: number;
   /** Each stream's latest partial entry, holding the text joined so far. */
-  readonly #partial = new Map<string, Entry>();
-  readonly #first = new Map<string, Entry>();
+  readonly #latestPartials = new Map<string, Entry>();
+  /** Each stream's first partial entry, which is where reading must resume after a restart. */
+  readonly #firstPartials = new Map<string, Entry>();
 
   constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, CRI_SHAPE);
     this.#linesMax = settings.max_partial_lines || PARTIAL_LINES_MAX;
     const { max_partial_line_size: size = 0, max_partial_line_size_truncate: truncates } = settings;
     this.#sizeMax = truncates && size > 0 ? size : Number.POSITIVE_INFINITY;
-    this.#timestamp = timestampStage({ source: "time", format: "RFC3339Nano" }, deps);
+    this.#applyTimestamp = timestampStage({ source: "time", format: "RFC3339Nano" }, deps);
     this.#deps = deps;
   }
 
@@ -44,36 +45,36 @@ export class CriStage implements BufferingStage {
       next(entry);
       return;
     }
-    this.#timestamp(entry);
+    this.#applyTimestamp(entry);
     const key = entry.labels.text;
-    const previous = this.#partial.get(key);
+    const previous = this.#latestPartials.get(key);
     if (flags === "P" && (previous?.line.length ?? 0) < JOINED_CHARS_MAX) {
-      if (this.#partial.size >= this.#linesMax) {
+      if (this.#latestPartials.size >= this.#linesMax) {
         const warning = "cri stage: partial lines upperbound exceeded. merging it to single line";
         this.#deps.logger.log("warn", warning, { threshold: this.#linesMax });
-        const partials = [...this.#partial.values()];
+        const partials = [...this.#latestPartials.values()];
         this.#clear();
         for (const partial of partials) next(partial);
       } else if (previous !== undefined) entry.line = this.#join(previous.line, entry.line);
-      if (!this.#first.has(key)) this.#first.set(key, entry);
-      this.#partial.set(key, entry);
+      if (!this.#firstPartials.has(key)) this.#firstPartials.set(key, entry);
+      this.#latestPartials.set(key, entry);
       return;
     }
     if (previous !== undefined) {
       entry.line = this.#join(previous.line, entry.line);
-      this.#partial.delete(key);
-      this.#first.delete(key);
+      this.#latestPartials.delete(key);
+      this.#firstPartials.delete(key);
     }
     next(entry);
   }
 
   held(): Iterable<Entry> {
-    return this.#first.values();
+    return this.#firstPartials.values();
   }
 
   #clear(): void {
-    this.#partial.clear();
-    this.#first.clear();
+    this.#latestPartials.clear();
+    this.#firstPartials.clear();
   }
 
   #join(previous: string, line: string): string {

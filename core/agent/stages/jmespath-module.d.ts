@@ -1,3 +1,4 @@
+/** Type declarations for the `jmespath` package, which the `json` stage uses. */
 declare module "jmespath" {
   const jmespath: {
     compile(expression: string): unknown;

@@ -5,7 +5,7 @@ import { GoError } from "../../lib/go/go-error.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Returns undefined if nothing matches. */
+/** Evaluates a compiled expression. Returns undefined or null if nothing matches. */
 export type Search = (object: JsonObject) => unknown;
 
 const NAME = /^[A-Za-z_]\w*$/;

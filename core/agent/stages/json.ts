@@ -15,7 +15,7 @@ export const JSON_SHAPE = {
 
 export function jsonStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, JSON_SHAPE);
-  const { expressions, source, drop_malformed: drops = false } = settings;
+  const { expressions, source, drop_malformed: dropsMalformed = false } = settings;
   if (expressions === undefined || expressions.size === 0) {
     throw new GoError("JMES expression is required");
   }
@@ -29,8 +29,8 @@ export function jsonStage(config: YamlValue, deps: StageDeps): SimpleStage {
     if (text === undefined) return true;
     const object = parseObject(text);
     if (object === undefined) {
-      if (drops) countDropped(deps, "json_error");
-      return !drops;
+      if (dropsMalformed) countDropped(deps, "json_error");
+      return !dropsMalformed;
     }
     for (const { name, search } of searches)
       entry.setExtracted(name, toExtractedValue(search(object)));
@@ -40,7 +40,8 @@ export function jsonStage(config: YamlValue, deps: StageDeps): SimpleStage {
 
 /** Returns undefined if the text is not a JSON object. */
 function parseObject(text: string): JsonObject | undefined {
-  // Check the first character, because an exception costs as much as parsing a long line.
+  // Reject non-JSON by its first character (`{`, or `n` for null), because a thrown parse error is
+  // slow.
   if (!/^[ \t\r\n]*[{n]/.test(text)) return undefined;
   try {
     const value = JSON.parse(text) as JsonObject | readonly unknown[] | null;

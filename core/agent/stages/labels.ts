@@ -18,7 +18,7 @@ export function labelsStage(config: YamlValue): SimpleStage {
   };
 }
 
-/** `structured_metadata`, formerly `non_indexed_labels`. */
+/** `structured_metadata` (formerly `non_indexed_labels`): attaches extracted values as metadata. */
 export function metadataStage(config: YamlValue): SimpleStage {
   const pairs = parseMapping(config);
   return (entry) => {
@@ -62,7 +62,7 @@ export function labelAllowStage(config: YamlValue): SimpleStage {
   };
 }
 
-/** `static_labels`: an empty value is ignored and does not remove the label. */
+/** `static_labels`: sets fixed labels. An empty value is ignored and does not remove the label. */
 export function staticLabelsStage(config: YamlValue): SimpleStage {
   const pairs = [...decodeStringMap(config)].filter(([, value]) => value) as [string, string][];
   for (const [name] of pairs)

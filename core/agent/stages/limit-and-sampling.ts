@@ -15,13 +15,14 @@ export const LIMIT_SHAPE = {
   max_distinct_labels: "int",
 } as const;
 
+/** The default and the lowest effective value of `max_distinct_labels`. */
 const LABELS_MIN = 10_000;
 
 export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, LIMIT_SHAPE);
-  const { rate = 0, burst = 0, drop: drops = false, by_label_name: name = "" } = settings;
+  const { rate = 0, burst = 0, drop: dropsExcess = false, by_label_name: name = "" } = settings;
   if (rate <= 0 || burst <= 0) throw new GoError("limit stage failed to parse rate or burst");
-  if (name !== "" && !drops) {
+  if (name !== "" && !dropsExcess) {
     throw new GoError("When ratelimiting by label, drop must be true");
   }
   const { clock } = deps;
@@ -29,21 +30,21 @@ export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
   if (name === "") {
     const bucket = new TokenBucket(rate, burst, clock.ticksMs());
     return () => {
-      const waitMs = bucket.take(clock.ticksMs(), !drops);
+      const waitMs = bucket.take(clock.ticksMs(), !dropsExcess);
       if (waitMs < 0) countDropped(deps, reason);
       else if (waitMs > 0) deps.pause(waitMs);
       return waitMs >= 0;
     };
   }
   const labelsMax = Math.max(LABELS_MIN, settings.max_distinct_labels ?? 0);
-  const byValue = new Map<string, TokenBucket>();
+  const bucketsByLabelValue = new Map<string, TokenBucket>();
   return (entry) => {
     const value = entry.labels.get(name);
     if (value === undefined) return true;
-    let bucket = byValue.get(value);
+    let bucket = bucketsByLabelValue.get(value);
     if (bucket === undefined) {
-      if (byValue.size >= labelsMax) byValue.clear();
-      byValue.set(value, (bucket = new TokenBucket(rate, burst, clock.ticksMs())));
+      if (bucketsByLabelValue.size >= labelsMax) bucketsByLabelValue.clear();
+      bucketsByLabelValue.set(value, (bucket = new TokenBucket(rate, burst, clock.ticksMs())));
     }
     if (bucket.take(clock.ticksMs(), false) === 0) return true;
     countDropped(deps, reason);
@@ -53,7 +54,7 @@ export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
   };
 }
 
-/** A token bucket that a caller may overdraw if it then waits. */
+/** A token bucket. A caller that is willing to wait may take a token before it is available. */
 export class TokenBucket {
   readonly #rate: number;
   readonly #burst: number;

@@ -13,24 +13,25 @@ export function logfmtStage(config: YamlValue, { logger }: StageDeps): SimpleSta
   const { mapping, source } = decodeStage(config, LOGFMT_SHAPE);
   if (mapping === undefined || mapping.size === 0) throw new GoError("logfmt mapping is required");
   checkSource(source);
-  /** One key may be extracted under several names. */
-  const names = new Map<string, string[]>();
+  /** Maps each logfmt key to the names under which its value is extracted. */
+  const namesByKey = new Map<string, string[]>();
   for (const [name, key] of mapping) {
     const sourceKey = key || name;
-    names.set(sourceKey, [...(names.get(sourceKey) ?? []), name]);
+    namesByKey.set(sourceKey, [...(namesByKey.get(sourceKey) ?? []), name]);
   }
-  const scan = new LogfmtScanner();
+  const scanner = new LogfmtScanner();
   return (entry) => {
     const text = getSourceText(entry, source);
     if (text === undefined) return true;
     const bytes = rawBytes(text);
-    scan.start(bytes, 0, bytes.length);
-    while (scan.next()) {
-      const targets = scan.error === undefined ? names.get(textAt(scan.keyStart, scan.keyEnd)) : [];
+    scanner.start(bytes, 0, bytes.length);
+    while (scanner.next()) {
+      const targets =
+        scanner.error === undefined ? namesByKey.get(textAt(scanner.keyStart, scanner.keyEnd)) : [];
       const value = targets && valueText();
       // Values before the syntax error are kept.
-      if (scan.error !== undefined) {
-        logger.log("debug", "failed to decode logfmt", { type: "logfmt", err: scan.error });
+      if (scanner.error !== undefined) {
+        logger.log("debug", "failed to decode logfmt", { type: "logfmt", err: scanner.error });
         break;
       }
       for (const name of targets ?? []) entry.setExtracted(name, value ?? "");
@@ -41,7 +42,7 @@ export function logfmtStage(config: YamlValue, { logger }: StageDeps): SimpleSta
       return rawText(bytes.subarray(start, end));
     }
     function valueText(): string | undefined {
-      return scan.escaped ? scan.unescape() : textAt(scan.valueStart, scan.valueEnd);
+      return scanner.escaped ? scanner.unescape() : textAt(scanner.valueStart, scanner.valueEnd);
     }
   };
 }

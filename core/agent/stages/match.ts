@@ -42,7 +42,7 @@ export function matchStage(
   if (action === "drop" && hasStages) {
     throw new GoError("match stage configured to drop entries cannot contains stages");
   }
-  const selects = catchStageErrors(
+  const matchesSelector = catchStageErrors(
     parseSelector(selector, deps),
     { stage: "match", otherwise: false },
     deps,
@@ -50,13 +50,13 @@ export function matchStage(
   if (action === "drop") {
     const reason = settings.drop_counter_reason || "match_stage";
     return (entry) => {
-      if (!selects(entry)) return true;
+      if (!matchesSelector(entry)) return true;
       countDropped(deps, reason);
       return false;
     };
   }
   try {
-    return new ConditionalPipeline(selects, compileStages(stages!));
+    return new ConditionalPipeline(matchesSelector, compileStages(stages!));
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = formatGoValue(config);
@@ -76,16 +76,16 @@ function parseSelector(text: string, { search }: StageDeps): EntryPredicate {
 }
 
 class ConditionalPipeline implements BufferingStage {
-  readonly #selects: EntryPredicate;
+  readonly #matchesSelector: EntryPredicate;
   readonly #pipeline: Required<BufferingStage>;
 
-  constructor(selects: EntryPredicate, pipeline: Required<BufferingStage>) {
-    this.#selects = selects;
+  constructor(matchesSelector: EntryPredicate, pipeline: Required<BufferingStage>) {
+    this.#matchesSelector = matchesSelector;
     this.#pipeline = pipeline;
   }
 
   run(entry: Entry, next: Next): void {
-    if (this.#selects(entry)) this.#pipeline.run(entry, next);
+    if (this.#matchesSelector(entry)) this.#pipeline.run(entry, next);
     else next(entry);
   }
 

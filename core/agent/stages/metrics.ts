@@ -28,8 +28,8 @@ const CONFIG_SHAPE = {
 type Config = Decoded<typeof CONFIG_SHAPE>;
 
 const KINDS = ["counter", "gauge", "histogram"] as const;
-const IDLE_MS = 300_000;
-const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+const DEFAULT_IDLE_MS = 300_000;
+const DEFAULT_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 export function metricsStage(config: YamlValue, deps: StageDeps): SimpleStage {
   if (config !== null && !isMap(config)) decodeStage(config, {});
@@ -78,24 +78,24 @@ type CreateUpdater = (
 
 const UPDATERS: Readonly<Record<PipelineMetric["kind"], CreateUpdater>> = {
   counter(name, source, config, metrics) {
-    const { match_all: matchAll = false, count_entry_bytes: bytes = false, value } = config;
+    const { match_all: matchAll = false, count_entry_bytes: countsBytes = false, value } = config;
     const action = parseAction(config.action, ["inc", "add"], "counter");
     if (matchAll && value !== undefined) {
       throw new GoError(
         "`match_all: true` cannot be combined with `value`, please remove `match_all` or `value`",
       );
     }
-    if (bytes && !matchAll) {
+    if (countsBytes && !matchAll) {
       throw new GoError("`count_entry_bytes: true` can only be set with `match_all: true`");
     }
-    if (bytes && action !== "add") {
+    if (countsBytes && action !== "add") {
       throw new GoError("`count_entry_bytes: true` can only be used with `action: add`");
     }
     const add = (entry: Entry, amount: number) => {
-      // A decrease would look like a counter reset.
+      // Ignore negative amounts, because a decrease would look like a counter reset.
       if (amount >= 0) metrics.change(name, entry.labels, (sum) => sum + amount);
     };
-    if (matchAll) return (entry) => add(entry, bytes ? byteSize(entry.line) : 1);
+    if (matchAll) return (entry) => add(entry, countsBytes ? byteSize(entry.line) : 1);
     return (entry) => {
       const extracted = entry.getExtracted(source);
       if (extracted === undefined || !matchesValue(extracted, value)) return;
@@ -149,7 +149,10 @@ function matchesValue(extracted: ExtractedValue, value: string | undefined): boo
   return value === undefined || formatExtracted(extracted) === value;
 }
 
-/** Also converts durations such as `250ms` to seconds, and true to 1. */
+/**
+ * Converts an extracted value to a number. A duration such as `250ms` becomes seconds, and true
+ * becomes 1.
+ */
 function toNumber(extracted: ExtractedValue): number | undefined {
   if (extracted === null) return undefined;
   if (typeof extracted !== "string") return Number(extracted);
@@ -157,12 +160,12 @@ function toNumber(extracted: ExtractedValue): number | undefined {
 }
 
 function parseBuckets(configured: YamlValue | undefined): readonly number[] {
-  if (!Array.isArray(configured) || configured.length === 0) return BUCKETS;
+  if (!Array.isArray(configured) || configured.length === 0) return DEFAULT_BUCKETS;
   return configured.map(Number).filter((bound) => !Number.isNaN(bound));
 }
 
 function parseIdleMs(text: string | undefined): number {
-  if (text === undefined) return IDLE_MS;
+  if (text === undefined) return DEFAULT_IDLE_MS;
   let ms: number;
   try {
     ms = Number(parseGoDuration(text) / 1_000_000n);

@@ -17,8 +17,8 @@ export const MULTILINE_SHAPE = {
   max_wait_time: "string",
 } as const;
 
-const LINES_MAX = 128;
-const WAIT_MS = 3000;
+const DEFAULT_MAX_LINES = 128;
+const DEFAULT_WAIT_MS = 3000;
 
 interface OpenBlock {
   /** The first line's entry, which supplies the block's labels and timestamp. */
@@ -33,10 +33,10 @@ export class MultilineStage implements BufferingStage {
   readonly #linesMax: number;
   readonly #waitMs: number;
   /**
-   * Open blocks by stream. Undefined marks a block that reached `max_lines`, so any next line
-   * starts a new one.
+   * The block being collected for each stream. An undefined value means that the last block reached
+   * `max_lines`, so the next line starts a new block even if it does not match `firstline`.
    */
-  readonly #open = new Map<string, OpenBlock | undefined>();
+  readonly #openBlocks = new Map<string, OpenBlock | undefined>();
 
   constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, MULTILINE_SHAPE);
@@ -46,52 +46,54 @@ export class MultilineStage implements BufferingStage {
     }
     const errorPrefix = "multiline stage first line regex compilation error";
     this.#firstLine = compileStageRegex(firstline, errorPrefix);
-    this.#linesMax = linesMax === undefined || linesMax <= 0 ? LINES_MAX : linesMax;
-    this.#waitMs = wait === undefined ? WAIT_MS : parseWaitMs(wait);
+    this.#linesMax = linesMax === undefined || linesMax <= 0 ? DEFAULT_MAX_LINES : linesMax;
+    this.#waitMs = wait === undefined ? DEFAULT_WAIT_MS : parseWaitMs(wait);
     this.#deps = deps;
   }
 
   run(entry: Entry, next: Next): void {
     const key = entry.labels.text;
-    const open = this.#open.get(key);
+    const openBlock = this.#openBlocks.get(key);
     const isFirst = this.#firstLine.test(entry.line);
-    if (isFirst && open !== undefined) this.#close(key, open, next);
-    if (!isFirst && !this.#open.has(key)) {
+    if (isFirst && openBlock !== undefined) this.#close(key, openBlock, next);
+    if (!isFirst && !this.#openBlocks.has(key)) {
       next(entry);
       return;
     }
     const lastMs = this.#deps.clock.ticksMs();
-    if (isFirst || open === undefined) {
-      this.#open.set(key, { entry, lines: [entry.line], lastMs });
+    if (isFirst || openBlock === undefined) {
+      this.#openBlocks.set(key, { entry, lines: [entry.line], lastMs });
     } else {
-      open.lines.push(entry.line);
-      open.lastMs = lastMs;
+      openBlock.lines.push(entry.line);
+      openBlock.lastMs = lastMs;
     }
-    const block = this.#open.get(key)!;
+    const block = this.#openBlocks.get(key)!;
     if (block.lines.length >= this.#linesMax) {
       this.#close(key, block, next);
-      this.#open.set(key, undefined);
+      this.#openBlocks.set(key, undefined);
     }
   }
 
   tick(next: Next): void {
     const now = this.#deps.clock.ticksMs();
-    for (const [key, open] of this.#open) {
-      if (open === undefined || open.entry.origin?.reader.hasMore) continue;
-      if (now - open.lastMs >= this.#waitMs) this.#close(key, open, next);
+    for (const [key, openBlock] of this.#openBlocks) {
+      if (openBlock === undefined || openBlock.entry.origin?.reader.hasMore) continue;
+      if (now - openBlock.lastMs >= this.#waitMs) this.#close(key, openBlock, next);
     }
   }
 
   end(next: Next): void {
-    for (const [key, open] of this.#open) if (open !== undefined) this.#close(key, open, next);
+    for (const [key, openBlock] of this.#openBlocks)
+      if (openBlock !== undefined) this.#close(key, openBlock, next);
   }
 
   *held(): Iterable<Entry> {
-    for (const open of this.#open.values()) if (open !== undefined) yield open.entry;
+    for (const openBlock of this.#openBlocks.values())
+      if (openBlock !== undefined) yield openBlock.entry;
   }
 
   #close(key: string, { entry, lines }: OpenBlock, next: Next): void {
-    this.#open.delete(key);
+    this.#openBlocks.delete(key);
     entry.line = lines.join("\n");
     next(entry);
   }

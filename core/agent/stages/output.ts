@@ -25,7 +25,10 @@ export const PACK_SHAPE = { labels: "any", ingest_timestamp: "bool" } as const;
 
 /** Moves labels and the line into one JSON object, for `| unpack`. */
 export function packStage(config: YamlValue, { clock }: StageDeps): SimpleStage {
-  const { labels = null, ingest_timestamp: isNow = true } = decodeStage(config, PACK_SHAPE);
+  const { labels = null, ingest_timestamp: usesIngestTime = true } = decodeStage(
+    config,
+    PACK_SHAPE,
+  );
   const names = [...new Set(decodeNames(labels))].sort(compareText);
   return (entry) => {
     let json = "{";
@@ -36,7 +39,7 @@ export function packStage(config: YamlValue, { clock }: StageDeps): SimpleStage 
       entry.labels = entry.labels.without(name);
     }
     entry.line = `${json}"_entry":${quoteJson(entry.line)}}`;
-    if (isNow) entry.time = clock.now();
+    if (usesIngestTime) entry.time = clock.now();
     return true;
   };
 }

@@ -35,12 +35,12 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
     throw new GoError(`invalid action on failure (supported values are [${ACTIONS.join(" ")}])`);
   }
   const formats = [format, ...decodeNames(settings.fallback_formats ?? null)];
-  const readers = formats.map((name) => createTimeParser(name, zone, clock));
+  const parsers = formats.map((name) => createTimeParser(name, zone, clock));
   const read = (entry: Entry) => {
     const text = formatExtracted(entry.getExtracted(source));
     if (text === undefined) return undefined;
-    for (const reader of readers) {
-      const time = reader(text);
+    for (const parse of parsers) {
+      const time = parse(text);
       if (time !== undefined) return time;
     }
     return undefined;
@@ -51,17 +51,17 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
       return true;
     };
   }
-  const last = new Map<string, bigint>();
+  const lastTimeByStream = new Map<string, bigint>();
   return (entry) => {
     const key = entry.labels.text;
-    const previous = last.get(key);
+    const previous = lastTimeByStream.get(key);
     // On failure, use the previous timestamp plus one nanosecond, which preserves the order.
     const time = read(entry) ?? (previous === undefined ? undefined : previous + 1n);
     if (time === undefined) return true;
     entry.time = time;
-    if (previous === undefined && last.size >= CACHE_SIZE_MAX)
-      last.delete(last.keys().next().value!);
-    last.set(key, time);
+    if (previous === undefined && lastTimeByStream.size >= CACHE_SIZE_MAX)
+      lastTimeByStream.delete(lastTimeByStream.keys().next().value!);
+    lastTimeByStream.set(key, time);
     return true;
   };
 }
@@ -99,9 +99,13 @@ export function createTimeParser(format: string, zone: Zone, clock: Clock): Time
   return (text) => parseWithoutYear(layout, text, zone, clock);
 }
 
-/** A cache for the fast path: containers write `2023-11-02T04:36:20.161238895Z` on every line. */
+/** Caches the timestamp at which each minute starts, keyed by a prefix like `2023-11-02T04:36:`. */
 const MINUTE_STARTS = new Map<string, bigint>();
 
+/**
+ * A fast path for UTC times like `2023-11-02T04:36:20.161238895Z`, which container runtimes write
+ * on every line. Returns undefined for any other form.
+ */
 function parseUtcFast(text: string): bigint | undefined {
   if (text.length < 20 || text.charCodeAt(text.length - 1) !== 90) return undefined;
   // Consecutive lines share the prefix up to the minute.
@@ -140,24 +144,27 @@ function asInt64(nanoseconds: bigint): bigint | undefined {
 
 const LEAP_YEAR = 2024;
 
-/** Assumes the current year, or the adjacent one for December and January around New Year. */
+/**
+ * Parses a time that has no year, assuming the current one. A December date read in January gets
+ * the previous year, and a January date read in December gets the next.
+ */
 function parseWithoutYear(
   layout: string,
   text: string,
   zone: Zone,
   clock: Clock,
 ): bigint | undefined {
-  const inYear = (year: number) => parseTime(`2006 ${layout}`, `${year} ${text}`, zone)?.ns;
+  const parseInYear = (year: number) => parseTime(`2006 ${layout}`, `${year} ${text}`, zone)?.ns;
   const now = toCivilTime(clock.now(), zone);
-  const first = inYear(LEAP_YEAR);
+  const first = parseInYear(LEAP_YEAR);
   if (first === undefined) return undefined;
   const { month } = toCivilTime(first, zone);
   const year =
     now.year + (month === 12 && now.month === 1 ? -1 : month === 1 && now.month === 12 ? 1 : 0);
-  const found = inYear(year);
+  const found = parseInYear(year);
   if (found !== undefined) return found;
   // In a non-leap year, 29 February becomes 1 March.
-  const leap = inYear(LEAP_YEAR)!;
+  const leap = parseInYear(LEAP_YEAR)!;
   const leapDayStart = parseTime("2006-01-02", `${LEAP_YEAR}-02-29`, zone)!.ns;
   return parseTime("2006-01-02", `${year}-03-01`, zone)!.ns + leap - leapDayStart;
 }

@@ -18,9 +18,16 @@ const TIME_BYTES = 64;
 /** The number of word starts at which a timestamp is tried. */
 const WORDS_MAX = 24;
 const WORD_START = /(?<=^|[\s[(<"'=|,;])[\w[]/g;
-/** In the middle of a line a smaller number is a count or an id, not a Unix time: September 2001. */
+/**
+ * The smallest timestamp accepted in the middle of a line (September 2001). A smaller number there
+ * is more likely a count or an ID.
+ */
 const SECONDS_MIN = 1e9;
 
+/**
+ * Used in place of TimestampDetector, and has the same members. When `find` returns true, the
+ * timestamp is in `seconds` and `nanos`.
+ */
 export class ConfiguredTimestampFinder {
   seconds = 0;
   nanos = 0;
@@ -55,7 +62,7 @@ export class ConfiguredTimestampFinder {
     this.#read = read;
   }
 
-  /** Does nothing, since the format is specified. */
+  /** Does nothing: there is no format to detect, because the user specified it. */
   learn(): void {}
 
   find(text: Uint8Array, start: number, end: number): boolean {

@@ -1,3 +1,4 @@
+/** Tests parsing of the timestamp formats that are common in log files. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";

@@ -22,11 +22,11 @@ export type DateShape =
   | "epoch";
 
 export interface DateParserOptions {
-  /** The zone of dates that name none. */
+  /** The time zone for timestamps that do not specify one. */
   readonly zone: Zone;
   /**
-   * The reference time in Unix seconds. A date without a year is its last occurrence up to about
-   * then.
+   * The reference time in Unix seconds. A date without a year gets the latest year that puts it at
+   * most a day after this time.
    */
   readonly near: number;
 }
@@ -44,7 +44,7 @@ export class DateParser extends TimeOfDayParser {
   readonly #referenceSeconds: number;
   readonly #referenceYear: number;
   /** Caches the text of the last minute that was parsed, and its wall-clock seconds. */
-  #minute: Uint8Array = new Uint8Array(0);
+  #cachedMinute: Uint8Array = new Uint8Array(0);
   #minuteWall = 0;
 
   constructor({ zone, near }: DateParserOptions) {
@@ -53,7 +53,10 @@ export class DateParser extends TimeOfDayParser {
     this.#referenceYear = new Date(near * 1000).getUTCFullYear();
   }
 
-  /** True when [at, stop) begins with a date and a time of day. */
+  /**
+   * Parses a timestamp at the start of [at, stop). On success, returns true and sets `seconds`,
+   * `nanos` and `end`.
+   */
   read(text: Uint8Array, at: number, stop: number): boolean {
     this.text = text;
     this.stop = stop;
@@ -72,10 +75,10 @@ export class DateParser extends TimeOfDayParser {
     return isDigit(text[at]!) && this.#readEpoch(at, this.countDigits(at));
   }
 
-  /** Fast path: lines of one minute begin with the same date, hour and minute. */
+  /** Fast path: if the text starts with the cached date, hour and minute, parses only the rest. */
   #readCachedMinute(at: number): boolean {
     const text = this.text;
-    const minute = this.#minute;
+    const minute = this.#cachedMinute;
     if (minute.length === 0 || at + MINUTE_SIZE + 2 > this.stop) return false;
     for (let index = MINUTE_SIZE - 1; index >= 0; index--)
       if (text[at + index] !== minute[index]) return false;
@@ -86,7 +89,7 @@ export class DateParser extends TimeOfDayParser {
     if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!))
       end = this.readFraction(end + 1);
     // AM and PM need the slow path.
-    if (text[end] === SPACE && (text[end + 2]! | 0x20) === M) return false;
+    if (text[end] === SPACE && (text[end + 2]! | 0x20) === LOWERCASE_M) return false;
     this.shape = "year-first";
     return this.finishAt(this.#minuteWall + second, end);
   }
@@ -98,7 +101,7 @@ export class DateParser extends TimeOfDayParser {
     if (this.hasAmPm(at + 10)) return;
     // A leap second belongs to the next minute.
     if (this.readTwoDigits(at + MINUTE_SIZE) === 60) return;
-    this.#minute = text.slice(at, at + MINUTE_SIZE);
+    this.#cachedMinute = text.slice(at, at + MINUTE_SIZE);
     this.#minuteWall = wall - (((wall % 60) + 60) % 60);
   }
 
@@ -123,7 +126,7 @@ export class DateParser extends TimeOfDayParser {
     return count >= 10 && this.#readEpoch(at, count);
   }
 
-  /** `20231028T030001` and `20231028 03:00:01`. */
+  /** Parses a date without separators, as in `20231028T030001` or `20231028 03:00:01`. */
   #readCompact(at: number): boolean {
     this.shape = "year-first";
     const year = this.readDigits(at, 4);
@@ -140,18 +143,20 @@ export class DateParser extends TimeOfDayParser {
     );
   }
 
-  /** `28/Oct/2023`, `28 Oct 2023`, `28.10.2023`, `10/28/2023`. */
+  /**
+   * Parses a date like `28/Oct/2023`, `28 Oct 2023`, `28.10.2023` or `10/28/2023`, and its time.
+   */
   #readYearLast(at: number, count: number): boolean {
     const text = this.text;
     const first = this.readDigits(at, count);
     const separator = text[at + count];
     const secondAt = at + count + 1;
-    const named = this.#month(secondAt);
-    if (named > 0) {
+    const namedMonth = this.#readMonth(secondAt);
+    if (namedMonth > 0) {
       this.shape = "day-first";
       const yearAt = secondAt + 4;
       if (this.countDigits(yearAt) !== 4) return false;
-      return this.#readTimeAfterDate(this.readDigits(yearAt, 4), named, first, yearAt + 4);
+      return this.#readTimeAfterDate(this.readDigits(yearAt, 4), namedMonth, first, yearAt + 4);
     }
     if (!isDateSeparator(separator)) return false;
     const size = this.countDigits(secondAt);
@@ -165,8 +170,8 @@ export class DateParser extends TimeOfDayParser {
       return false;
     const second = this.readDigits(secondAt, size);
     const year = this.readDigits(yearAt, 4);
-    // Dots mean day first. With slashes a number over 12 decides, or else AM or PM suggests month
-    // first.
+    // A date with dots is always day-first. Otherwise a number over 12 must be the day. If the
+    // order is still unknown, an AM or PM suffix suggests the US month-first order.
     const isUnambiguous = separator === DOT || first > 12 || second > 12;
     if (isUnambiguous && separator !== DOT) this.isDayFirst ??= first > 12;
     const isDayFirst = isUnambiguous ? separator === DOT || first > 12 : this.isDayFirst;
@@ -179,11 +184,14 @@ export class DateParser extends TimeOfDayParser {
     return this.#readTimeAfterDate(year, month, day, yearAt + 4);
   }
 
-  /** `Oct 28 03:00:01`, with a weekday before it or a year behind it; `Sat, 28 Oct 2023 03:00:01 GMT`. */
+  /**
+   * Parses a timestamp that starts with a month or weekday name, such as `Oct 28 03:00:01`, `Sat
+   * Oct 28 03:00:01 2023` or `Sat, 28 Oct 2023 03:00:01 GMT`.
+   */
   #readMonthName(start: number): boolean {
     const text = this.text;
     let at = start;
-    if (this.#month(at) < 0 || text[at + 3] === COMMA) {
+    if (this.#readMonth(at) < 0 || text[at + 3] === COMMA) {
       // Skip the weekday.
       if (!isLetter(text[at + 1]!) || !isLetter(text[at + 2]!)) return false;
       at += 3;
@@ -196,7 +204,7 @@ export class DateParser extends TimeOfDayParser {
       }
     }
     const hasWeekday = at > start;
-    const month = this.#month(at);
+    const month = this.#readMonth(at);
     if (month < 0 || text[at + 3] !== SPACE) return false;
     at += 4;
     if (text[at] === SPACE) at++;
@@ -218,29 +226,34 @@ export class DateParser extends TimeOfDayParser {
         isDate(year, month, day) &&
         this.finishOnDay(daysSinceEpoch(year, month, day), time, end + 5)
       );
-    // `date` prints a weekday, and the zone between the time and the year.
+    // The `date` command puts the zone before the year: `Tue May 14 05:30:07 EDT 2024`.
     let zoneEnd = end + 1;
     while (hasWeekday && zoneEnd < end + 7 && text[zoneEnd]! > SPACE) zoneEnd++;
-    const later = hasWeekday ? this.#yearAt(zoneEnd) : -1;
-    if (!isDate(later, month, day)) return this.#inferYear(month, day, time);
-    this.finishOnDay(daysSinceEpoch(later, month, day), time, end);
+    const yearAfterZone = hasWeekday ? this.#yearAt(zoneEnd) : -1;
+    if (!isDate(yearAfterZone, month, day)) return this.#inferYear(month, day, time);
+    this.finishOnDay(daysSinceEpoch(yearAfterZone, month, day), time, end);
     if (this.end !== zoneEnd) this.guesses.add("abbreviation");
     this.end = zoneEnd + 5;
     return true;
   }
 
-  /** The year after a space, or −1: a host name may begin with four digits too. */
+  /**
+   * Returns the year that follows the space at `at`, or −1. The year must be a whole word, because
+   * a host name may also begin with four digits.
+   */
   #yearAt(at: number): number {
     if (this.text[at] !== SPACE || this.countDigits(at + 1) !== 4 || !this.endsWord(at + 5))
       return -1;
     const year = this.readDigits(at + 1, 4);
-    // `2001:db8::1` is an address.
+    // Do not mistake the start of an IPv6 address like `2001:db8::1` for a year.
     const isAddress =
       isColon(this.text[at + 5]) && at + 6 < this.stop && this.text[at + 6] !== SPACE;
     return year >= 1970 && year < 2100 && !isAddress ? year : -1;
   }
 
-  /** `I1028 03:00:01.123456`: the level, month and day of Kubernetes' logs. */
+  /**
+   * Parses Kubernetes' klog header, `I1028 03:00:01.123456`: a level letter, month, day and time.
+   */
   #readKlog(at: number): boolean {
     const text = this.text;
     if (!KLOG_LEVELS.has(text[at]!) || this.countDigits(at + 1) !== 4 || text[at + 5] !== SPACE)
@@ -288,17 +301,17 @@ export class DateParser extends TimeOfDayParser {
   }
 
   /** Returns the month of a three-letter name, or −1. */
-  #month(at: number): number {
+  #readMonth(at: number): number {
     if (at + 3 > this.stop) return -1;
     const text = this.text;
     return parseMonth(text[at]!, text[at + 1]!, text[at + 2]!);
   }
 }
 
-/** Bytes of `2023-10-28T03:00:`. */
+/** The length of a prefix like `2023-10-28T03:00:`. */
 const MINUTE_SIZE = 17;
 
-const M = 0x6d;
+const LOWERCASE_M = 0x6d;
 const SPACE = 0x20;
 const COMMA = 0x2c;
 const DASH = 0x2d;

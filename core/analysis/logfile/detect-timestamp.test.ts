@@ -1,3 +1,4 @@
+/** Tests automatic detection of the location and format of timestamps in a log file. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -6,7 +7,7 @@ import { TimestampDetector } from "./detect-timestamp.ts";
 
 const REFERENCE_SECONDS = Date.parse("2023-11-05T12:00:00Z") / 1000;
 
-/** The time of each line of a log, `-` where it has none. */
+/** Returns the detected timestamp of each line, or `-` for a line without one. */
 function detect(...lines: string[]): string[] {
   const text = utf8(`${lines.join("\n")}\n`);
   const sizes = lines.map((line) => utf8(line).length);
@@ -14,11 +15,13 @@ function detect(...lines: string[]): string[] {
     sizes.slice(0, row).reduce((sum, size) => sum + size + 1, 0),
   );
   const ends = starts.map((start, row) => start + sizes[row]!);
-  const times = new TimestampDetector({ zone: UTC, near: REFERENCE_SECONDS });
-  times.learn(text, starts, ends);
+  const detector = new TimestampDetector({ zone: UTC, near: REFERENCE_SECONDS });
+  detector.learn(text, starts, ends);
   return starts.map((start, row) =>
-    times.find(text, start, ends[row]!)
-      ? new Date(times.seconds * 1000 + Math.round(times.nanos / 1e6)).toISOString().slice(5, 23)
+    detector.find(text, start, ends[row]!)
+      ? new Date(detector.seconds * 1000 + Math.round(detector.nanos / 1e6))
+          .toISOString()
+          .slice(5, 23)
       : "-",
   );
 }

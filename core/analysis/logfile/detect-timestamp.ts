@@ -1,8 +1,10 @@
 /**
- * Finds the timestamp of a line: at its start, in the brackets of an access log, in a JSON, logfmt
- * or CSV time field, or by a rule of `formats.ts`, or else where most lines have one. The first
- * lines of a log determine the location and format, so that a date starting a continuation line
- * is not mistaken for a timestamp.
+ * Finds the timestamps in a log file of unknown format. A timestamp may be at the start of a line,
+ * in the brackets of an access log, in a JSON, logfmt or CSV field, or in a format listed in
+ * `formats.ts`. Failing those, its position is inferred (see `time-position.ts`).
+ *
+ * The first lines of the log vote on the location and format, so that a date at the start of a
+ * continuation line is not mistaken for a timestamp.
  */
 
 import { isDigit } from "../../lib/bytes/ascii.ts";
@@ -32,7 +34,10 @@ type TimeLocation = "start" | "brackets" | "json" | "logfmt" | "csv" | "table" |
 
 /** A format becomes the log's format if this fraction of the timestamped lines has it. */
 const MAJORITY_SHARE = 0.8;
-/** A format that only this fraction of all lines has may not be the format of the log. */
+/**
+ * If no more than this fraction of lines has a recognised timestamp, those matches may be
+ * accidental, and the detector tries to infer another position.
+ */
 const STRAY_SHARE = 0.05;
 /** An access log has its timestamp within this many bytes, after the address and user. */
 const BRACKETS_WITHIN = 200;
@@ -42,6 +47,10 @@ const BRACKETS_WITHIN = 200;
  * same way.
  */
 export interface DetectedTimeFormat {
+  /**
+   * The location and format that won the vote, and the earliest timestamp seen. Undefined if there
+   * was no majority.
+   */
   readonly settled:
     | { readonly location: TimeLocation; readonly shape: DateShape; readonly firstSeconds: number }
     | undefined;
@@ -57,12 +66,12 @@ const UNDETECTED = { settled: undefined, csv: undefined, isDayFirst: undefined }
 
 export class TimestampDetector {
   readonly #date: DateParser;
-  #settled: DetectedTimeFormat["settled"];
+  #majorityFormat: DetectedTimeFormat["settled"];
   #location: TimeLocation = "start";
   #csv: CsvColumn | undefined;
   #position: TimePosition | undefined;
   #isIndentedJson: boolean;
-  #isAtStart = true;
+  #isFirstSample = true;
   readonly #options: DateParserOptions;
 
   constructor(options: DateParserOptions, learnt: DetectedTimeFormat = UNDETECTED) {
@@ -71,13 +80,13 @@ export class TimestampDetector {
     this.#options = options;
     this.#position = learnt.position;
     this.#isIndentedJson = learnt.isIndentedJson ?? false;
-    this.#settled = learnt.settled;
+    this.#majorityFormat = learnt.settled;
     this.#csv = learnt.csv;
   }
 
   get learnt(): DetectedTimeFormat {
     return {
-      settled: this.#settled,
+      settled: this.#majorityFormat,
       csv: this.#csv,
       isDayFirst: this.#date.isDayFirst,
       position: this.#position,
@@ -85,7 +94,7 @@ export class TimestampDetector {
     };
   }
 
-  /** Unix seconds of the line that was found last, and the nanoseconds beyond them. */
+  /** The last timestamp found, in Unix seconds. `nanos` has the fractional part. */
   get seconds(): number {
     return this.#date.seconds;
   }
@@ -110,25 +119,25 @@ export class TimestampDetector {
   learn(text: Uint8Array, starts: ArrayLike<number>, ends: ArrayLike<number>): void {
     if (starts.length === 0) return;
     this.#csv = findCsvTimeColumn(text, starts[0]!, ends[0]!);
-    const isAtStart = this.#isAtStart;
-    this.#isAtStart = false;
-    if (isAtStart) this.#isIndentedJson = isIndentedJson(text);
-    if (this.#vote(text, starts, ends) > starts.length * STRAY_SHARE || !isAtStart) return;
+    const isFirstSample = this.#isFirstSample;
+    this.#isFirstSample = false;
+    if (isFirstSample) this.#isIndentedJson = isIndentedJson(text);
+    if (this.#vote(text, starts, ends) > starts.length * STRAY_SHARE || !isFirstSample) return;
     const lines = Array.from(starts, (start, row) => text.subarray(start, ends[row]));
     const datedCount = lines.filter((line) => mayHaveTime(line, 0, line.length)).length;
     if (datedCount > lines.length * STRAY_SHARE)
       this.#position = learnTimePosition(lines, this.#options);
     if (this.#position === undefined) return;
-    this.#settled = undefined;
+    this.#majorityFormat = undefined;
     this.#vote(text, starts, ends);
     if (this.learnt.settled?.location === "position") this.#date.guesses.add("position");
     else this.#position = undefined;
   }
 
-  /** Settles on the format of the majority, and returns the number of lines with a timestamp. */
+  /** Selects the format that most lines use, and returns the number of lines with a timestamp. */
   #vote(text: Uint8Array, starts: ArrayLike<number>, ends: ArrayLike<number>): number {
     const votes = new Map<string, number>();
-    let timed = 0;
+    let timestampedLines = 0;
     let firstSeconds = Number.POSITIVE_INFINITY;
     // The first of the two passes learns the day and month order.
     for (let row = 0; row < starts.length; row++) this.find(text, starts[row]!, ends[row]!);
@@ -137,44 +146,45 @@ export class TimestampDetector {
       if (!this.find(text, starts[row]!, ends[row]!)) continue;
       const key = `${this.#location} ${this.#date.shape}`;
       votes.set(key, (votes.get(key) ?? 0) + 1);
-      timed++;
+      timestampedLines++;
       firstSeconds = Math.min(firstSeconds, this.seconds);
     }
     const [winner] = [...votes].sort(([, a], [, b]) => b - a);
-    if (winner === undefined || winner[1] < MAJORITY_SHARE * timed) return timed;
+    if (winner === undefined || winner[1] < MAJORITY_SHARE * timestampedLines)
+      return timestampedLines;
     const [location, shape] = winner[0].split(" ") as [TimeLocation, DateShape];
-    this.#settled = { location, shape, firstSeconds };
-    return timed;
+    this.#majorityFormat = { location, shape, firstSeconds };
+    return timestampedLines;
   }
 
   /** Fast path: the lanes of the RFC 3339 timestamps that `find` would read, as `scanRows` gives them. */
   findAll(text: Uint8Array, rows: Rows): Int32Array | undefined {
-    if (this.#settled?.shape !== "year-first") return undefined;
-    const { location } = this.#settled;
+    if (this.#majorityFormat?.shape !== "year-first") return undefined;
+    const { location } = this.#majorityFormat;
     if (location !== "json" && location !== "start") return undefined;
     return scanRows(location === "json" ? "jsonTime" : "leadingTime", FIELD_TABLE, text, rows);
   }
 
-  /** True when the line has a time. */
+  /** Returns whether the line has a timestamp, which is then available in `seconds` and `nanos`. */
   find(text: Uint8Array, start: number, end: number): boolean {
     if (this.#isIndentedJson && text[start] === OPEN_BRACE)
       return findInJson(text, start, Math.min(text.length, start + OBJECT_BYTES), this.#readValue);
-    const settled = this.#settled;
-    if (settled === undefined) return this.#findAnywhere(text, start, end);
+    const majorityFormat = this.#majorityFormat;
+    if (majorityFormat === undefined) return this.#findAnywhere(text, start, end);
     if (
-      this.#findAt(settled.location, text, start, end) &&
-      (settled.location === "table" || this.#date.shape === settled.shape)
+      this.#findAt(majorityFormat.location, text, start, end) &&
+      (majorityFormat.location === "table" || this.#date.shape === majorityFormat.shape)
     )
       return true;
     if (text[start]! <= 0x20 && text[start] !== 0x1b) return false;
-    if (settled.location === "csv" || !this.#findAnywhere(text, start, end)) return false;
+    if (majorityFormat.location === "csv" || !this.#findAnywhere(text, start, end)) return false;
     if (this.#location === "table" || this.#location === "brackets") return true;
-    // Programs that share a log may use other formats, but a date outside the log's lifetime is
-    // just data.
+    // Another program writing to this log may use a different format. Accept its timestamp only
+    // within the period that the log covers; any other date is part of a message.
     const { seconds } = this;
     const isInLifetime =
-      seconds >= settled.firstSeconds - DAY_SECONDS &&
-      seconds <= Math.max(this.#options.near, settled.firstSeconds) + DAY_SECONDS;
+      seconds >= majorityFormat.firstSeconds - DAY_SECONDS &&
+      seconds <= Math.max(this.#options.near, majorityFormat.firstSeconds) + DAY_SECONDS;
     const isBareNumber = this.#location === "start" && this.#date.shape === "epoch";
     return (isInLifetime && !isBareNumber) || this.#findAt("table", text, start, end);
   }
@@ -188,7 +198,10 @@ export class TimestampDetector {
     return false;
   }
 
-  /** Finds the timestamp of a wrapper, of a special format, or of the message inside a wrapper. */
+  /**
+   * Looks for the timestamp in a CI or container prefix, then in the formats of `formats.ts`, then
+   * in the message after the prefix.
+   */
   #findByFormatTable(line: string): boolean {
     const { time, message } = unwrap(line);
     if (time !== undefined) return this.#readText(time);
@@ -234,22 +247,22 @@ export class TimestampDetector {
         return this.#findByFormatTable(fromUtf8(text, start, end));
       case "csv":
         return (
-          this.#csv !== undefined && this.#value(text, findCsvCell(text, start, end, this.#csv))
+          this.#csv !== undefined && this.#readRange(text, findCsvCell(text, start, end, this.#csv))
         );
     }
   }
 
-  /** `203.0.113.9 - alice [28/Oct/2023:03:00:01 +0200] "GET …` */
+  /** Finds an access log timestamp, as in `203.0.113.9 - alice [28/Oct/2023:03:00:01 +0200]`. */
   #findInBrackets(text: Uint8Array, start: number, end: number): boolean {
     const stop = Math.min(end, start + BRACKETS_WITHIN);
     for (let at = start; at < stop; at++) {
-      if (text[at] !== OPEN || !isDigit(text[at + 1]!) || text[at + 3] !== SLASH) continue;
+      if (text[at] !== OPEN_BRACKET || !isDigit(text[at + 1]!) || text[at + 3] !== SLASH) continue;
       return this.#date.read(text, at + 1, end);
     }
     return false;
   }
 
-  #value(text: Uint8Array, value: readonly [start: number, end: number] | undefined): boolean {
+  #readRange(text: Uint8Array, value: readonly [start: number, end: number] | undefined): boolean {
     return value !== undefined && this.#readValue(text, ...value);
   }
 }
@@ -266,7 +279,10 @@ const LOCATIONS: readonly TimeLocation[] = [
 ];
 const MESSAGE_LOCATIONS: readonly TimeLocation[] = ["json", "start", "logfmt", "brackets"];
 
-/** Whether the line has `0:00` or a long number. Most lines without a time fail here, before any string is made. */
+/**
+ * A cheap precheck for something like `0:00` or a long number. It rules out most lines without a
+ * timestamp before any string is allocated.
+ */
 function mayHaveTime(text: Uint8Array, start: number, end: number): boolean {
   let digits = 0;
   for (let at = start; at < end; at++) {
@@ -286,5 +302,5 @@ function mayHaveTime(text: Uint8Array, start: number, end: number): boolean {
 /** How much of an indented JSON object is searched. */
 const OBJECT_BYTES = 1 << 16;
 const OPEN_BRACE = 0x7b;
-const OPEN = 0x5b;
+const OPEN_BRACKET = 0x5b;
 const SLASH = 0x2f;

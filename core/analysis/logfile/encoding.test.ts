@@ -1,3 +1,4 @@
+/** Tests the conversion of log file encodings and line endings. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -47,7 +48,7 @@ test("UTF-8 and UTF-16 are decoded with or without a BOM, and CR line endings ar
   }
 });
 
-test("a short first line of a pipe does not wait for more", async () => {
+test("detection does not wait for more input after a short first line", async () => {
   let reads = 0;
   const read = (into: Uint8Array) => {
     into.set([0x78, 0x0a]);
@@ -58,7 +59,7 @@ test("a short first line of a pipe does not wait for more", async () => {
   assert.equal(reads, 1);
 });
 
-test("a CR before the first LF does not make CR the line ending, wherever a read ends", async () => {
+test("CRs before the first LF are not treated as line endings, for any read size", async () => {
   for (const text of ["first\r\na\rb\r\n", `${"10%\r".repeat(400)}done\na\rb\n`])
     for (const readSize of [1, 6, 1024]) assert.equal(await decode(utf8(text), readSize), text);
   assert.ok(

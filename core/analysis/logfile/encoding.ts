@@ -8,15 +8,15 @@ import type { ByteStream } from "../../ports/log-file.ts";
 export type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
 export interface TextStream extends ByteStream {
-  /** Whether single-byte text has been found in what is read as UTF-16. */
+  /** True if a UTF-16 file turned out to contain lines in a single-byte encoding as well. */
   readonly isMixed?: boolean;
 }
 
 /** The number of bytes inspected. */
 const HEAD_BYTES = 1024;
 /**
- * In any language, at least this fraction of UTF-16 units has a zero byte: digits, spaces,
- * punctuation.
+ * The fraction of code units that must have a zero byte for text to count as UTF-16. Logs in any
+ * language have at least this many ASCII digits, spaces and punctuation marks.
  */
 const ZERO_SHARE = 0.2;
 
@@ -41,7 +41,8 @@ export async function asUtf8(stream: ByteStream): Promise<TextStream> {
   const head = new Uint8Array(READ_BYTES);
   let size = 0;
   let hasNewline = false;
-  // The result must not depend on where a read ends, but a pipe may pause after its first line.
+  // Read through the first newline, so that detection does not depend on read sizes. Do not wait
+  // for more, because a pipe may pause after its first line.
   while (size < head.length && !(hasNewline && (size >= 4 || isShortLine(head, size)))) {
     const count = await stream.read(head.subarray(size));
     if (count === 0) break;
@@ -66,7 +67,10 @@ function hasCrLineEndings(head: Uint8Array): boolean {
   return head.includes(RETURN) && !head.includes(NEWLINE);
 }
 
-/** Converts CR and CRLF to LF, until an LF alone shows that the CRs were a progress bar. */
+/**
+ * Converts CR and CRLF to LF. Conversion stops at the first bare LF, which shows that the CRs came
+ * from a progress bar and were not line endings.
+ */
 class NewlineNormalizer implements ByteStream {
   readonly #stream: ByteStream;
   #isAfterReturn = false;
@@ -104,7 +108,7 @@ class NewlineNormalizer implements ByteStream {
   }
 }
 
-/** A stream whose first bytes were read already. */
+/** Replays bytes that were already read from a stream, then continues with that stream. */
 class PrefixedStream implements ByteStream {
   readonly #stream: ByteStream;
   #head: Uint8Array;
@@ -171,7 +175,10 @@ class Utf16Transcoder implements TextStream {
   }
 }
 
-/** The bytes of Chinese text in UTF-16 may be printable too, but do not form words. */
+/**
+ * Whether supposedly UTF-16 bytes contain a line of ASCII. The test looks for words, because the
+ * bytes of Chinese text in UTF-16 can also be printable ASCII.
+ */
 function hasAsciiLine(bytes: Uint8Array): boolean {
   for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) {
     if (bytes[at - 1] === 0 || bytes[at + 1] === 0) continue;

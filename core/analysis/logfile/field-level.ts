@@ -1,4 +1,7 @@
-/** The level that the fields of a JSON or logfmt line name. The server and the file reader share it. */
+/**
+ * Reads the log level from a level field of a JSON or logfmt line. Used by both the server and the
+ * log file reader.
+ */
 import { LEVEL_NAMES } from "../../model/levels.ts";
 import type { Limits } from "../../model/limits.ts";
 import {
@@ -12,7 +15,10 @@ import {
 /** The names of level fields, and the depth to which JSON is searched for them. */
 export type LevelNames = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDepth">;
 
-/** `fallback` is the result where no field holds one of `values`. */
+/**
+ * Returns the level in the line's level field. `values` maps spellings to levels; `fallback` is
+ * returned if the field is missing or its value is unknown.
+ */
 export function fieldLevel(
   line: string,
   names: LevelNames,
@@ -21,14 +27,17 @@ export function fieldLevel(
 ): string {
   // Fast path: skip parsing if nothing that looks like a level field differs from the fallback.
   if (!mayHaveOtherLevel(line, fallback, names.logLevelFields, values)) return fallback;
-  const named = isJson(line) ? levelInJson(line, names) : levelInLogfmt(line, names.logLevelFields);
-  return values.get(named?.toLowerCase() ?? "") ?? fallback;
+  const fieldValue = isJson(line)
+    ? levelInJson(line, names)
+    : levelInLogfmt(line, names.logLevelFields);
+  return values.get(fieldValue?.toLowerCase() ?? "") ?? fallback;
 }
 
 /**
- * Caches a regex for the values of each list of fields; null if a name could be escaped in a line.
+ * For each list of field names, a cached regex that captures their values. It is null if a name has
+ * special characters, which a line might escape.
  */
-const finders = new WeakMap<readonly string[], RegExp | null>();
+const valueRegexCache = new WeakMap<readonly string[], RegExp | null>();
 
 function mayHaveOtherLevel(
   line: string,
@@ -36,19 +45,21 @@ function mayHaveOtherLevel(
   fields: readonly string[],
   values: typeof LEVEL_NAMES,
 ): boolean {
-  let finder = finders.get(fields);
-  if (finder === undefined) {
+  let valueRegex = valueRegexCache.get(fields);
+  if (valueRegex === undefined) {
     const arePlain = fields.every((name) => /^[\w.@-]+$/.test(name));
     // Matching only the last three characters of the names is faster and misses none.
     const suffixes = [...new Set(fields.map((name) => name.slice(-3)))].join("|");
-    finder = arePlain ? new RegExp(String.raw`(?:${suffixes})(?:"\s*:\s*"|="?)(\w*)`, "g") : null;
-    finders.set(fields, finder);
+    valueRegex = arePlain
+      ? new RegExp(String.raw`(?:${suffixes})(?:"\s*:\s*"|="?)(\w*)`, "g")
+      : null;
+    valueRegexCache.set(fields, valueRegex);
   }
-  if (finder === null || line.includes("\\u")) return true;
-  finder.lastIndex = 0;
-  for (let found = finder.exec(line); found !== null; found = finder.exec(line)) {
+  if (valueRegex === null || line.includes("\\u")) return true;
+  valueRegex.lastIndex = 0;
+  for (let found = valueRegex.exec(line); found !== null; found = valueRegex.exec(line)) {
     if ((values.get(found[1]!.toLowerCase()) ?? level) !== level) return true;
-    finder.lastIndex = found.index + 1;
+    valueRegex.lastIndex = found.index + 1;
   }
   return false;
 }
@@ -65,14 +76,17 @@ function levelInJson(line: string, names: LevelNames): string | undefined {
   });
 }
 
-/** Blanks the repeated keys of valid JSON: `JSON.parse` keeps the last value of a key, `| json` the first. */
+/**
+ * Replaces duplicate keys in valid JSON with "", so that the first value wins as in LogQL's `|
+ * json`. `JSON.parse` would keep the last.
+ */
 function withoutRepeatedKeys(json: string): string {
-  const open: Set<string>[] = [];
+  const keysByDepth: Set<string>[] = [];
   return json.replace(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g, (token, text: string, colon?: string) => {
-    if (token === "{") open.push(new Set());
-    if (token === "}") open.pop();
+    if (token === "{") keysByDepth.push(new Set());
+    if (token === "}") keysByDepth.pop();
     if (colon === undefined) return token;
-    const keys = open.at(-1)!;
+    const keys = keysByDepth.at(-1)!;
     const key: string = JSON.parse(text);
     if (keys.has(key)) return '"":';
     keys.add(key);
@@ -80,15 +94,17 @@ function withoutRepeatedKeys(json: string): string {
   });
 }
 
-/** The order of `fields` decides, not the order in the line. */
+/**
+ * Returns the level field's value. If the line has several, the one listed first in `fields` wins.
+ */
 function levelInLogfmt(line: string, fields: readonly string[]): string | undefined {
   let level: string | undefined;
-  let best = fields.length;
+  let bestRank = fields.length;
   for (const [name, value] of scanLogfmtPairs(line)) {
     const rank = fields.indexOf(name);
     if (rank === 0) return value;
-    if (rank < 0 || rank >= best) continue;
-    best = rank;
+    if (rank < 0 || rank >= bestRank) continue;
+    bestRank = rank;
     level = value;
   }
   return level;

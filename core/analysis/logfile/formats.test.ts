@@ -1,3 +1,4 @@
+/** Tests the extraction of timestamps, levels and CI step labels from the supported log formats. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -18,7 +19,7 @@ function read(
   rules: Partial<TimestampOptions> = {},
   { pieceLines = lines.length, keeps = (_: number): boolean => true } = {},
 ) {
-  const clock = LineTimestamper.create({
+  const timestamper = LineTimestamper.create({
     zone: "UTC",
     near: Date.parse("2024-11-01") / 1000,
     ...rules,
@@ -29,23 +30,23 @@ function read(
     const all = new LineBounds();
     const kept = new LineBounds();
     all.split(text);
-    if (!clock.isKnown) clock.learn(text, all);
-    clock.labels.probe(text);
+    if (!timestamper.isKnown) timestamper.learn(text, all);
+    timestamper.labels.probe(text);
     for (let row = 0; row < all.count; row++)
       if (keeps(first + row)) kept.add(text, all.starts[row]!, all.ends[row]!);
     const times = new BigInt64Array(kept.count);
-    const copy = new LineTimestamper(structuredClone(clock.state));
+    const copy = new LineTimestamper(structuredClone(timestamper.state));
     copy.fill(text, kept, times);
     copy.labels.read(text, kept, ({ labels }, row) => {
       const time = new Date(Number(times[row]! / 1_000_000n)).toISOString().slice(0, 19);
       found.push({ time, labels: labels.map((label) => label.join("=")).join(" ") });
     });
-    clock.pass(text);
+    timestamper.pass(text);
   }
-  return { found, times: found.map(({ time }) => time), guesses: [...clock.guesses] };
+  return { found, times: found.map(({ time }) => time), guesses: [...timestamper.guesses] };
 }
 
-test("every row of the format tables reads its sample", () => {
+test("every format in formats.ts parses its own sample line", () => {
   for (const { name, sample } of [...WRAPPERS, ...TIME_FORMATS])
     assert.deepEqual(read([sample]).times, [SAMPLE_TIME], name);
   for (const { name, sample, groups } of WRAPPERS) {
@@ -67,7 +68,7 @@ test("every row of the format tables reads its sample", () => {
     );
 });
 
-test("zones are read, and names after a time are not part of it", () => {
+test("time zones are parsed, and a word after the time is not mistaken for a zone or AM/PM", () => {
   for (const line of [
     "May 14 09:30:07 pmx1 sshd",
     "May 14 09:30:07 pm.example.com sshd",
@@ -114,7 +115,7 @@ test("other lines determine the day and month order, and a second format is stil
     assert.equal(read([...notices, line]).times.at(-1), SAMPLE_TIME, line);
 });
 
-test("fields decide the level, inside any wrapper and with colours anywhere", () => {
+test("the level is detected behind any line prefix and despite colour codes", () => {
   const random = new Random(7);
   const levels = {
     '{"msg":"cannot load user info","level":"error"}': "error",
@@ -165,7 +166,7 @@ test("fields decide the level, inside any wrapper and with colours anywhere", ()
   }
 });
 
-test("a leading level field gives the level that parsing the whole line gives", () => {
+test("the fast paths for a level field agree with parsing the whole line", () => {
   const random = new Random(3);
   const names = ["level", "level", "lvl", "severity", "ts", "msg", "xlevel"];
   const values = ["info", "ERROR", "wrn", "other", "", "a level=debug b", 'a" level=fatal "'];
@@ -188,7 +189,7 @@ test("a leading level field gives the level that parsing the whole line gives", 
   }
 });
 
-test("steps and a repeated hour do not depend on batch boundaries or skipped lines", () => {
+test("CI steps and times in a repeated DST hour do not depend on batching or filtering", () => {
   const lines = [
     "2024-10-27 01:50:00 a",
     "[Pipeline] { (Build)",
@@ -216,7 +217,7 @@ test("steps and a repeated hour do not depend on batch boundaries or skipped lin
   }
 });
 
-test("the position or field of a timestamp is learnt, but a date in a message is not", () => {
+test("a timestamp's position is inferred, and dates in messages are ignored", () => {
   for (const format of [
     (time: string, word: string) => `db-0 ${word} ${time} x`,
     (time: string, word: string) => `${[...word].join(" ")} {1} [${time}] x`,
@@ -237,7 +238,7 @@ test("the position or field of a timestamp is learnt, but a date in a message is
     assert.equal(read(lines).times[0], "2024-11-01T00:00:00", lines.join());
 });
 
-test("a missing year or date is counted back from the last line", async () => {
+test("a missing year or date is inferred backwards from the last line", async () => {
   const readDates = async (lines: string[], layout?: string) => {
     const bytes = utf8(`${lines.join("\n")}\n`);
     const open = async () => {

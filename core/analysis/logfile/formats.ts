@@ -1,19 +1,25 @@
 /**
- * The log formats that the line reader knows beyond plain dates and level words. To add one, add a row: the tests check
- * each row against its sample. The time of every sample is 2024-05-14T09:30:07Z.
+ * Tables of the specific log formats that the file reader recognises: line prefixes, CI step
+ * markers, unusual timestamps and level codes. To support another format, add a row; the tests
+ * check each row against its sample line. Samples must use the time 2024-05-14T09:30:07Z.
  */
 import { LEVEL_NAMES } from "../../model/levels.ts";
 
 /** A prefix that a CI system or container runtime puts before the output of a program. */
 export interface Wrapper {
   readonly name: string;
-  /** Matched at the start of the line. Must also be valid RE2, and bounded in length. */
+  /**
+   * A regex matched at the start of the line. It must also be valid RE2 and have a bounded length.
+   */
   readonly prefix: string;
-  /** Text that every such line has, for a prefix that is slow to rule out. */
+  /**
+   * A substring that every matching line contains. It is checked first if the regex is slow to
+   * fail.
+   */
   readonly hint?: string;
   /** What each capture group holds: `time`, or the name of a label. */
   readonly groups: readonly string[];
-  /** Its message is `ready`. */
+  /** An example line for the tests. Its message must be `ready`. */
   readonly sample: string;
 }
 
@@ -22,7 +28,7 @@ const TIME = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d
 /** A character of the suffixes that Kubernetes generates for pod names. */
 const POD_HASH = "[bcdfghj-np-tv-xz24-9]";
 
-/** From the outside in: a line may have several. */
+/** The known prefixes, outermost first. A line may have several. */
 export const WRAPPERS: readonly Wrapper[] = [
   {
     name: "gh run view --log",
@@ -43,14 +49,14 @@ export const WRAPPERS: readonly Wrapper[] = [
     groups: ["pod", "container"],
     sample: "web-5f7c9d8b6d-q2x4z app 2024-05-14T09:30:07Z ready",
   },
-  // The replica number tells a container from the first column of a table.
+  // Requiring a replica number avoids mistaking the first column of a table for a container name.
   {
     name: "docker compose logs",
     prefix: String.raw`([a-zA-Z][\w.-]{0,62}[-_]\d{1,3}) {1,64}\|(?: |$)`,
     groups: ["container"],
     sample: "web-1  | 2024-05-14T09:30:07Z ready",
   },
-  // Without a replica number, the padding identifies a container.
+  // A name without a replica number is accepted only if at least two spaces follow it.
   {
     name: "docker compose logs, named container",
     prefix: String.raw`([a-z][\w.-]{1,62}) {2,64}\| `,
@@ -109,17 +115,23 @@ export const WRAPPERS: readonly Wrapper[] = [
 
 const SYSLOG_HEADER = String.raw`(?:[A-Z][a-z]{2} [ \d]\d [\d:.]{8,15} )?[\w.-]{1,253} [\w./-]{1,64}\[\d{1,10}\]: `;
 const STERN_HEADER = String.raw`(?:[a-z][a-z\d-]{0,62} )?[a-z][a-z\d]{0,62}-[a-z\d.-]{1,100} [a-z][a-z\d-]{0,62} `;
-/** Prefixes that look too much like text to be skipped except before JSON, for RegExp and RE2. */
+/**
+ * A regex for syslog and stern headers, valid in RegExp and RE2. These resemble ordinary text, so
+ * they are skipped only when JSON follows.
+ */
 export const JSON_HEADER = `(?:${SYSLOG_HEADER}|${STERN_HEADER})`;
 
 /** A line that begins or ends a step of a CI job. */
 export interface StepMarker {
   readonly name: string;
-  /** Text that every such line has, to find logs with steps quickly. */
+  /** A substring that every such line contains, used to check quickly whether a log has steps. */
   readonly hint: string;
   /** The first group is the name of the step. */
   readonly pattern: RegExp;
-  /** `next` ends the step before it; steps that `open` and `close` may nest. */
+  /**
+   * `next` replaces the current step, `open` starts a nested step, and `close` ends the innermost
+   * one.
+   */
   readonly action: "next" | "open" | "close";
   readonly sample: string;
 }
@@ -176,11 +188,13 @@ export const STEP_MARKERS: readonly StepMarker[] = [
   },
 ];
 
-/** A time that is not at the start of the message, or not in a usual form. */
+/** A format whose timestamp is not at the start of the message, or has an unusual notation. */
 export interface TimeFormat {
   readonly name: string;
   readonly pattern: RegExp;
-  /** Rewrites the match into a usual form; without it the first group is the time. */
+  /**
+   * Converts the match to a notation that DateParser accepts. Defaults to the first capture group.
+   */
   readonly time?: (match: RegExpExecArray) => string;
   readonly sample: string;
 }
@@ -291,7 +305,7 @@ export const TIME_FORMATS: readonly TimeFormat[] = [
   },
 ];
 
-/** A level that a format writes as a code, or by its own convention. */
+/** A format that encodes the level in its own way, for example as a letter or a number. */
 export interface LevelFormat {
   readonly name: string;
   /** The first group is the code. Anchored at the start, unless `isJson`. */

@@ -1,3 +1,4 @@
+/** Tests the WebAssembly counter of matching lines against a naive search, on random text. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -5,7 +6,7 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import { createLineCounter } from "./line-counter.ts";
 
-test("the kernel counts what a search of each line finds", () => {
+test("the line counter agrees with searching each line separately", () => {
   const random = new Random(5);
   const word = (letters: string[], length: number) =>
     Array.from({ length }, () => random.pick(letters)).join("");

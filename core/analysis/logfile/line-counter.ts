@@ -1,6 +1,8 @@
 /**
- * Counts the lines that contain a literal, sixteen bytes at a time: three bytes of the literal pick candidates, which
- * are then compared whole. Case is ignored by setting bit 5 wherever the literal has a letter.
+ * Counts the lines that contain a literal string, using a WebAssembly SIMD routine that scans
+ * sixteen bytes at a time. It finds candidate positions by checking three bytes of the literal,
+ * then compares the whole literal there. To ignore case, it sets the ASCII lower-case bit (0x20)
+ * wherever the literal has a letter.
  */
 import { isLetter } from "../../lib/bytes/ascii.ts";
 import { LINE_COUNT_WASM } from "../../lib/bytes/kernels.gen.ts";
@@ -8,21 +10,30 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { startKernel } from "../../lib/bytes/wasm-kernel.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 
-/** Takes whole lines. Undefined for a text that needs Unicode's case rules. */
+/**
+ * Counts the matching lines in a buffer of whole lines. Returns undefined if the text requires
+ * Unicode case folding.
+ */
 export type CountLines = (text: Uint8Array) => number | undefined;
 
-/** Memory holds the literal, its case bits, a flag for bytes beyond ASCII, and the text followed by newlines. */
+/**
+ * The layout of the WebAssembly memory, in order: the literal, its case bits, a flag that is set
+ * when non-ASCII bytes are seen, and the text padded with newlines.
+ */
 export const LITERAL_MAX = 64;
 export const FLAG = 2 * LITERAL_MAX;
-const TEXT = 256;
+const TEXT_OFFSET = 256;
 const PADDING = LITERAL_MAX + 32;
 /** Text is copied in windows that stay in the processor's cache. */
 const WINDOW_BYTES = 1 << 14;
 export const NEWLINE = 10;
-/** Letters beyond ASCII that have an ASCII letter as another case. */
+/** Non-ASCII letters, such as the Kelvin sign, whose upper or lower case is an ASCII letter. */
 const FOLDED_TO_ASCII = ["\u017f", "\u212a", "\u0130", "\u0131"].map(utf8);
 
-/** Undefined unless the literal is short, printable ASCII and the runtime compiles WebAssembly. */
+/**
+ * Returns a counter, or undefined if the literal is too long or not printable ASCII, or if
+ * WebAssembly is unavailable.
+ */
 export function createLineCounter(
   literal: string,
   ignoresCase: boolean,
@@ -48,14 +59,14 @@ export function createLineCounter(
         from,
         text.indexOf(NEWLINE, from + WINDOW_BYTES) + 1 || text.length,
       );
-      const end = TEXT + window.length;
+      const end = TEXT_OFFSET + window.length;
       if (end + PADDING > bytes.length) {
         memory.grow(Math.ceil((end + PADDING - bytes.length) / 65_536));
         bytes = new Uint8Array(memory.buffer);
       }
-      bytes.set(window, TEXT);
+      bytes.set(window, TEXT_OFFSET);
       bytes.fill(NEWLINE, end, end + PADDING);
-      lines += count(TEXT, end, literal.length);
+      lines += count(TEXT_OFFSET, end, literal.length);
       if (
         ignoresCase &&
         bytes[FLAG] === 1 &&

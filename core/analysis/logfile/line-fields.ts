@@ -1,4 +1,4 @@
-/** Helpers for reading the fields of a pushed JSON or logfmt line. */
+/** Helpers for reading the fields of a JSON or logfmt log line. */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 
@@ -53,7 +53,10 @@ export function* scanLogfmtPairs(line: string): Generator<[name: string, value: 
   }
 }
 
-/** A value with escapes is skipped whole, so that its text is not taken for pairs. */
+/**
+ * Matches one logfmt pair. A quoted value with escapes is consumed but not captured, so that text
+ * inside it is not mistaken for further pairs.
+ */
 const LOGFMT = /(?<!\S)([^\s="]+)=(?:"([^"\\]*)"|([^\s"]+)|"[^"\\]*(?:\\.[^"\\]*)+")/g;
 
 export function firstNonEmpty(

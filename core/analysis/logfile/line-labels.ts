@@ -1,4 +1,8 @@
-/** Derives labels from the lines of a log file: level, job, step, container. */
+/**
+ * Derives labels from the lines of a log file: the log level, values from line prefixes (such as
+ * pod and container), and the current step of a CI job, which is tracked through marker lines like
+ * `##[group]Run …`.
+ */
 import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { MetadataColumn } from "../../model/block.ts";
@@ -14,9 +18,11 @@ export const LINE_LABELS: readonly string[] = [
   ...new Set(WRAPPERS.flatMap(({ groups }) => groups.filter((name) => name !== "time"))),
 ];
 
-/** Plain data, so that another thread can label a buffer from the middle of a log. */
+/**
+ * The labeller's state as plain data, so that another thread can continue from the middle of a log.
+ */
 export interface LabelState {
-  /** Bytes that were searched for step markers. */
+  /** The number of bytes searched for step markers so far. */
   readonly probed: number;
   readonly hasSteps: boolean;
   /** The steps that are open at the start of the current buffer, innermost last. */
@@ -24,8 +30,8 @@ export interface LabelState {
 }
 
 /**
- * A log with no step marker in this many bytes is not a CI log, so filtered lines need not be
- * scanned.
+ * If this many leading bytes have no step marker, the file is assumed not to be a CI log, and steps
+ * are not tracked.
  */
 const PROBE_BYTES = 1 << 20;
 const NESTING_MAX = 16;
@@ -39,7 +45,9 @@ export class LineLabels {
     this.state = state;
   }
 
-  /** Call this with each buffer before reading its rows. */
+  /**
+   * Checks whether the log has CI step markers. Call it with each buffer before reading its rows.
+   */
   probe(text: Uint8Array): void {
     const { probed, hasSteps, steps } = this.state;
     if (hasSteps || probed >= PROBE_BYTES) return;
@@ -51,29 +59,30 @@ export class LineLabels {
     };
   }
 
-  /** Advances past a buffer. Call it before processing the next. */
+  /** Updates the open steps to the end of a buffer. Call it before processing the next buffer. */
   pass(text: Uint8Array): void {
     if (this.state.hasSteps)
       this.state = { ...this.state, steps: stepsAfter(this.state.steps, fromUtf8(text)) };
   }
 
-  /** Unwraps rows of the current buffer, which ascend in the text. */
+  /** Calls `visit` with each row's message and labels. The rows must be in buffer order. */
   read(text: Uint8Array, rows: Rows, visit: (line: Unwrapped, row: number) => void): void {
     const lineAt = rowTexts(text, rows);
     let { steps } = this.state;
-    let seen = 0;
+    let scannedTo = 0;
     for (let row = 0; row < rows.count; row++) {
       const line = lineAt(row);
       if (this.state.hasSteps) {
         const start = rows.starts[row]!;
-        if (start > seen + 2) steps = stepsAfter(steps, fromUtf8(text, seen, start));
+        if (start > scannedTo + 2) steps = stepsAfter(steps, fromUtf8(text, scannedTo, start));
         steps = stepsAfter(steps, line);
-        seen = rows.ends[row]!;
+        scannedTo = rows.ends[row]!;
       }
       visit(withStep(unwrap(line), steps), row);
     }
   }
 
+  /** Returns the labels of all rows as a structured metadata column. */
   column(text: Uint8Array, rows: Rows): MetadataColumn {
     const column = new MetadataBuilder();
     const addRow = ({ message, labels }: Unwrapped) => {
@@ -119,13 +128,13 @@ function levelColumn(codes: Int32Array): MetadataColumn {
   return { symbols: LEVEL_SYMBOLS, firsts: sequence.subarray(0, rows + 1), pairs };
 }
 
-/** A step that the line's prefix names wins over markers. */
+/** Adds the innermost open step as the `step` label, unless the line's prefix already set one. */
 export function withStep(line: Unwrapped, steps: readonly string[]): Unwrapped {
   if (steps.length === 0 || line.labels.some(([name]) => name === "step")) return line;
   return { ...line, labels: [...line.labels, ["step", steps.at(-1)!]] };
 }
 
-/** The steps that are open after some lines. */
+/** Applies the step markers in `lines`, and returns the steps that are then open. */
 export function stepsAfter(open: readonly string[], lines: string): readonly string[] {
   if (!ANY_HINT.test(lines)) return open;
   let steps = open;

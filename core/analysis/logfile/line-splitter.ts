@@ -57,7 +57,7 @@ export class LineSplitter {
         this.#buffer = growArray(this.#buffer);
       }
       const size = this.#stream.read(this.#buffer.subarray(this.#end));
-      // File reads are synchronous, and a needless await costs more than a search.
+      // Avoid `await` for synchronous file reads, where its overhead would be significant.
       if (typeof size !== "number") {
         return size.then((count) => (this.#onRead(count) ? this.#ready() : this.#fill()));
       }
@@ -156,14 +156,18 @@ export interface Rows {
 }
 
 /**
- * Rows denser than one per this many bytes are decoded in one call, since a call costs that much.
+ * If there is more than one row per this many bytes, decoding the whole buffer once is cheaper than
+ * decoding each row.
  */
 const DENSE_BYTES = 1024;
 
-/** Gives the rows as strings. They may be views of one large string: copy those that are kept. */
+/**
+ * Returns a function that gives a row's text. The strings may be slices of one large string, so
+ * copy any that are kept for long.
+ */
 export function rowTexts(text: Uint8Array, { starts, ends, count }: Rows): (row: number) => string {
   const all = count * DENSE_BYTES > text.length ? fromUtf8(text) : "";
-  // With one character for each byte, the offsets are the same.
+  // If every byte decoded to one character, byte offsets are valid string offsets.
   return all.length === text.length
     ? (row) => all.slice(starts[row]!, ends[row]!)
     : (row) => fromUtf8(text, starts[row]!, ends[row]!);

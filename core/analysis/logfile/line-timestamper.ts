@@ -1,6 +1,7 @@
 /**
- * Assigns timestamps to the lines of a log. A line without one inherits that of the preceding line,
- * so each line of a stack trace has the timestamp of its first, even if a filter skips that.
+ * Assigns timestamps to the lines of a log file. A line without a timestamp inherits the previous
+ * one. All lines of a stack trace therefore get the timestamp of its first line, even if a filter
+ * skips that line.
  */
 
 import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
@@ -16,15 +17,15 @@ import { findCsvTimeColumn } from "./time-fields.ts";
 import type { TimeGuess } from "./time-of-day-parser.ts";
 
 export interface TimestampOptions {
-  /** The zone of dates that name none. */
+  /** The time zone for timestamps that do not specify one. */
   readonly zone: string;
   /** The format that the user specified: a Go layout, or a unit such as `UnixMs`. */
   readonly layout?: string | undefined;
-  /** The JSON or logfmt field that has the time, where the user named one. */
+  /** The JSON or logfmt field that holds the timestamp, if the user specified one. */
   readonly field?: string | undefined;
   /**
-   * The reference time in Unix seconds. A date without a year is its last occurrence up to about
-   * then.
+   * The reference time in Unix seconds, usually the file's modification time. It is used to infer a
+   * missing year or date.
    */
   readonly near: number;
 }
@@ -33,10 +34,12 @@ export interface TimestampOptions {
 export interface TimestamperState {
   readonly rules: TimestampOptions;
   readonly learnt: DetectedTimeFormat;
+  /** Whether any timestamp has been found yet. */
   readonly isKnown: boolean;
+  /** The last timestamp before this position. */
   readonly before: UnixTime;
   readonly labels?: LabelState;
-  /** Whether the order of the lines gives a timestamp its missing year or date. */
+  /** Whether a missing year or date is inferred from the order of the lines. */
   readonly followsCycles?: boolean;
 }
 
@@ -46,9 +49,15 @@ export interface UnixTime {
   readonly nanos: number;
 }
 
-/** A smaller step backwards is reordering, not the end of daylight saving time. */
+/**
+ * A backward jump of up to this many seconds is treated as out-of-order lines, not as the end of
+ * daylight saving time.
+ */
 const JITTER_SECONDS = 60;
-/** A longer gap between lines without a year is more likely a step backwards. */
+/**
+ * If inferring years would put two consecutive lines further apart than this, the log is assumed to
+ * be out of order.
+ */
 const GAP_SECONDS_MAX = 200 * DAY_SECONDS;
 const NEWLINE = 10;
 
@@ -61,18 +70,18 @@ export class LineTimestamper {
   readonly labels: LineLabels;
   /** How far `#resolveByOrder` has scanned the current buffer, and the timestamp there. */
   #cursor: { at: number; time: UnixTime } | undefined;
-  readonly #rules: TimestampOptions;
+  readonly #options: TimestampOptions;
   readonly #finder: TimestampDetector | ConfiguredTimestampFinder;
   readonly #zone: Zone;
   #followsCycles: boolean;
   #isIndentedJson: boolean;
-  #isKnown: boolean;
-  #before: UnixTime;
+  #hasFoundTimestamp: boolean;
+  #previousTime: UnixTime;
 
   constructor({ rules, learnt, isKnown, before, labels, followsCycles = false }: TimestamperState) {
     this.labels = new LineLabels(labels);
     const options = { zone: loadZone(rules.zone) ?? UTC, near: rules.near };
-    this.#rules = rules;
+    this.#options = rules;
     this.#zone = options.zone;
     this.#followsCycles = followsCycles;
     this.#isIndentedJson = learnt.isIndentedJson === true;
@@ -80,8 +89,8 @@ export class LineTimestamper {
       (rules.layout ?? rules.field) === undefined
         ? new TimestampDetector(options, learnt)
         : new ConfiguredTimestampFinder(rules, options);
-    this.#isKnown = isKnown;
-    this.#before = before;
+    this.#hasFoundTimestamp = isKnown;
+    this.#previousTime = before;
   }
 
   /** Creates the initial state. Lines get the reference time until a timestamp is found. */
@@ -94,10 +103,10 @@ export class LineTimestamper {
   get state(): TimestamperState {
     const { learnt } = this.#finder;
     return {
-      rules: this.#rules,
+      rules: this.#options,
       learnt,
-      isKnown: this.#isKnown,
-      before: this.#before,
+      isKnown: this.#hasFoundTimestamp,
+      before: this.#previousTime,
       labels: this.labels.state,
       followsCycles: this.#followsCycles,
     };
@@ -110,17 +119,17 @@ export class LineTimestamper {
 
   /** Whether no timestamp so far was missing or needed an assumption. */
   get isCertain(): boolean {
-    return this.#isKnown && this.untimed === 0 && this.guesses.size === 0;
+    return this.#hasFoundTimestamp && this.untimed === 0 && this.guesses.size === 0;
   }
 
-  /** Whether any line has had a time. */
+  /** Whether any timestamp has been found yet. */
   get isKnown(): boolean {
-    return this.#isKnown;
+    return this.#hasFoundTimestamp;
   }
 
   /** The timestamp that the first line of the current buffer inherits if it has none. */
   get before(): UnixTime {
-    return this.#before;
+    return this.#previousTime;
   }
 
   /**
@@ -128,25 +137,26 @@ export class LineTimestamper {
    */
   learn(text: Uint8Array, { starts, ends, count }: Rows): void {
     this.#finder.learn(text, starts.subarray(0, count), ends.subarray(0, count));
-    for (let row = 0; row < count && !this.#isKnown; row++) {
+    for (let row = 0; row < count && !this.#hasFoundTimestamp; row++) {
       if (!this.#finder.find(text, starts[row]!, ends[row]!)) continue;
-      this.#isKnown = true;
-      this.#before = copyTime(this.#finder);
+      this.#hasFoundTimestamp = true;
+      this.#previousTime = copyTime(this.#finder);
       this.cycle = this.#finder.cycle;
     }
     this.#isIndentedJson = this.#finder.learnt.isIndentedJson === true;
   }
 
   /**
-   * Reads the log ahead to count its years or days, and moves the first timestamp back so that the
-   * last one is near the reference time. A log that is out of order is left as it is.
+   * For timestamps without a year or date, scans the log to count how often the year or day rolls
+   * over. The first timestamp is moved back by that count, so that the last one is near the
+   * reference time. Does nothing if the log is out of order.
    */
   async countBack(batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     const { cycle } = this;
     if (cycle === undefined) return;
     const finder = this.#finder;
     const bounds = new LineBounds();
-    const { seconds: first, nanos } = this.#before;
+    const { seconds: first, nanos } = this.#previousTime;
     let previous = first;
     let count = 0;
     for await (const text of batches) {
@@ -160,44 +170,45 @@ export class LineTimestamper {
       }
     }
     this.#followsCycles = count !== 0 || cycle === "day";
-    this.#before = { seconds: addCycles(cycle, first, -count, this.#zone), nanos };
+    this.#previousTime = { seconds: addCycles(cycle, first, -count, this.#zone), nanos };
   }
 
   /**
-   * Fills `times` for rows that ascend in the text. `own` marks the rows with their own timestamp.
+   * Writes each row's timestamp to `times`. The rows must be in buffer order. The optional last
+   * array gets a 1 for each row whose timestamp was parsed and not inherited.
    */
   fill(
     text: Uint8Array,
     { starts, ends, count }: Rows,
     times: BigInt64Array,
-    own?: Uint8Array,
+    hasOwnTimestamp?: Uint8Array,
   ): void {
     const column = new TimeColumn(times);
-    column.set(this.#before);
+    column.set(this.#previousTime);
     this.#cursor = undefined;
     const found =
-      this.#isKnown && this.#finder instanceof TimestampDetector
+      this.#hasFoundTimestamp && this.#finder instanceof TimestampDetector
         ? this.#finder.findAll(text, { starts, ends, count })?.subarray(0, 2 * count)
         : undefined;
     if (found !== undefined && !found.includes(UNDECIDED)) {
       toLanes(times).set(found);
-      own?.fill(1, 0, count);
+      hasOwnTimestamp?.fill(1, 0, count);
       return;
     }
     /** The end of the previous row. The current timestamp accounts for all text up to there. */
     let scannedTo = 0;
     for (let row = 0; row < count; row++) {
       const start = starts[row]!;
-      if (!this.#isKnown) {
+      if (!this.#hasFoundTimestamp) {
         column.put(row);
         continue;
       }
       if (found !== undefined && found[2 * row + 1] !== UNDECIDED) {
         column.setLanes(found[2 * row]!, found[2 * row + 1]!);
-        if (own !== undefined) own[row] = 1;
+        if (hasOwnTimestamp !== undefined) hasOwnTimestamp[row] = 1;
       } else if (this.#finder.find(text, start, ends[row]!)) {
         column.set(this.#resolveByOrder(text, start));
-        if (own !== undefined) own[row] = 1;
+        if (hasOwnTimestamp !== undefined) hasOwnTimestamp[row] = 1;
       } else {
         if (!isContinuation(text[start]) && !this.#isHeader(text, start, ends[row]!))
           this.untimed++;
@@ -210,7 +221,7 @@ export class LineTimestamper {
 
   /** Whether a line starts a new event, as opposed to continuing one like a stack trace. */
   startsEvent(text: Uint8Array, start: number, end: number): boolean {
-    return this.#isKnown && !this.#isIndentedJson
+    return this.#hasFoundTimestamp && !this.#isIndentedJson
       ? this.#finder.find(text, start, end)
       : !isContinuation(text[start]);
   }
@@ -218,34 +229,34 @@ export class LineTimestamper {
   /** Advances past a buffer. Call it before processing the next. */
   pass(text: Uint8Array): void {
     this.labels.pass(text);
-    if (!this.#isKnown) return;
+    if (!this.#hasFoundTimestamp) return;
     this.#cursor = undefined;
     const start = this.#findPreviousTimestamp(text, text.length, 0);
-    if (start >= 0) this.#before = copyTime(this.#resolveByOrder(text, start));
+    if (start >= 0) this.#previousTime = copyTime(this.#resolveByOrder(text, start));
   }
 
   /**
-   * Returns the timestamp just found in the line at `start`. In the hour that daylight saving time
-   * repeats, and without a year or date, the order of all lines decides,
-   * including those that a filter skipped.
+   * Returns the timestamp just found in the line at `start`. It is ambiguous if it lacks a year or
+   * date, or falls in the hour repeated when daylight saving time ends. It is then resolved against
+   * all preceding lines, including those that a filter skipped.
    */
   #resolveByOrder(text: Uint8Array, start: number): UnixTime {
-    const times = this.#finder;
-    if (times.repeatSeconds === 0 && !this.#followsCycles) return times;
-    this.#cursor ??= { at: 0, time: this.#before };
+    const finder = this.#finder;
+    if (finder.repeatSeconds === 0 && !this.#followsCycles) return finder;
+    this.#cursor ??= { at: 0, time: this.#previousTime };
     const cursor = this.#cursor;
     while (cursor.at <= start) {
       const newline = text.indexOf(NEWLINE, cursor.at);
       const end = newline < 0 ? text.length : newline;
-      if (times.find(text, cursor.at, end)) {
-        const { nanos, repeatSeconds, cycle } = times;
-        let { seconds } = times;
+      if (finder.find(text, cursor.at, end)) {
+        const { nanos, repeatSeconds, cycle } = finder;
+        let { seconds } = finder;
         if (this.#followsCycles && cycle !== undefined) {
           const count = countCycles(cycle, seconds, cursor.time.seconds);
           seconds = addCycles(cycle, seconds, count, this.#zone);
         }
-        const isSecondPass = seconds < cursor.time.seconds - JITTER_SECONDS;
-        cursor.time = { seconds: isSecondPass ? seconds + repeatSeconds : seconds, nanos };
+        const isSecondOccurrence = seconds < cursor.time.seconds - JITTER_SECONDS;
+        cursor.time = { seconds: isSecondOccurrence ? seconds + repeatSeconds : seconds, nanos };
       }
       cursor.at = end + 1;
     }
@@ -264,7 +275,9 @@ export class LineTimestamper {
     if (found >= 0) column.set(this.#resolveByOrder(text, found));
   }
 
-  /** Finds the last time in the lines before `end` that begin at or after `from`: where its line starts, or −1. */
+  /**
+   * Searches [from, end) backwards for a line with a timestamp. Returns that line's offset, or −1.
+   */
   #findPreviousTimestamp(text: Uint8Array, end: number, from: number): number {
     for (let stop = end - 1; stop > from; ) {
       const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
@@ -280,7 +293,9 @@ function copyTime({ seconds, nanos }: UnixTime): UnixTime {
   return { seconds, nanos };
 }
 
-/** Blank, or indented as a stack trace is. */
+/**
+ * Whether a line with this first byte continues an event: it is blank, indented or starts with `}`.
+ */
 function isContinuation(first: number | undefined): boolean {
   return first === undefined || first <= 0x20 || first === 0x7d;
 }
@@ -289,11 +304,11 @@ const TWO_16 = 2 ** 16;
 const TWO_32 = 2 ** 32;
 
 /**
- * Writes 64-bit nanosecond timestamps as 32-bit lanes. BigInt arithmetic would cost more than
- * parsing.
+ * Writes 64-bit nanosecond timestamps as pairs of 32-bit halves, because BigInt arithmetic would be
+ * slower than the parsing itself.
  */
 class TimeColumn {
-  readonly #lanes: Uint32Array;
+  readonly #halves: Uint32Array;
   #second = Number.NaN;
   #secondLow = 0;
   #secondHigh = 0;
@@ -301,7 +316,7 @@ class TimeColumn {
   #high = 0;
 
   constructor(times: BigInt64Array) {
-    this.#lanes = toLanes(times);
+    this.#halves = toLanes(times);
   }
 
   set({ seconds, nanos }: UnixTime): void {
@@ -318,8 +333,8 @@ class TimeColumn {
   }
 
   put(row: number): void {
-    this.#lanes[2 * row] = this.#low;
-    this.#lanes[2 * row + 1] = this.#high;
+    this.#halves[2 * row] = this.#low;
+    this.#halves[2 * row + 1] = this.#high;
   }
 
   /** Multiplies in 16-bit halves, so that every product is an exact integer. */

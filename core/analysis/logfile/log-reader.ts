@@ -12,8 +12,9 @@ import { isIndentedJson } from "./time-fields.ts";
 
 /** The number of lines used to detect the timestamp format. */
 const LEARN_LINES = 500;
-/** If those have no timestamp, this many are tried, and then a few from each later batch. */
+/** The number of lines tried if the first sample has no timestamp. */
 const PREAMBLE_LINES = 5000;
+/** The number of lines tried in each later batch, until a timestamp is found. */
 const PROBE_LINES = 50;
 const HEAD_BYTES = 1024;
 const TAIL_BYTES = 1 << 16;
@@ -22,6 +23,7 @@ const COMPRESSION_RATIO = 10;
 const NEWLINE = 10;
 
 export interface ReaderOptions extends Omit<TimestampOptions, "near"> {
+  /** The initial size of the read buffer, and so the usual size of a batch. */
   readonly pieceBytes: number;
   /** Keeps continuation lines in the same batch as their first line. */
   readonly isMultiline?: boolean;
@@ -40,7 +42,7 @@ export class LogReader {
   isBinary = false;
   /** Whether the first lines are neither UTF-8 nor UTF-16. */
   hasInvalidUtf8 = false;
-  #first: Uint8Array | undefined;
+  #firstBatch: Uint8Array | undefined;
   #batch: Uint8Array | undefined;
   isMultiline: boolean;
   readonly #tail = new Uint8Array(TAIL_BYTES);
@@ -67,18 +69,18 @@ export class LogReader {
     const opened = await file.open();
     try {
       const reader = new LogReader(file, await asUtf8(opened), options);
-      reader.#first = await reader.#splitter.next();
-      if (!reader.clock.isKnown) reader.#learn(reader.#first, LEARN_LINES);
-      if (!reader.clock.isKnown) reader.#learn(reader.#first, PREAMBLE_LINES);
-      if (reader.#first !== undefined) {
-        if (options.joinsJson && isIndentedJson(reader.#first)) reader.isMultiline = true;
-        if (reader.#maySpanCycles(reader.#first))
+      reader.#firstBatch = await reader.#splitter.next();
+      if (!reader.clock.isKnown) reader.#detectFormat(reader.#firstBatch, LEARN_LINES);
+      if (!reader.clock.isKnown) reader.#detectFormat(reader.#firstBatch, PREAMBLE_LINES);
+      if (reader.#firstBatch !== undefined) {
+        if (options.joinsJson && isIndentedJson(reader.#firstBatch)) reader.isMultiline = true;
+        if (reader.#maySpanCycles(reader.#firstBatch))
           await reader.clock.countBack(
-            file.size === undefined ? [reader.#first] : readBatches(file),
+            file.size === undefined ? [reader.#firstBatch] : readBatches(file),
           );
       }
-      reader.isBinary = reader.#first?.subarray(0, HEAD_BYTES).includes(0) ?? false;
-      reader.hasInvalidUtf8 = !reader.isBinary && !isUtf8(reader.#first);
+      reader.isBinary = reader.#firstBatch?.subarray(0, HEAD_BYTES).includes(0) ?? false;
+      reader.hasInvalidUtf8 = !reader.isBinary && !isUtf8(reader.#firstBatch);
       return reader;
     } catch (error) {
       opened.close();
@@ -88,14 +90,14 @@ export class LogReader {
 
   /** The first batch, until it has been consumed. */
   get head(): Uint8Array | undefined {
-    return this.#first;
+    return this.#firstBatch;
   }
 
   /** Returns whole lines, valid until the next call; undefined at the end. */
   next(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    if (this.#first !== undefined) {
-      const first = this.#first;
-      this.#first = undefined;
+    if (this.#firstBatch !== undefined) {
+      const first = this.#firstBatch;
+      this.#firstBatch = undefined;
       return this.#processBatch(first);
     }
     if (this.#batch !== undefined) {
@@ -105,10 +107,10 @@ export class LogReader {
     return this.#read();
   }
 
-  /** In place of `next`, for a caller that needs neither times nor labels. */
+  /** A faster alternative to `next` for callers that need neither timestamps nor labels. */
   nextUntimed(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    const first = this.#first;
-    this.#first = undefined;
+    const first = this.#firstBatch;
+    this.#firstBatch = undefined;
     return first ?? this.#splitter.next();
   }
 
@@ -149,22 +151,26 @@ export class LogReader {
     batch: Uint8Array | undefined,
   ): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     // A log may start with a long section without timestamps.
-    if (!this.clock.isKnown) this.#learn(batch, PROBE_LINES);
+    if (!this.clock.isKnown) this.#detectFormat(batch, PROBE_LINES);
     if (batch !== undefined) this.clock.labels.probe(batch);
     this.#batch = batch;
     if (!this.isMultiline || batch === undefined || this.#splitter.isEof) return batch;
-    const last = findLastEventStart(batch, this.clock);
-    if (last === 0 && batch.length >= EVENT_BYTES_MAX) return batch;
-    this.#splitter.unread(batch.length - last);
-    if (last === 0) {
+    const lastEventStart = findLastEventStart(batch, this.clock);
+    if (lastEventStart === 0 && batch.length >= EVENT_BYTES_MAX) return batch;
+    this.#splitter.unread(batch.length - lastEventStart);
+    if (lastEventStart === 0) {
       this.#batch = undefined;
       return this.#read();
     }
-    this.#batch = batch.subarray(0, last);
+    this.#batch = batch.subarray(0, lastEventStart);
     return this.#batch;
   }
 
-  /** A large log is read twice for its years only if, at the rate of its first lines, it covers months. */
+  /**
+   * Whether timestamps without a year or date may roll over within this log, which takes an extra
+   * pass to resolve. For a large log without years, the pass is made only if the rate of its first
+   * lines suggests that it covers over 60 days.
+   */
   #maySpanCycles(head: Uint8Array): boolean {
     const { cycle, state, before } = this.clock;
     if (cycle !== "year") return cycle === "day";
@@ -183,7 +189,7 @@ export class LogReader {
     this.#tailSize = batch.length - start;
   }
 
-  #learn(batch: Uint8Array | undefined, lines: number): void {
+  #detectFormat(batch: Uint8Array | undefined, lines: number): void {
     if (batch === undefined) return;
     const bounds = new LineBounds();
     bounds.split(batch, lines);
@@ -191,7 +197,10 @@ export class LogReader {
   }
 }
 
-/** Reads a file once more, without timestamps. Each batch is valid until the next. */
+/**
+ * Opens a file and yields batches of whole lines, without timestamps. Each batch is valid only
+ * until the next is read.
+ */
 export async function* readBatches(file: LogFile): AsyncGenerator<Uint8Array> {
   const stream = await file.open();
   try {

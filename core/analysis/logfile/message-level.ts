@@ -1,4 +1,8 @@
-/** The level of an unwrapped line: a level field decides, then the code of a known format, then a level word. */
+/**
+ * Detects the log level of a message whose CI or container prefix has been removed. In order of
+ * precedence, it uses a JSON or logfmt level field, the level code of a known format, or a level
+ * word in the text.
+ */
 import { isLetter } from "../../lib/bytes/ascii.ts";
 import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
 import { LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS, LEVELS } from "../../model/levels.ts";
@@ -20,7 +24,10 @@ export const FILE_LEVEL_FIELDS = [
 ];
 const FIELDS: LevelNames = { logLevelFields: FILE_LEVEL_FIELDS, logLevelFromJsonMaxDepth: 2 };
 
-/** Beyond `LEVEL_WORDS`, a name counts only in a field, in capitals or in brackets. */
+/**
+ * Maps level spellings to levels. Spellings that are not in `LEVEL_WORDS` are accepted only in a
+ * field, in upper case or in brackets.
+ */
 const NAMES: ReadonlyMap<string, string> = new Map([
   ...LEVEL_NAMES,
   ["notice", "info"],
@@ -52,18 +59,21 @@ const WORD_SEARCH_LENGTH = 512;
 const ANY_TEXT_FORM = new RegExp(
   LEVEL_FORMATS.flatMap(({ pattern, isJson }) => (isJson ? [] : pattern.source)).join("|"),
 );
-/** `level` after simple fields only. Go's slog adds an offset to its own levels: `ERROR+2`. */
+/**
+ * Matches a `level` field that only simple fields precede. The value may have an offset, like
+ * `ERROR+2` from Go's slog.
+ */
 const LEADING_JSON =
   /^\{(?:"(?!level")[\w@.]+": ?(?:"[^"\\]*"|[\w.]+), ?){0,24}"level": ?"(\w+)(?:\+\d)?"/;
 const LEADING_LOGFMT = /^(?:(?!level=)\w+=(?:[!#-~]+|"[^"\\]*") )?level=(\w+)(?:\+\d)?(?: |$)/;
 const BEFORE_JSON = new RegExp(`^${JSON_HEADER}(?=\\{)`);
 
-/** Empty when the line has no level. */
+/** Returns the message's level, or "" if it has none. */
 export function messageLevel(message: string): string {
   return leadingLevel(message) ?? parsedLevel(message, wordLevel(message));
 }
 
-/** Like `messageLevel`, without the guess from words. */
+/** Like `messageLevel`, but does not guess the level from words in the text. */
 export function declaredLevel(message: string): string {
   return leadingLevel(message) ?? parsedLevel(message, "");
 }
@@ -74,7 +84,10 @@ function leadingLevel(message: string): string | undefined {
   return name === undefined ? undefined : levelByName(name);
 }
 
-/** Short names by their letters, five bits each, so that a lookup needs no string. */
+/**
+ * Level names of up to this length are packed into an integer, five bits per letter, so that a
+ * lookup allocates no string.
+ */
 const PACKED_LETTERS = 6;
 const PACKED_NAMES = new Map(
   [...FIELD_VALUES]
@@ -85,7 +98,10 @@ const PACKED_NAMES = new Map(
     ]),
 );
 
-/** Fast path: reads the `level` field of a JSON line from its bytes. Undefined if that does not decide. */
+/**
+ * Returns a fast reader for the `level` field of JSON lines that works on raw bytes. The reader
+ * returns undefined if the field is missing or is not a short, known name.
+ */
 export function createJsonLevelReader(
   text: Uint8Array,
 ): (start: number, end: number) => string | undefined {
@@ -117,7 +133,7 @@ export function scanJsonLevels(text: Uint8Array, rows: Rows): Int32Array | undef
 }
 
 function parsedLevel(message: string, fallback: string): string {
-  // An element of a JSON array, one to a line, ends with a comma.
+  // Strip the trailing comma of a JSON array that is printed one element per line.
   const line = message.endsWith("},") ? message.slice(0, -1) : message;
   const text = line.endsWith("}") ? line.replace(BEFORE_JSON, "") : line;
   return fieldLevel(text.trim(), FIELDS, knownFormatLevel(text) ?? fallback, FIELD_VALUES);
@@ -138,7 +154,10 @@ function knownFormatLevel(message: string): string | undefined {
   return undefined;
 }
 
-/** The first word that is written like a level wins; otherwise the first level word of the text. */
+/**
+ * Guesses the level from words. Prefers the first one that is formatted as a level (upper case,
+ * bracketed or in the line's header), and falls back to the first level word anywhere.
+ */
 function wordLevel(message: string): string {
   const text = message.length > WORD_SEARCH_LENGTH ? message.slice(0, WORD_SEARCH_LENGTH) : message;
   let firstLevel = "";
@@ -161,7 +180,7 @@ function wordLevel(message: string): string {
     if (isInUrl || isZeroCount) continue;
     const isTag = before.endsWith("[") && /^ *\]/.test(after);
     if (isTag || (isCapitals && after[0] !== "=")) return level;
-    // `[Debug Thread]` and `trace=1` name something else.
+    // In `[Debug Thread]` and `trace=1`, the word is a name and probably not the level.
     const isName = after[0] === "=" || before.lastIndexOf("[") > before.lastIndexOf("]");
     const isHeader = /^(?:[:\t>[]| *\|)/.test(after) || !/[a-z]{3}/.test(before);
     if (after[0] === "]" || (isHeader && !isName && firstLevel === "")) return level;
@@ -170,7 +189,10 @@ function wordLevel(message: string): string {
   return firstLevel;
 }
 
-/** In JSON, a level is a whole value or the header of a log line inside a string. */
+/**
+ * Whether a level word in JSON counts: it must be a whole value, or be in the header of a log line
+ * embedded in a string.
+ */
 function isJsonLevel(before: string, isCapitals: boolean, after: string): boolean {
   if (/^" ?:/.test(after)) return false;
   if (before.endsWith('"') && /^[":]/.test(after)) return true;
@@ -181,13 +203,13 @@ function isJsonLevel(before: string, isCapitals: boolean, after: string): boolea
 function isDelimited(textBefore: string, word: string, textAfter: string): boolean {
   const before = textBefore.at(-1) ?? " ";
   const after = textAfter[0] ?? " ";
-  // `<warn>` and Celery's `ERROR/MainProcess`
+  // Accept `<warn>` and Celery's `ERROR/MainProcess`.
   if (before === "<" && textAfter.startsWith("> ")) return true;
   if (after === "/") return word === word.toUpperCase() && textBefore.endsWith(": ");
   if (!CLOSING.includes(after)) return false;
   const isAlone = OPENING.includes(before);
   if (isAlone && LEVEL_WORDS.has(word.toLowerCase())) return true;
-  // `[crit]`, `[proxy:error]`, `SEVERE`, `:ERROR:`, `production.ERROR:`
+  // Accept `[crit]`, `[proxy:error]`, `SEVERE`, `:ERROR:` and `production.ERROR:`.
   if (after === "]" && "[:".includes(before)) return true;
   return (isAlone || (after === ":" && ":.".includes(before))) && word === word.toUpperCase();
 }

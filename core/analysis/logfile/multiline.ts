@@ -7,13 +7,13 @@ import type { LineTimestamper } from "./line-timestamper.ts";
 export function joinEvents(
   text: Uint8Array,
   bounds: LineBounds,
-  clock: LineTimestamper,
+  timestamper: LineTimestamper,
 ): Uint32Array {
   const { starts, ends, count } = bounds;
-  const lines = new Uint32Array(count);
+  const firstLineNumbers = new Uint32Array(count);
   let rows = 0;
   for (let line = 0; line < count; line++) {
-    const isContinuation = rows > 0 && !clock.startsEvent(text, starts[line]!, ends[line]!);
+    const isContinuation = rows > 0 && !timestamper.startsEvent(text, starts[line]!, ends[line]!);
     if (isContinuation) {
       // Trailing blank lines are not part of the event.
       if (ends[line]! > starts[line]!) ends[rows - 1] = ends[line]!;
@@ -21,8 +21,8 @@ export function joinEvents(
     }
     starts[rows] = starts[line]!;
     ends[rows] = ends[line]!;
-    lines[rows++] = line;
+    firstLineNumbers[rows++] = line;
   }
   bounds.count = rows;
-  return lines;
+  return firstLineNumbers;
 }

@@ -15,7 +15,7 @@ function jsonField(line: string, field: string): string | undefined {
   try {
     value = JSON.parse(line);
   } catch {
-    // Not an object after all: the line has no such field.
+    // Invalid JSON has no fields.
     return undefined;
   }
   for (const name of field in Object(value) ? [field] : field.split(".")) {

@@ -20,7 +20,7 @@ const MESSAGE_FIELDS = [
   "log",
   "body",
 ];
-/** Longer lines stay text. */
+/** Lines longer than this are not parsed. */
 const LINE_MAX = 1 << 16;
 const DEPTH_MAX = 3;
 
@@ -42,7 +42,7 @@ function jsonFields(line: string): Field[] | undefined {
   try {
     const object = JSON.parse(line);
     if (!/[:,[] ?-?\d{16}/.test(line)) return flatten(object, "", []);
-    // A 64-bit id would lose digits as a number.
+    // Quote long numbers and parse again, because a 64-bit ID would lose digits as a double.
     return flatten(
       JSON.parse(
         line.replace(STRING_OR_NUMBER, (token) => (/^-?\d{16}/.test(token) ? `"${token}"` : token)),

@@ -1,4 +1,8 @@
-/** Places timestamps that lack a year or a date by the order of their lines. */
+/**
+ * Helpers for timestamps that lack a year (`Oct 28 03:00:01`) or a date (`03:00:01`). Such a
+ * timestamp recurs every year or day, which is called its cycle. The right occurrence is the first
+ * one after the previous line's timestamp.
+ */
 import { fromWallClock } from "../../lib/go/civil-time.ts";
 import type { Zone } from "../../lib/go/zone.ts";
 import { DAY_SECONDS } from "./calendar.ts";
@@ -7,7 +11,10 @@ import { DAY_SECONDS } from "./calendar.ts";
 export type TimeCycle = "day" | "year";
 
 const LENGTH_SECONDS = { day: DAY_SECONDS, year: 365.25 * DAY_SECONDS };
-/** A smaller step backwards is reordering or a change of the clock. */
+/**
+ * A backward jump up to this size is treated as out-of-order lines or a clock change, not as the
+ * start of a new day or year.
+ */
 const JITTER_SECONDS = { day: 3660, year: 7 * DAY_SECONDS };
 
 /** Returns the number of cycles to add to a time so that it follows `previous`. */
@@ -15,7 +22,7 @@ export function countCycles(cycle: TimeCycle, seconds: number, previous: number)
   return Math.ceil((previous - JITTER_SECONDS[cycle] - seconds) / LENGTH_SECONDS[cycle]);
 }
 
-/** Keeps the local time of day. */
+/** Adds `count` days or years to a Unix time, preserving the local time of day. */
 export function addCycles(cycle: TimeCycle, seconds: number, count: number, zone: Zone): number {
   if (count === 0) return seconds;
   const wall = new Date(1000 * (seconds + zone.at(seconds).seconds));

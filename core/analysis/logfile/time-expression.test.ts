@@ -1,9 +1,10 @@
+/** Tests parsing of the times that users type, such as `yesterday 9:30` or `2h ago`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadZone } from "../../lib/go/zone.ts";
 import { parseTimeExpression } from "./time-expression.ts";
 
-/** A Tuesday in Berlin, an hour ahead of Greenwich, 10:30 there. */
+/** The current time in these tests: a Tuesday, 10:30 in Berlin (UTC+1). */
 const NOW = BigInt(Date.parse("2026-12-22T09:30:00Z")) * 1_000_000n;
 const context = { zone: loadZone("Europe/Berlin")!, now: NOW, isPast: true };
 

@@ -42,17 +42,18 @@ const UNITS: Readonly<Record<string, string>> = {
   week: "w",
 };
 
-/** `now`, `-3h`, `3h ago`, `2 hours ago`, `90 min ago`. */
+/** Parses a time like `now`, `-3h`, `+1h`, `3h ago` or `90 min ago`. */
 function parseRelativeTime(input: string, { now }: TimeContext): bigint | undefined {
   if (input === "now") return now;
   const [, minus, ago, plus] = /^(?:-(\S+)|(.+) ago|\+(\S+))$/.exec(input) ?? [];
-  const length = minus ?? ago ?? plus;
-  if (length === undefined) return undefined;
-  const short = length.replace(/(\d) ?([a-z]+?)s?(?= |$)/g, (all, digit: string, unit: string) =>
-    UNITS[unit] === undefined ? all : digit + UNITS[unit],
+  const durationText = minus ?? ago ?? plus;
+  if (durationText === undefined) return undefined;
+  const abbreviated = durationText.replace(
+    /(\d) ?([a-z]+?)s?(?= |$)/g,
+    (all, digit: string, unit: string) => (UNITS[unit] === undefined ? all : digit + UNITS[unit]),
   );
   try {
-    const duration = parsePromDuration(short.replaceAll(" ", ""));
+    const duration = parsePromDuration(abbreviated.replaceAll(" ", ""));
     return plus === undefined ? now - duration : now + duration;
   } catch {
     return undefined;
@@ -67,9 +68,15 @@ function parseDateTime(input: string, context: TimeContext): bigint | undefined 
   // The `-18` of `2026-12-18` is not a zone offset.
   const hasZone = zone !== null && /:\d\d(?:[.,]\d+)?$/.test(input.slice(0, zone.index));
   const rest = hasZone ? input.slice(0, zone.index) : input;
-  const cut = rest.search(/[t ](?=\d{1,2}:)/);
-  const timeText = cut >= 0 ? rest.slice(cut + 1) : /^\d{1,2}:/.test(rest) ? rest : undefined;
-  const dayText = cut >= 0 ? rest.slice(0, cut) : timeText === undefined ? rest : "";
+  const separatorIndex = rest.search(/[t ](?=\d{1,2}:)/);
+  const timeText =
+    separatorIndex >= 0
+      ? rest.slice(separatorIndex + 1)
+      : /^\d{1,2}:/.test(rest)
+        ? rest
+        : undefined;
+  const dayText =
+    separatorIndex >= 0 ? rest.slice(0, separatorIndex) : timeText === undefined ? rest : "";
   if (rest === "") return undefined;
   const time = timeText === undefined ? { seconds: 0, nanos: 0n } : parseTimeOfDay(timeText);
   const day = parseDay(dayText.trim().replace(/,$/, ""), context);
@@ -133,7 +140,7 @@ function toValidEpochDay(year: number, month: number, day: number): number | und
   return isDate(year, month, day) ? daysSinceEpoch(year, month, day) : undefined;
 }
 
-/** Seconds east of Greenwich. */
+/** Returns a zone's offset in seconds east of UTC. */
 function parseZoneOffset(text: string): number {
   const [, sign, hours, minutes = "0"] = /^([+-])(\d\d):?(\d\d)?$/.exec(text) ?? [];
   if (sign === undefined) return 0;

@@ -12,7 +12,10 @@ export const TIME_FIELDS: ReadonlySet<string> = new Set([
 const NAMES_BY_LENGTH: string[][] = [];
 for (const name of TIME_FIELDS) (NAMES_BY_LENGTH[name.length] ??= []).push(name);
 
-/** Returns whether a value is a timestamp, since a duration may also be named `time`. */
+/**
+ * Tries to parse a field's value, and returns whether it is a timestamp. The name is not enough to
+ * tell, since a field called `time` may hold a duration.
+ */
 export type TimestampTest = (text: Uint8Array, start: number, end: number) => boolean;
 
 type Range = readonly [start: number, end: number];
@@ -59,8 +62,8 @@ export function findInJson(
 }
 
 /** Whether a log begins with a JSON object that spans lines, as `jq` prints it. */
-export function isIndentedJson(head: Uint8Array): boolean {
-  return /^\{\r?\n[ \t]+"/.test(String.fromCharCode(...head.subarray(0, 16)));
+export function isIndentedJson(candidate: Uint8Array): boolean {
+  return /^\{\r?\n[ \t]+"/.test(String.fromCharCode(...candidate.subarray(0, 16)));
 }
 
 /** Like `findInJson`, for `key=value` pairs. The line must start with one. */
@@ -89,7 +92,7 @@ export function findInLogfmt(
 
 export interface CsvColumn {
   readonly column: number;
-  /** The byte between columns. */
+  /** The delimiter byte: a comma, semicolon or tab. */
   readonly mark: number;
 }
 
@@ -100,12 +103,12 @@ export function findCsvTimeColumn(
   end: number,
 ): CsvColumn | undefined {
   for (const mark of [COMMA, SEMICOLON, TAB]) {
-    const head = { column: 0, mark };
-    for (; ; head.column++) {
-      const range = findCsvCell(text, start, end, head);
+    const candidate = { column: 0, mark };
+    for (; ; candidate.column++) {
+      const range = findCsvCell(text, start, end, candidate);
       if (range === undefined) break;
-      const isAlone = head.column === 0 && range[1] >= end - 1;
-      if (!isAlone && isTimeName(text, ...range)) return head;
+      const isOnlyColumn = candidate.column === 0 && range[1] >= end - 1;
+      if (!isOnlyColumn && isTimeName(text, ...range)) return candidate;
     }
   }
   return undefined;
@@ -130,7 +133,10 @@ export function findCsvCell(
   return undefined;
 }
 
-/** Compares bytes: a string for each key would cost more than reading the time. */
+/**
+ * Whether a key is in `TIME_FIELDS`, ignoring case. Compares bytes to avoid allocating a string per
+ * key.
+ */
 function isTimeName(text: Uint8Array, start: number, end: number): boolean {
   const names = NAMES_BY_LENGTH[end - start];
   if (names === undefined) return false;
@@ -147,7 +153,7 @@ function lowerCase(byte: number): number {
   return byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
 }
 
-/** Where the quote that opens at `at` is closed; `end` when it is not. */
+/** Returns the offset of the quote that closes the one at `at`, or `end` if there is none. */
 function quoteEnd(text: Uint8Array, at: number, end: number): number {
   let close = at + 1;
   while (close < end && text[close] !== QUOTE) close += text[close] === BACKSLASH ? 2 : 1;

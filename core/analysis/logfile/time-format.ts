@@ -13,12 +13,9 @@ export type TimePrefixParser = (
 ) => { readonly ns: bigint; readonly rest: string; readonly cycle?: TimeCycle } | undefined;
 
 export interface TimeFormatOptions {
-  /** The zone of timestamps that name none. */
+  /** The time zone for timestamps that do not specify one. */
   readonly zone: Zone;
-  /**
-   * The reference time in Unix milliseconds. A date without a year is its last occurrence up to
-   * about then.
-   */
+  /** The reference time in Unix milliseconds, used to infer a missing year or date. */
   readonly nearMs: number;
 }
 
@@ -61,7 +58,10 @@ export function createTimeParser(
   };
 }
 
-/** A time is on the day of the reference time, unless that puts it over half a day ahead. */
+/**
+ * Creates a parser for times without a date. It assumes the day of the reference time, or the day
+ * before if the result would be more than 12 hours after the reference.
+ */
 function createTimeOfDayParser(
   layout: string,
   { zone, nearMs }: TimeFormatOptions,
@@ -79,7 +79,10 @@ function createTimeOfDayParser(
 
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** A decimal number of a unit as nanoseconds; digits past the nanosecond are dropped. */
+/**
+ * Parses a leading decimal number and multiplies it by 10^`places` to get nanoseconds. Any finer
+ * digits are dropped.
+ */
 export function parseUnixPrefix(text: string, places: number): ReturnType<TimePrefixParser> {
   const match = /^(-?)(\d{1,19})(?:\.(\d*))?(?![\d.])/.exec(text);
   if (match === null) return undefined;

@@ -33,11 +33,11 @@ export class TimeOfDayParser {
   protected wall = 0;
   readonly #zone: Zone;
   /** Caches the zone offset of the last wall-clock quarter hour. */
-  #quarter = Number.NaN;
-  #offset = 0;
-  #repeat = 0;
+  #cachedQuarterHour = Number.NaN;
+  #cachedOffset = 0;
+  #cachedRepeatSeconds = 0;
 
-  /** `zone` applies to timestamps that name none. */
+  /** `zone` applies to timestamps that do not specify a time zone. */
   constructor(zone: Zone) {
     this.#zone = zone;
   }
@@ -63,11 +63,11 @@ export class TimeOfDayParser {
     }
     const meridiem = text[end] === SPACE ? text[end + 1]! | 0x20 : 0;
     if (
-      (meridiem === A || meridiem === P) &&
-      (text[end + 2]! | 0x20) === M &&
+      (meridiem === LOWERCASE_A || meridiem === LOWERCASE_P) &&
+      (text[end + 2]! | 0x20) === LOWERCASE_M &&
       this.endsWord(end + 3)
     ) {
-      if (hour <= 12) hour = (hour % 12) + (meridiem === P ? 12 : 0);
+      if (hour <= 12) hour = (hour % 12) + (meridiem === LOWERCASE_P ? 12 : 0);
       end += 3;
     }
     this.end = end;
@@ -83,7 +83,8 @@ export class TimeOfDayParser {
 
   protected hasAmPm(at: number): boolean {
     const { end, nanos } = this;
-    const found = this.readTimeOfDay(at + 1) >= 0 && (this.text[this.end - 1]! | 0x20) === M;
+    const found =
+      this.readTimeOfDay(at + 1) >= 0 && (this.text[this.end - 1]! | 0x20) === LOWERCASE_M;
     this.end = end;
     this.nanos = nanos;
     return found;
@@ -168,7 +169,7 @@ export class TimeOfDayParser {
     return undefined;
   }
 
-  /** The offset of `UTC+8` or `GMT+5:30`, whose hours have one digit. */
+  /** Parses an offset with a one-digit hour, as in `UTC+8` or `GMT+5:30`, into seconds. */
   #shortOffset(sign: number): number | undefined {
     const text = this.text;
     const minutes = text[sign + 2] === 0x3a ? this.readTwoDigits(sign + 3) : -1;
@@ -190,23 +191,25 @@ export class TimeOfDayParser {
   /** Converts a wall-clock time to Unix seconds. A repeated time gives its first occurrence. */
   #fromWall(wall: number): number {
     const quarter = Math.floor(wall / 900);
-    if (quarter !== this.#quarter) {
+    if (quarter !== this.#cachedQuarterHour) {
       const offsetAt = (seconds: number) => this.#zone.at(seconds).seconds;
       const before = offsetAt(wall - DAY_SECONDS);
       const after = offsetAt(wall + DAY_SECONDS);
       const isRepeated =
         before > after && offsetAt(wall - before) === before && offsetAt(wall - after) === after;
-      this.#quarter = quarter;
-      this.#offset = isRepeated ? before : wall - fromWallClock(wall, this.#zone);
-      this.#repeat = isRepeated ? before - after : 0;
-      if (this.#offset !== 0) this.guesses.add("zone");
+      this.#cachedQuarterHour = quarter;
+      this.#cachedOffset = isRepeated ? before : wall - fromWallClock(wall, this.#zone);
+      this.#cachedRepeatSeconds = isRepeated ? before - after : 0;
+      if (this.#cachedOffset !== 0) this.guesses.add("zone");
       if (isRepeated) this.guesses.add("repeated-hour");
     }
-    this.repeatSeconds = this.#repeat;
-    return wall - this.#offset;
+    this.repeatSeconds = this.#cachedRepeatSeconds;
+    return wall - this.#cachedOffset;
   }
 
-  /** The length gives the unit: ten digits are seconds, thirteen milliseconds, and so on. */
+  /**
+   * Parses a Unix time of `count` digits: ten digits are seconds, thirteen milliseconds, and so on.
+   */
   protected readUnixTime(at: number, count: number): boolean {
     const places = EPOCH_PLACES.get(count);
     if (places === undefined) return false;
@@ -234,7 +237,7 @@ export class TimeOfDayParser {
     return number;
   }
 
-  /** Two digits, or −1. */
+  /** Parses a two-digit number, or returns −1. */
   protected readTwoDigits(at: number): number {
     const tens = this.text[at]!;
     const ones = this.text[at + 1]!;
@@ -244,9 +247,9 @@ export class TimeOfDayParser {
 }
 
 const ZERO = 0x30;
-const A = 0x61;
-const M = 0x6d;
-const P = 0x70;
+const LOWERCASE_A = 0x61;
+const LOWERCASE_M = 0x6d;
+const LOWERCASE_P = 0x70;
 const SPACE = 0x20;
 const PLUS = 0x2b;
 const COMMA = 0x2c;

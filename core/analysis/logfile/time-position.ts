@@ -1,11 +1,17 @@
-/** Learns where the lines of an unknown format have their timestamp. */
+/**
+ * Infers where the timestamp is in a log of unknown format. Every date in the sample lines votes
+ * for its position, and the most common plausible position wins.
+ */
 import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions } from "./date-parser.ts";
 import type { TimestampTest } from "./time-fields.ts";
 
-/** After fixed ASCII text, such as the name of a field, or after a number of words. */
+/**
+ * Where a timestamp starts. A string is the fixed ASCII text just before it, such as a field name.
+ * A number is the count of words before it.
+ */
 export type TimePosition = string | number;
 
 const SPACE = 0x20;
@@ -13,8 +19,9 @@ const TEXT_BYTES = 256;
 const JSON_BYTES = 8192;
 const CONTEXT_BYTES = 48;
 const FIELD = /(?:"[\w@.$-]+" ?: ?|[\w.-]+=)"?$/;
-/** A number is a timestamp only in a field with such a name. */
+/** A bare number is accepted as a Unix time only if its field name matches this pattern. */
 const TIME_NAME = /[tT]ime|TIME|[dD]ate|[cC]reated|(?:_at|At|_ts)\W/;
+/** Matches text that introduces some other date than the line's timestamp, such as an expiry. */
 const OTHER_DATE = /(?:expir|until|birth|deadline|valid|since|\bdue)[a-z_]*(?: at| on)?\W*$/i;
 
 /**
@@ -51,14 +58,18 @@ export function findAtPosition(
   if (text[start]! <= SPACE) return false;
   if (typeof position === "number") return accept(text, skipWords(text, start, end, position), end);
   for (let at = start; at + position.length < end; at++) {
-    let same = 0;
-    while (same < position.length && text[at + same] === position.charCodeAt(same)) same++;
-    if (same === position.length && accept(text, at + same, end)) return true;
+    let matchedLength = 0;
+    while (
+      matchedLength < position.length &&
+      text[at + matchedLength] === position.charCodeAt(matchedLength)
+    )
+      matchedLength++;
+    if (matchedLength === position.length && accept(text, at + matchedLength, end)) return true;
   }
   return false;
 }
 
-/** Maps each way to locate a timestamp of the line to its Unix seconds. */
+/** Returns the candidate positions in a line, each with the Unix seconds found there. */
 function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, number> {
   const candidates = new Map<TimePosition, number>();
   const isJson = line[0] === 0x7b;
@@ -69,11 +80,12 @@ function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, n
     if (isAlphanumeric(line[at - 1]!) || !date.read(line, at, line.length)) continue;
     const before = fromUtf8(line, Math.max(0, at - CONTEXT_BYTES), at);
     const field = FIELD.exec(before)?.[0];
-    const isFull =
+    const isCompleteTimestamp =
       date.shape === "epoch"
         ? TIME_NAME.test(field ?? "")
         : date.cycle === undefined && /:\d\d:\d\d/.test(fromUtf8(line, at, date.end));
-    if (!isFull || OTHER_DATE.test(before) || (isJson && field === undefined)) continue;
+    if (!isCompleteTimestamp || OTHER_DATE.test(before) || (isJson && field === undefined))
+      continue;
     if (field === undefined && skipWords(line, 0, line.length, words) === at)
       candidates.set(words, date.seconds);
     const anchor = field ?? /[\t -/:-~]{1,4}$/.exec(before)?.[0];
@@ -82,7 +94,7 @@ function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, n
   return candidates;
 }
 
-/** Also skips the brackets or quotes that open the next word. */
+/** Returns the offset after `count` words and any brackets or quotes that open the next word. */
 function skipWords(text: Uint8Array, start: number, end: number, count: number): number {
   let at = start;
   for (let word = 0; word < count; word++) {
@@ -93,7 +105,10 @@ function skipWords(text: Uint8Array, start: number, end: number, count: number):
   return at;
 }
 
-/** In either direction. Requests are logged when they end, so small steps do not count. */
+/**
+ * Whether times mostly ascend or mostly descend. Jumps of up to an hour are ignored, because
+ * requests are often logged on completion with their start time.
+ */
 function isRoughlyOrdered(times: readonly number[]): boolean {
   const steps = times.slice(1).map((time, index) => time - times[index]!);
   const forward = steps.filter((step) => step > 3600).length;

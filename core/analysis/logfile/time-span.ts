@@ -1,4 +1,7 @@
-/** The first and the last time in a log. All of it is read: logs that were concatenated are not in time order. */
+/**
+ * Finds the earliest and latest timestamps in a log file. The whole file is scanned, because
+ * concatenated logs are not in time order.
+ */
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { LogFile } from "../../ports/log-file.ts";
 import { LineBounds, LineSplitter } from "./line-splitter.ts";
@@ -6,12 +9,16 @@ import { LineTimestamper, type TimestamperState } from "./line-timestamper.ts";
 import type { LogReader } from "./log-reader.ts";
 
 export interface TimeSpan {
-  /** Nanoseconds, both inclusive. */
+  /** The earliest timestamp, in Unix nanoseconds. */
   readonly first: bigint;
+  /** The latest timestamp (inclusive), in Unix nanoseconds. */
   readonly last: bigint;
 }
 
-/** Consumes a fresh reader. A log without lines has its modification time. */
+/**
+ * Reads a newly opened reader to its end. If the log has no timestamps, both bounds fall back to
+ * the file's modification time.
+ */
 export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
   const { seconds, nanos } = reader.clock.before;
   let first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
@@ -60,11 +67,14 @@ export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: Time
   return spans;
 }
 
-/** Compares 32-bit halves, which needs no BigInt for each line. */
+/**
+ * Returns [min, max], or [] for no input. Values are compared as 32-bit halves to avoid allocating
+ * a BigInt per line.
+ */
 function findMinMax(times: BigInt64Array): bigint[] {
-  const lanes = toLanes(times);
+  const halves = toLanes(times);
   const compare = (a: number, b: number) =>
-    (lanes[2 * a + 1]! | 0) - (lanes[2 * b + 1]! | 0) || lanes[2 * a]! - lanes[2 * b]!;
+    (halves[2 * a + 1]! | 0) - (halves[2 * b + 1]! | 0) || halves[2 * a]! - halves[2 * b]!;
   let min = 0;
   let max = 0;
   for (let row = 1; row < times.length; row++) {

@@ -1,7 +1,7 @@
 /** Skips the prefixes that may precede the timestamp of a line. */
 import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 
-const [ESCAPE, SPACE, QUOTE, PAREN, COLON, LESS, PIPE, OPEN] = [
+const [ESCAPE, SPACE, QUOTE, PAREN, COLON, LESS_THAN, PIPE, OPEN_BRACKET] = [
   0x1b, 0x20, 0x22, 0x28, 0x3a, 0x3c, 0x7c, 0x5b,
 ] as const;
 /** The longest name that `docker compose logs` puts before a line. */
@@ -12,18 +12,18 @@ const NAME_MAX = 64;
  */
 export function findDateStart(text: Uint8Array, start: number, end: number): number {
   let at = skipColours(text, start, end);
-  if (text[at] === LESS) at = skipPriority(text, at, end);
+  if (text[at] === LESS_THAN) at = skipPriority(text, at, end);
   else if (isLetter(text[at]!)) at = skipContainerName(text, at, end);
   at = skipColours(text, at, end);
   if (isLetter(text[at]!)) at = skipLevel(text, at, end);
-  if (text[at] === OPEN || text[at] === PAREN || text[at] === QUOTE) at++;
+  if (text[at] === OPEN_BRACKET || text[at] === PAREN || text[at] === QUOTE) at++;
   return at;
 }
 
-/** `ESC[32m`, any number of them. */
+/** Skips any ANSI colour codes, such as `ESC[32m`. */
 function skipColours(text: Uint8Array, start: number, end: number): number {
   let at = start;
-  while (text[at] === ESCAPE && text[at + 1] === OPEN) {
+  while (text[at] === ESCAPE && text[at + 1] === OPEN_BRACKET) {
     let close = at + 2;
     while (close < end && !isLetter(text[close]!)) close++;
     at = close + 1;
@@ -31,7 +31,7 @@ function skipColours(text: Uint8Array, start: number, end: number): number {
   return at;
 }
 
-/** `<134>` of syslog, and `1 ` of its newer form. */
+/** Skips a syslog priority such as `<134>`, and the RFC 5424 version `1 ` if it follows. */
 function skipPriority(text: Uint8Array, start: number, end: number): number {
   let at = start + 1;
   while (at < end && isDigit(text[at]!)) at++;
@@ -40,7 +40,7 @@ function skipPriority(text: Uint8Array, start: number, end: number): number {
   return text[at] === 0x31 && text[at + 1] === SPACE ? at + 2 : at;
 }
 
-/** `web-1  | `: what `docker compose logs` puts there. */
+/** Skips the prefix that `docker compose logs` adds, such as `web-1  | `. */
 function skipContainerName(text: Uint8Array, start: number, end: number): number {
   const stop = Math.min(end, start + NAME_MAX);
   let at = start;
@@ -63,7 +63,7 @@ const LEVELS = new Set([
 ]);
 const LEVEL_MAX = 8;
 
-/** `ERROR `, `info: `, `WARN [`. */
+/** Skips a level word and the spaces or colons after it, such as `ERROR ` or `info: `. */
 function skipLevel(text: Uint8Array, start: number, end: number): number {
   let word = "";
   let at = start;

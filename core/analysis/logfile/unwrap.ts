@@ -1,4 +1,8 @@
-/** Takes colours and the prefixes of CI systems and container runtimes off a line. */
+/**
+ * Recovers a program's original output from a log line by removing colour codes and "wrappers": the
+ * prefixes that CI systems and container runtimes add. Timestamps and labels in the wrappers are
+ * returned separately.
+ */
 import type { Label } from "../../model/labels.ts";
 import { LEVEL_WORDS } from "../../model/levels.ts";
 import { JSON_HEADER, WRAPPERS } from "./formats.ts";
@@ -11,13 +15,19 @@ export interface Unwrapped {
   readonly labels: readonly Label[];
 }
 
-/** How a colour begins. `gh run view --log` and `cat -v` print the escape byte in caret notation. */
+/**
+ * The strings that start a colour code. `gh run view --log` and `cat -v` print the escape byte as
+ * `^[`.
+ */
 export const COLOUR_STARTS = ["\x1b", "^[["];
-/** Few final letters are accepted, so that a regular expression such as `^[[:alpha:]]` stays. */
+/**
+ * An escape sequence in caret notation. The pattern is strict, so that a logged regex such as
+ * `^[[:alpha:]]` is not stripped.
+ */
 const CARET_SEQUENCE = String.raw`\^\[\[(?:[0-9;]*[mK]|\??[0-9;]+[A-Jhl])`;
 const CARET_ESCAPES = new RegExp(CARET_SEQUENCE, "g");
 const CONTROL_SEQUENCE = String.raw`\x1b\[[0-9;:?]*[a-zA-Z]`;
-/** A colour or cursor sequence, for RegExp and RE2. */
+/** Matches a colour or cursor sequence. Valid in both RegExp and RE2. */
 export const ESCAPE_SEQUENCE = `(?:${CONTROL_SEQUENCE}|${CARET_SEQUENCE})`;
 const ESCAPES = new RegExp(
   String.raw`${CONTROL_SEQUENCE}|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b\(B`,
@@ -26,15 +36,16 @@ const ESCAPES = new RegExp(
 /** Jenkins stores links in its raw logs as concealed text. */
 const JENKINS_NOTE = /\x1b\[8mha:[^\x1b]*/g;
 
-/** Any one wrapper, for RegExp and RE2. */
+/** Matches any single wrapper. Valid in both RegExp and RE2. */
 const WRAPPER_PREFIX = `(?:${WRAPPERS.map(({ prefix }) => prefix).join("|")})`;
-/** All that may precede the JSON of a line, for RegExp and RE2. */
+/** Matches all prefixes that may precede the JSON in a line. Valid in both RegExp and RE2. */
 export const JSON_PREFIX = `^(?:${WRAPPER_PREFIX}|${JSON_HEADER})+`;
 const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
   groups,
   hint,
   pattern: new RegExp(`^${prefix}`),
 }));
+/** One combined precheck for the wrappers that have no `hint` substring to test for. */
 const UNHINTED = new RegExp(
   PREFIXES.flatMap(({ pattern, hint }) => (hint === undefined ? pattern.source : [])).join("|"),
 );
@@ -58,7 +69,7 @@ export function unwrap(line: string): Unwrapped {
     if (wrapper === undefined) break;
     const { pattern, groups } = wrapper;
     const match = pattern.exec(message)!;
-    // `error  | text` is a column with a level, not a container.
+    // In `error  | text`, the first column is a level and not a container name.
     if (
       (groups[0] === "container" || groups[0] === "job") &&
       LEVEL_WORDS.has(match[1]!.toLowerCase())
@@ -68,7 +79,8 @@ export function unwrap(line: string): Unwrapped {
       const name = groups[index]!;
       const value = match[index + 1]!;
       if (name === "time") time ??= value;
-      // gh prints this placeholder when it cannot tell the step; the markers in the text still do.
+      // The GitHub CLI prints this placeholder for an unknown step. Ignore it, so that the step
+      // markers in the log supply the label.
       else if (value !== "UNKNOWN STEP" && !labels.some((label) => label[0] === name))
         labels = [...labels, [name, value]];
     }

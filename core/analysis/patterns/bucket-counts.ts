@@ -1,11 +1,11 @@
-/** Line counts in ten-second buckets over a sliding window. */
+/** Counts the lines of one log pattern in ten-second buckets, over a sliding time window. */
 
 export const BUCKET_MS = 10_000;
 
 export class BucketCounts {
   /** The number of the first bucket: Unix time divided by the bucket width. */
-  #first = 0;
-  #size = 0;
+  #firstBucket = 0;
+  #bucketCount = 0;
   #counts = new Uint32Array(4);
   readonly #bucketsMax: number;
 
@@ -14,30 +14,33 @@ export class BucketCounts {
   }
 
   get first(): number {
-    return this.#first;
+    return this.#firstBucket;
   }
 
   /** Number of the newest bucket. */
   get last(): number {
-    return this.#first + this.#size - 1;
+    return this.#firstBucket + this.#bucketCount - 1;
   }
 
   get bytes(): number {
     return this.#counts.byteLength;
   }
 
-  /** A line older than the window is not counted. */
+  /**
+   * Counts one line in a bucket, moving the window if needed. A line older than the window is
+   * ignored.
+   */
   add(bucket: number): void {
-    if (this.#size === 0) this.#first = bucket;
-    else if (bucket < this.#first) {
+    if (this.#bucketCount === 0) this.#firstBucket = bucket;
+    else if (bucket < this.#firstBucket) {
       if (this.last - bucket >= this.#bucketsMax) return;
-      this.#resize(bucket, this.#size + this.#first - bucket);
+      this.#resize(bucket, this.#bucketCount + this.#firstBucket - bucket);
     }
-    if (bucket - this.#first >= this.#size) {
-      const first = Math.max(this.#first, bucket - this.#bucketsMax + 1);
+    if (bucket - this.#firstBucket >= this.#bucketCount) {
+      const first = Math.max(this.#firstBucket, bucket - this.#bucketsMax + 1);
       this.#resize(first, bucket - first + 1);
     }
-    this.#counts[bucket - this.#first]!++;
+    this.#counts[bucket - this.#firstBucket]!++;
   }
 
   /** Adds the counts in a time range to `into`, by step, and returns their total. */
@@ -46,9 +49,9 @@ export class BucketCounts {
     into: Map<number, number>,
   ): number {
     let total = 0;
-    for (let index = 0; index < this.#size; index++) {
+    for (let index = 0; index < this.#bucketCount; index++) {
       const count = this.#counts[index]!;
-      const timeMs = (this.#first + index) * BUCKET_MS;
+      const timeMs = (this.#firstBucket + index) * BUCKET_MS;
       if (count === 0 || timeMs + BUCKET_MS <= startMs || timeMs > endMs) continue;
       const step = Math.floor(timeMs / stepMs) * stepMs;
       into.set(step, (into.get(step) ?? 0) + count);
@@ -59,18 +62,22 @@ export class BucketCounts {
 
   /** Moves the window to `size` buckets from `first`, keeping the counts that overlap. */
   #resize(first: number, size: number): void {
-    const shift = first - this.#first;
+    const shift = first - this.#firstBucket;
     if (shift < 0 || size > this.#counts.length) {
       const overlap = this.#counts.subarray(
-        Math.max(0, Math.min(shift, this.#size)),
-        Math.min(this.#size, Math.max(0, shift + size)),
+        Math.max(0, Math.min(shift, this.#bucketCount)),
+        Math.min(this.#bucketCount, Math.max(0, shift + size)),
       );
-      this.#counts = new Uint32Array(Math.max(size, Math.min(this.#bucketsMax, 2 * this.#size)));
+      this.#counts = new Uint32Array(
+        Math.max(size, Math.min(this.#bucketsMax, 2 * this.#bucketCount)),
+      );
       this.#counts.set(overlap, Math.max(0, -shift));
     } else if (shift > 0) {
-      this.#counts.copyWithin(0, shift, this.#size).fill(0, Math.max(0, this.#size - shift));
+      this.#counts
+        .copyWithin(0, shift, this.#bucketCount)
+        .fill(0, Math.max(0, this.#bucketCount - shift));
     }
-    this.#first = first;
-    this.#size = size;
+    this.#firstBucket = first;
+    this.#bucketCount = size;
   }
 }

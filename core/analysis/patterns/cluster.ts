@@ -1,4 +1,7 @@
-/** A group of similar lines and their pattern, which has `<_>` where they differ. */
+/**
+ * A cluster is a group of similar log lines. It stores its first line and marks the tokens in which
+ * later lines differ. Its pattern is that first line with the marked tokens replaced by `<_>`.
+ */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { BucketCounts } from "./bucket-counts.ts";
 import type { Tokens } from "./tokens.ts";
@@ -22,7 +25,7 @@ export class Cluster {
   readonly #hashes: Int32Array;
   /** 1 for each token in which the lines differ. */
   readonly #variable: Uint8Array;
-  readonly #open: boolean;
+  readonly #isTruncated: boolean;
   #pattern: string | undefined;
 
   constructor(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds, counts: BucketCounts) {
@@ -33,7 +36,7 @@ export class Cluster {
     this.#ends = tokens.ends.slice(0, count).map((at) => at - start);
     this.#hashes = tokens.hashes.slice(0, count);
     this.#variable = tokens.masked.slice(0, count);
-    this.#open = isTruncated;
+    this.#isTruncated = isTruncated;
     for (let index = 0; index < count; index++) {
       // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
       if (!this.#isValidUtf8(index)) this.#variable[index] = 1;
@@ -41,9 +44,12 @@ export class Cluster {
     this.size = this.#text.length + 13 * count + 400;
   }
 
-  /** The line that all words of the pattern come from; undefined if only its beginning is kept. */
+  /**
+   * The cluster's first line, which supplies all literal text in the pattern. Undefined if that
+   * line was truncated.
+   */
   get firstLine(): Uint8Array | undefined {
-    return this.#open ? undefined : this.#text;
+    return this.#isTruncated ? undefined : this.#text;
   }
 
   /**
@@ -54,18 +60,18 @@ export class Cluster {
     const clusterHashes = this.#hashes;
     if (count !== clusterHashes.length) return -1;
     const variable = this.#variable;
-    let counted = 0;
-    let equal = 0;
+    let comparedTokens = 0;
+    let equalTokens = 0;
     let matches = true;
     for (let index = 0; index < count; index++) {
       if (ignored[index] === 1) continue;
       if (variable[index] === 0) {
-        counted++;
-        if (clusterHashes[index] === hashes[index]) equal++;
+        comparedTokens++;
+        if (clusterHashes[index] === hashes[index]) equalTokens++;
         else matches = false;
-      } else if (masked[index] === 0) counted++;
+      } else if (masked[index] === 0) comparedTokens++;
     }
-    return counted === 0 || (matches && equal > 0) ? 1 : equal / counted;
+    return comparedTokens === 0 || (matches && equalTokens > 0) ? 1 : equalTokens / comparedTokens;
   }
 
   /** Adds a line. Each token in which it differs becomes a wildcard. */
@@ -92,7 +98,7 @@ export class Cluster {
       at = this.#ends[index]!;
     }
     pattern += fromUtf8(this.#text, at, this.#text.length);
-    return this.#open && !pattern.endsWith(WILDCARD) ? pattern + WILDCARD : pattern;
+    return this.#isTruncated && !pattern.endsWith(WILDCARD) ? pattern + WILDCARD : pattern;
   }
 
   #isValidUtf8(index: number): boolean {
@@ -114,22 +120,27 @@ export class Cluster {
     return true;
   }
 
-  /** Compares the separators around the tokens, because different shapes may have the same hash. */
+  /**
+   * Whether a line has the same separators between its tokens as this cluster. The bytes are
+   * compared because the hash used to find the cluster can collide.
+   */
   isSameShape(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds): boolean {
-    if (tokens.count !== this.#hashes.length || tokens.isTruncated !== this.#open) return false;
-    let own = 0;
-    let other = start;
+    if (tokens.count !== this.#hashes.length || tokens.isTruncated !== this.#isTruncated)
+      return false;
+    let clusterOffset = 0;
+    let lineOffset = start;
     for (let index = 0; index < tokens.count; index++) {
-      const gap = this.#starts[index]! - own;
-      if (tokens.starts[index]! - other !== gap) return false;
-      for (let at = 0; at < gap; at++) if (this.#text[own + at] !== text[other + at]) return false;
-      own = this.#ends[index]!;
-      other = tokens.ends[index]!;
+      const gap = this.#starts[index]! - clusterOffset;
+      if (tokens.starts[index]! - lineOffset !== gap) return false;
+      for (let at = 0; at < gap; at++)
+        if (this.#text[clusterOffset + at] !== text[lineOffset + at]) return false;
+      clusterOffset = this.#ends[index]!;
+      lineOffset = tokens.ends[index]!;
     }
-    if (this.#open) return true;
-    if (this.#text.length - own !== end - other) return false;
-    for (; own < this.#text.length; own++, other++) {
-      if (this.#text[own] !== text[other]) return false;
+    if (this.#isTruncated) return true;
+    if (this.#text.length - clusterOffset !== end - lineOffset) return false;
+    for (; clusterOffset < this.#text.length; clusterOffset++, lineOffset++) {
+      if (this.#text[clusterOffset] !== text[lineOffset]) return false;
     }
     return true;
   }

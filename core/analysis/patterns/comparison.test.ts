@@ -1,3 +1,4 @@
+/** Tests the comparison of log patterns between current lines and a baseline. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PatternComparison, type Side } from "./comparison.ts";
@@ -7,7 +8,7 @@ function add(comparison: PatternComparison, side: Side, count: number, text: str
     comparison.add(side, { line: text.replace("#", `${index}`), level: "info", timeMs: index });
 }
 
-test("patterns are new, more frequent or gone, relative to the size of the baseline", () => {
+test("patterns are classified as new, more frequent or gone, allowing for the baseline's size", () => {
   const comparison = new PatternComparison();
   add(comparison, "baseline", 100, "served in #ms");
   add(comparison, "baseline", 4, "retry # of upload");
@@ -31,7 +32,7 @@ test("patterns are new, more frequent or gone, relative to the size of the basel
   assert.deepEqual([firstMs, lastMs, example], [0, 119, "served in 0ms"]);
 });
 
-test("past the limit known patterns still count, and other levels and sides have room", () => {
+test("the pattern limit applies per level and side, and existing patterns keep counting beyond it", () => {
   const comparison = new PatternComparison({ patternsMax: () => 1 });
   add(comparison, "baseline", 1, "served in #ms");
   add(comparison, "baseline", 3, "lease # renewed");

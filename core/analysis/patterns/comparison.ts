@@ -1,6 +1,7 @@
 /**
- * Counts lines by pattern and compares them with a baseline, in bounded memory. Both sides go through the same
- * clusters: patterns that were mined separately would differ in their wildcards and could not be paired.
+ * Compares the log patterns of two sets of lines, the "current" side and the "baseline" side, in
+ * bounded memory. Both sides are clustered together, because separately detected patterns would
+ * have different wildcards and could not be paired.
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { Cluster } from "./cluster.ts";
@@ -17,7 +18,7 @@ export interface PatternLine {
 }
 
 export interface PatternCount {
-  /** In the syntax of the `|>` filter. */
+  /** The pattern, in the syntax of LogQL's `|>` filter. */
   readonly pattern: string;
   readonly level: string;
   readonly count: number;
@@ -37,12 +38,18 @@ type Tally = { -readonly [Key in Exclude<keyof PatternCount, "pattern">]: Patter
 
 /** Only the start of a longer line is clustered. */
 const LINE_BYTES_MAX = 1024;
-/** "More frequent" needs this factor, and an excess of this many standard deviations. */
-const MORE_FACTOR = 3;
-const MORE_DEVIATIONS = 3;
+/**
+ * A pattern counts as more frequent if it exceeds its expected count both by this factor and by the
+ * number of standard deviations below.
+ */
+const MIN_INCREASE_FACTOR = 3;
+const MIN_INCREASE_STDDEVS = 3;
 
 export class PatternComparison {
-  /** Lines that came after the pattern limit and fit no pattern. If the baseline has any, "new" is not certain. */
+  /**
+   * The number of lines that matched no pattern after the pattern limit was reached. If the
+   * baseline has such lines, a pattern reported as new may not be new.
+   */
   readonly ungrouped: Record<Side, number> = { current: 0, baseline: 0 };
   readonly #patternsMax: (level: string) => number;
   readonly #levels = new Map<string, { drain: Drain; created: Record<Side, number> }>();
@@ -52,16 +59,19 @@ export class PatternComparison {
   readonly #encoder = new TextEncoder();
   readonly #text = new Uint8Array(LINE_BYTES_MAX);
 
-  /** The limit holds for each level and side, so noise cannot crowd out errors. */
+  /**
+   * `patternsMax` applies separately to each level and side, so that noisy info lines cannot crowd
+   * out error patterns.
+   */
   constructor({ patternsMax = () => 4000 }: { patternsMax?: (level: string) => number } = {}) {
     this.#patternsMax = patternsMax;
   }
 
-  /** Returns how many baseline lines have had this line's pattern so far. */
+  /** Counts a line, and returns the number of baseline lines seen so far with the same pattern. */
   add(side: Side, { line, level, timeMs }: PatternLine): number {
     const { read, written } = this.#encoder.encodeInto(line, this.#text);
     const text = this.#text.subarray(0, written);
-    const cluster = this.#cluster(side, level, text);
+    const cluster = this.#assignCluster(side, level, text);
     if (cluster === undefined) {
       this.ungrouped[side]++;
       return 0;
@@ -69,7 +79,7 @@ export class PatternComparison {
     if (read < line.length) this.#truncated.add(cluster);
     let tally = this.#tallies.get(cluster);
     if (tally === undefined) {
-      // Decoded anew: a substring would keep the caller's whole buffer alive.
+      // Decode a fresh string, because a substring would keep the caller's whole buffer alive.
       const example = fromUtf8(text);
       tally = { level, example, count: 0, baselineCount: 0, firstMs: undefined, lastMs: undefined };
       this.#tallies.set(cluster, tally);
@@ -86,14 +96,19 @@ export class PatternComparison {
   /** The patterns of both sides: the most frequent first, then in order of appearance. */
   patterns(): PatternCount[] {
     return Array.from(this.#tallies, ([cluster, tally]) => {
-      const isOpen = this.#truncated.has(cluster) && !cluster.pattern.endsWith("<_>");
-      return { ...tally, pattern: isOpen ? `${cluster.pattern}<_>` : cluster.pattern };
+      const needsTrailingWildcard =
+        this.#truncated.has(cluster) && !cluster.pattern.endsWith("<_>");
+      return {
+        ...tally,
+        pattern: needsTrailingWildcard ? `${cluster.pattern}<_>` : cluster.pattern,
+      };
     }).sort((a, b) => b.count - a.count || b.baselineCount - a.baselineCount);
   }
 
   /**
-   * New patterns, then more frequent ones, then those that are gone. `scale` is the size of the current side relative
-   * to the baseline: 1 for two runs of a job, 0.25 for 15 minutes against an hour.
+   * Returns the changed patterns: new ones, then more frequent ones, then those that are gone.
+   * `scale` is the size of the current side relative to the baseline: 1 for two runs of a job, 0.25
+   * for 15 minutes against an hour.
    */
   changes(scale = 1): PatternChange[] {
     return this.patterns()
@@ -104,7 +119,7 @@ export class PatternComparison {
       .sort((a, b) => ORDER.indexOf(a.change) - ORDER.indexOf(b.change));
   }
 
-  #cluster(side: Side, level: string, text: Uint8Array): Cluster | undefined {
+  #assignCluster(side: Side, level: string, text: Uint8Array): Cluster | undefined {
     let tree = this.#levels.get(level);
     if (tree === undefined) {
       tree = { drain: new Drain({ bucketsMax: 1 }), created: { current: 0, baseline: 0 } };
@@ -129,6 +144,6 @@ function classify(
   if (baselineCount === 0) return "new";
   const expected = baselineCount * scale;
   if (count === 0) return expected >= 1 ? "gone" : undefined;
-  const isSignificant = count - expected >= MORE_DEVIATIONS * Math.sqrt(Math.max(1, expected));
-  return isSignificant && count >= MORE_FACTOR * expected ? "more" : undefined;
+  const isSignificant = count - expected >= MIN_INCREASE_STDDEVS * Math.sqrt(Math.max(1, expected));
+  return isSignificant && count >= MIN_INCREASE_FACTOR * expected ? "more" : undefined;
 }

@@ -55,17 +55,17 @@ test("dissimilar lines get separate patterns", () => {
     ]),
     ["connection to db refused", "opened file for writing", "shutting down now please"],
   );
-  // Not enough in common.
+  // These lines share only one word, which is below the similarity threshold.
   assert.deepEqual(detectPatterns(["job a b c d", "job e f g h"]).length, 2);
 });
 
-test("numbers and ids are wildcards from the first line on", () => {
+test("numbers and IDs become wildcards even in a single line", () => {
   assert.deepEqual(detectPatterns(["code=200 size=-5.5 id=c0ffee0123456789abcd word=http2x"]), [
     "code=<_> size=<_> id=<_> word=http2x",
   ]);
 });
 
-test("shapes are kept apart: logfmt, JSON, access logs", () => {
+test("logfmt, JSON and access log lines get separate patterns", () => {
   const patterns = detectPatterns([
     'level=info msg="GET /cart" took=12ms',
     'level=info msg="PUT /pay" took=1ms',
@@ -82,7 +82,7 @@ test("shapes are kept apart: logfmt, JSON, access logs", () => {
   ]);
 });
 
-test("text that a pattern could not hold becomes a wildcard", () => {
+test("tokens that look like captures or contain invalid UTF-8 become wildcards", () => {
   assert.deepEqual(detectPatterns(["open <html> tag", "a <_> b", "x <y z> w"]), [
     "open <_> tag",
     "a <_> b",

@@ -1,14 +1,14 @@
 /**
- * Drain (He, Zhu, Zheng, Lyu: "Drain: An Online Log Parsing Approach with Fixed Depth Tree", 2017)
- * clusters lines online. Each line descends a tree of fixed depth and is compared with the few
- * clusters in its leaf.
+ * Groups similar log lines into clusters with the Drain algorithm (He, Zhu, Zheng, Lyu: "Drain: An
+ * Online Log Parsing Approach with Fixed Depth Tree", 2017). Each line descends a tree of fixed
+ * depth, and joins the most similar cluster in its leaf if that is similar enough.
  *
  *     root ─ shape ─ first word ─ clusters
  *
- * The paper's first level is the token count. Here it is the shape (tokens.ts), which is more
- * selective and makes patterns exact. The first word is the first token that is not a key, a value
- * or a number. Lines without one, and words beyond a node's limit, share one branch. A line joins
- * the most similar cluster if it is similar enough.
+ * The paper branches first on the token count. This version branches on the line's shape, a hash of
+ * its separators and keys (see tokens.ts), which is more selective and ensures that a pattern
+ * matches all its lines. The first word is the first token that is not a key, a value or a number.
+ * A fallback branch takes lines without such a word, and new words once a node is full.
  */
 
 import { BucketCounts } from "./bucket-counts.ts";
@@ -20,10 +20,10 @@ const SIMILARITY_MIN = 0.6;
 /** The number of words that get their own branch below a node. */
 const CHILDREN_MAX = 32;
 /** The limit on clusters in a leaf. Beyond it, a line joins the most similar one. */
-const LEAF_MAX = 16;
+const LEAF_CLUSTERS_MAX = 16;
 
 /** The key of the branch shared by all other words. */
-const ANY = 0x1_0000_0000;
+const FALLBACK_KEY = 0x1_0000_0000;
 
 interface Node {
   readonly children: Map<number, Node>;
@@ -62,7 +62,7 @@ export class Drain {
   /** Like `add`, but never grows the tree: undefined when the line fits no existing cluster. */
   join(tokens: Tokens, text: Uint8Array, line: LineBounds): Cluster | undefined {
     const words = this.#root.children.get(tokens.shape)?.children;
-    const leaf = words?.get(hashFirstWord(tokens)) ?? words?.get(ANY);
+    const leaf = words?.get(hashFirstWord(tokens)) ?? words?.get(FALLBACK_KEY);
     return leaf && joinBest(leaf, tokens, text, line);
   }
 
@@ -101,7 +101,7 @@ function joinBest(
     similarity = score;
     if (score === 1) break;
   }
-  if (similarity < SIMILARITY_MIN && leaf.clusters.length < LEAF_MAX) return undefined;
+  if (similarity < SIMILARITY_MIN && leaf.clusters.length < LEAF_CLUSTERS_MAX) return undefined;
   best?.join(tokens, text);
   return best;
 }
@@ -111,7 +111,7 @@ function hashFirstWord({ count, masked, ignored, hashes }: Tokens): number {
   for (let index = 0; index < count; index++) {
     if (masked[index] === 0 && ignored[index] === 0) return hashes[index]!;
   }
-  return ANY;
+  return FALLBACK_KEY;
 }
 
 function newNode(): Node {
@@ -121,8 +121,8 @@ function newNode(): Node {
 function getOrCreateChild({ children }: Node, key: number, childrenMax: number): Node {
   const existing = children.get(key);
   if (existing !== undefined) return existing;
-  if (key !== ANY && children.size >= childrenMax) {
-    return getOrCreateChild({ children, clusters: [] }, ANY, Number.POSITIVE_INFINITY);
+  if (key !== FALLBACK_KEY && children.size >= childrenMax) {
+    return getOrCreateChild({ children, clusters: [] }, FALLBACK_KEY, Number.POSITIVE_INFINITY);
   }
   const child = newNode();
   children.set(key, child);

@@ -21,7 +21,7 @@ export interface DetectedField {
   readonly values: Set<string>;
   /** Undefined for structured metadata. */
   readonly parsers: Set<Parser> | undefined;
-  /** The keys that lead to it in a JSON line. */
+  /** The path of keys to this field in a JSON line. */
   jsonPath: readonly string[] | undefined;
 }
 
@@ -44,7 +44,10 @@ export class FieldDetector {
   readonly #options: DetectorOptions;
   readonly #json: Pipeline;
   readonly #logfmt: Pipeline;
-  /** Stand-in streams by their label names: a parser only checks which names are in use. */
+  /**
+   * Placeholder streams to run the parsers with, cached by label names. Values do not matter,
+   * because a parser only checks for name collisions.
+   */
   readonly #streams = new Map<string, StreamId>();
   #paths: { readonly line: string; readonly paths: ReturnType<typeof findJsonPaths> } | undefined;
 
@@ -60,7 +63,7 @@ export class FieldDetector {
   async add(streams: readonly ResultStream[]): Promise<void> {
     for (const { labels, entries } of streams) {
       for (const entry of entries) {
-        // Check for each entry, since one line may have ten thousand fields.
+        // Offer to yield before every entry, since a single line may have ten thousand fields.
         await this.#options.pacer.step();
         this.#addEntry(labels, entry);
       }
@@ -76,7 +79,7 @@ export class FieldDetector {
     );
     // Labels from the query's own stages are attributed to the parser that fits the line.
     for (const [name, value] of extracted) {
-      // A stage also makes an empty label for a field that the line lacks.
+      // Skip the empty label that a stage creates for a field which the line does not have.
       if (value !== "" || values.has(name)) this.#record(name, value, parser, line);
     }
     for (const [name, value] of values)
@@ -111,16 +114,16 @@ export class FieldDetector {
     const json = /^\s*\{/.test(line) ? this.#runParser(this.#json, line, labels) : undefined;
     if (json !== undefined) return { parser: "json", values: json };
     const logfmt = line.includes("=") ? this.#runParser(this.#logfmt, line, labels) : undefined;
-    const values = new Map([...(logfmt ?? [])].filter(([name]) => isKey(name, line)));
+    const values = new Map([...(logfmt ?? [])].filter(([name]) => isPlausibleKey(name, line)));
     return { parser: "logfmt", values };
   }
 
   #runParser(pipeline: Pipeline, line: string, labels: Labels): Map<string, string> | undefined {
-    const survivors = pipeline
+    const result = pipeline
       .forStream(this.#getStream(labels))
       .run(createBlock(line), { first: 0, end: 1 });
-    if (survivors.count === 0) return undefined;
-    const { parsed } = survivors.labelsOf(0);
+    if (result.count === 0) return undefined;
+    const { parsed } = result.labelsOf(0);
     return parsed.some(([name]) => name === ERROR) ? undefined : new Map(parsed);
   }
 
@@ -151,7 +154,7 @@ function compileParser(stage: Stage, { search }: DetectorOptions): Pipeline {
 /**
  * Rejects accidental keys such as `_a_b` from `/a?b=c`, but accepts `__quota` from `--quota=5%`.
  */
-function isKey(name: string, line: string): boolean {
+function isPlausibleKey(name: string, line: string): boolean {
   return !name.startsWith("_") || new RegExp(`${name.replaceAll("_", "[-._]")}=`).test(line);
 }
 
@@ -166,12 +169,13 @@ function createBlock(line: string): Block {
   };
 }
 
-// Maps the flattened field names of a JSON line to their key paths: `a_b` to `["a", "b"]`.
-
 /** The same depth limit as `| json`. */
 const DEPTH_MAX = 128;
 
-/** The result is empty for invalid JSON. If two paths give one name, the first wins. */
+/**
+ * Maps the flattened field names of a JSON line to their key paths, such as `a_b` to `["a", "b"]`.
+ * If two paths give the same name, the first wins. The result is empty for invalid JSON.
+ */
 function findJsonPaths(line: string): ReadonlyMap<string, readonly string[]> {
   const paths = new Map<string, readonly string[]>();
   let root: unknown;

@@ -1,4 +1,4 @@
-/** Types of detected fields. */
+/** Tests type inference and value normalisation for detected log fields. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

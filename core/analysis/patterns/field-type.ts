@@ -12,7 +12,7 @@ const HAS_DIGIT = /\d/;
 /** Longer values are always strings. */
 const CHARS_MAX = 64;
 
-/** The narrowest type that a text fits: a size and a duration need a unit, or they are numbers. */
+/** Returns the narrowest type for a value. It is a size or duration only if it has a unit. */
 export function inferFieldType(text: string): FieldType {
   if (BOOLEAN.test(text)) return "boolean";
   if (text.length > CHARS_MAX || !HAS_DIGIT.test(text)) return "string";
@@ -28,7 +28,7 @@ export function normalizeFieldValue(text: string): string {
   return isSize ? printByteSize(parseByteSize(text)!) : text;
 }
 
-/** The type that values of both types fit. */
+/** Returns the narrowest type that can represent values of both types. */
 export function mergeFieldTypes(a: FieldType | undefined, b: FieldType): FieldType {
   if (a === undefined || a === b) return b;
   return isNumber(a) && isNumber(b) ? "float" : "string";

@@ -1,7 +1,8 @@
 /**
- * Merges the patterns of many streams into one result, the most frequent first. A stream with few
- * lines has overly specific patterns, so the patterns themselves are clustered again. Lines with
- * optional fields get separate patterns; a pattern that matches another then absorbs it:
+ * Merges the log patterns of many streams into one result, most frequent first, in two steps. First
+ * the patterns are themselves clustered, because a stream with few lines yields overly specific
+ * ones. Then a general pattern absorbs the rarer patterns that it matches, which reunites lines
+ * that differ only in optional fields:
  *
  *     took=<_> trace=<_>     absorbs     took=<_> err="<_> <_>" trace=<_>
  */
@@ -31,7 +32,9 @@ export interface PatternSum {
   total: number;
 }
 
-/** Skips clusters that have no lines within the bounds. */
+/**
+ * Yields each cluster's line counts per step, skipping clusters with no lines in the time range.
+ */
 export function* sumClusters(
   clusters: Iterable<LevelCluster>,
   bounds: StepTimes,
@@ -58,29 +61,29 @@ export function mergePatterns(found: Iterable<PatternSum>, stepMs: number): Patt
     .map((sum) => toSeries(sum, stepMs));
 }
 
-type Total = Pick<PatternSum, "steps" | "total">;
+type StepCounts = Pick<PatternSum, "steps" | "total">;
 
 /** Clusters patterns as if they were lines, treating a wildcard like any other value. */
 class PatternGroups {
   readonly #tokens = new Tokens();
   readonly #drains = new Map<string, Drain>();
   /** Caches the group of each pattern, since many streams have the same patterns. */
-  readonly #cache = new Map<string, Total>();
-  readonly #groups = new Map<Cluster, Total & { readonly level: string }>();
-  readonly #open: PatternSum[] = [];
+  readonly #cache = new Map<string, StepCounts>();
+  readonly #groups = new Map<Cluster, StepCounts & { readonly level: string }>();
+  readonly #openEndedSums: PatternSum[] = [];
 
-  get(level: string, pattern: string): Total {
+  get(level: string, pattern: string): StepCounts {
     const key = `${level} ${pattern}`;
     let total = this.#cache.get(key);
     if (total === undefined) this.#cache.set(key, (total = this.#findGroup(level, pattern)));
     return total;
   }
 
-  #findGroup(level: string, pattern: string): Total {
+  #findGroup(level: string, pattern: string): StepCounts {
     const empty = { level, steps: new Map<number, number>(), total: 0 };
     if (OPEN_ENDED.test(pattern)) {
       const sum = { ...empty, pattern };
-      this.#open.push(sum);
+      this.#openEndedSums.push(sum);
       return sum;
     }
     const cluster = this.#cluster(level, pattern);
@@ -90,7 +93,7 @@ class PatternGroups {
   }
 
   *all(): Generator<PatternSum> {
-    yield* this.#open;
+    yield* this.#openEndedSums;
     for (const [{ pattern }, total] of this.#groups)
       yield { ...total, pattern: simplifyPattern(pattern) };
   }
@@ -115,7 +118,8 @@ function simplifyPattern(pattern: string): string {
   const simplified = pattern
     .replace(/<_>(?:[:,.;|+/]+<_>)+/g, "<_>")
     .replace(/":"<_>"(?=[,}])/g, '":<_>');
-  // Keep the original if the collapsed wildcard would end too early to match it.
+  // A wildcard ends at the first occurrence of the text after it, so the simplified pattern may no
+  // longer match the original. Keep the original in that case.
   return simplified === pattern || matches(simplified, pattern) ? simplified : pattern;
 }
 
@@ -127,16 +131,17 @@ function absorbNarrowPatterns(sums: readonly PatternSum[]): PatternSum[] {
     { readonly sum: PatternSum; readonly filter: PatternFilter }[]
   >();
   for (const sum of [...sums].sort(compareSums)) {
-    let others = absorbers.get(sum.level);
-    if (others === undefined) absorbers.set(sum.level, (others = []));
+    let levelAbsorbers = absorbers.get(sum.level);
+    if (levelAbsorbers === undefined) absorbers.set(sum.level, (levelAbsorbers = []));
     const text = utf8(sum.pattern);
-    const wider = others.find(({ filter }) => filter.test(text, 0, text.length));
+    const wider = levelAbsorbers.find(({ filter }) => filter.test(text, 0, text.length));
     if (wider !== undefined) {
       addTo(wider.sum, sum);
       continue;
     }
     kept.push(sum);
-    if (others.length < ABSORBERS_MAX) others.push({ sum, filter: new PatternFilter(sum.pattern) });
+    if (levelAbsorbers.length < ABSORBERS_MAX)
+      levelAbsorbers.push({ sum, filter: new PatternFilter(sum.pattern) });
   }
   return kept;
 }
@@ -146,7 +151,7 @@ function matches(pattern: string, line: string): boolean {
   return new PatternFilter(pattern).test(text, 0, text.length);
 }
 
-function addTo(sum: Total, { steps, total }: Total): void {
+function addTo(sum: StepCounts, { steps, total }: StepCounts): void {
   sum.total += total;
   for (const [time, count] of steps) sum.steps.set(time, (sum.steps.get(time) ?? 0) + count);
 }
@@ -156,7 +161,8 @@ function compareSums(a: PatternSum, b: PatternSum): number {
 }
 
 /**
- * As in Loki, empty steps between the first and last line are zero, except at the smallest step.
+ * Converts counts to a time series. As in Loki, empty steps between the first and last line are
+ * filled with zeros, unless the step is the minimum of ten seconds.
  */
 function toSeries({ pattern, level, steps }: PatternSum, stepMs: number): PatternSeries {
   const times = [...steps.keys()].sort((a, b) => a - b);

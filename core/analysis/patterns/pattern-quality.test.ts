@@ -90,7 +90,7 @@ test("package manager lines and stack traces are grouped by their fixed words", 
   assert.deepEqual(await detectPatterns(traces), [["ERROR request <_> of cart failed<_>", 4]]);
 });
 
-test("every line matches a pattern, and each pattern matches at least its count", async () => {
+test("every line matches a pattern, and each pattern matches at least as many lines as it reports", async () => {
   for (const app of ["auth", "checkout", "gateway", "kubelet", "inventory", "cron"]) {
     const lines = appLines(app).filter((line) => line !== "");
     const unmatched = new Set(lines.map((line) => utf8(line)));

@@ -63,7 +63,7 @@ function setUp(settings: Partial<PatternSettings> = {}) {
   };
 }
 
-test("lines are counted by ten seconds, and by longer steps", async () => {
+test("lines are counted in ten-second buckets and summed for longer steps", async () => {
   const { add, query } = setUp();
   add({ a: "1" }, [
     [0, "took 1ms"],

@@ -1,7 +1,7 @@
 /**
- * Holds the recent patterns of all tenants within a memory limit. The ingester passes it the lines
- * that it accepts. Patterns are kept by stream and level, so that a query can select streams.
- * Nothing is persisted across restarts.
+ * Holds the recent log patterns (line templates such as `took <_>`) of all tenants, within a memory
+ * limit. The ingester passes every accepted line to this store. Patterns are kept per stream and
+ * level, so that a query can select streams. Nothing is persisted across restarts.
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -29,7 +29,7 @@ export interface PatternSettings {
   readonly lineBytesMax: number;
   /** `pattern_ingester.retain_for`. */
   readonly retainMs: number;
-  /** Bytes for the patterns of all tenants together. */
+  /** The memory limit in bytes, shared by all tenants. */
   readonly bytesMax: number;
 }
 
@@ -64,7 +64,7 @@ export class PatternStore implements PatternSource {
   readonly #tokens = new Tokens();
   readonly #levels = new LevelReader();
   #bytes = 0;
-  #sweptMs = 0;
+  #lastSweepMs = 0;
   #deletes: DeleteFilters | undefined;
 
   constructor(settings: PatternSettings, clock: Clock) {
@@ -78,14 +78,14 @@ export class PatternStore implements PatternSource {
   }
 
   /**
-   * Adds the accepted rows of a push; undefined means all rows. It retains no reference to their
-   * bytes.
+   * Adds the rows of a push. `accepted` lists the row indexes to add, or is undefined for all rows.
+   * The store keeps no reference to the push's buffer.
    */
   observe(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
     const { lineBytesMax } = this.#settings;
     const { text, starts, ends } = rows;
     const state = this.#getOrCreateStream(tenant, stream);
-    const lanes = toLanes(rows.times);
+    const timeHalves = toLanes(rows.times);
     const tokens = this.#tokens;
     this.#levels.start(rows, stream.labels);
     const count = accepted?.length ?? rows.rows;
@@ -105,7 +105,7 @@ export class PatternStore implements PatternSource {
         },
       );
       const before = cluster.counts.bytes;
-      cluster.counts.add(bucketAt(lanes, row));
+      cluster.counts.add(bucketAt(timeHalves, row));
       this.#bytes += cluster.counts.bytes - (isNew ? 0 : before);
       if (!isNew) continue;
       this.#bytes += cluster.size;
@@ -124,8 +124,8 @@ export class PatternStore implements PatternSource {
   }
 
   /**
-   * Returns unmerged counts, so that a querier can drop replicas. A stream that was evicted and
-   * recreated appears twice.
+   * Returns the counts of each stream separately, so that a querier can deduplicate replicas. A
+   * stream that was evicted and recreated appears twice.
    */
   async byStream(tenant: Tenant, request: PatternRequest): Promise<StreamSums[]> {
     const matchers = request.matchers.map(compileMatcher);
@@ -139,15 +139,18 @@ export class PatternStore implements PatternSource {
       }));
   }
 
-  /** From now on, results omit patterns that may quote lines of active delete requests. */
+  /**
+   * Sets the source of delete requests. Results then omit patterns that may contain text from
+   * deleted lines.
+   */
   hideDeleted(deletes: DeleteFilters | undefined): void {
     this.#deletes = deletes;
   }
 
-  /** Permanently removes the patterns that may quote deleted lines. */
+  /** Permanently removes the patterns that may contain text from deleted lines. */
   forget(tenant: Tenant, filter: DeleteFilter): void {
     for (const state of this.#tenants.get(tenant)?.values() ?? []) {
-      this.#remove([state], (cluster) => mayQuoteDeleted(cluster, state.stream, filter));
+      this.#remove([state], (cluster) => mayContainDeletedText(cluster, state.stream, filter));
     }
     this.#dropEmpty();
   }
@@ -172,20 +175,20 @@ export class PatternStore implements PatternSource {
    */
   #evict(): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#sweptMs > this.#settings.retainMs / 16) {
-      this.#sweptMs = nowMs;
+    if (nowMs - this.#lastSweepMs > this.#settings.retainMs / 16) {
+      this.#lastSweepMs = nowMs;
       const oldest = Math.floor((nowMs - this.#settings.retainMs) / BUCKET_MS);
-      this.#remove(this.#all(), ({ counts }) => counts.last < oldest);
+      this.#remove(this.#allStreams(), ({ counts }) => counts.last < oldest);
       this.#dropEmpty();
     }
     if (this.#bytes <= this.#settings.bytesMax) return;
-    const all = [...this.#all()];
+    const all = [...this.#allStreams()];
     const clusters = all.reduce((sum, state) => sum + state.clusters, 0);
     this.#shrink(all, clusters * RETAINED_RATIO);
     this.#dropEmpty();
   }
 
-  *#all(): Generator<StreamPatterns> {
+  *#allStreams(): Generator<StreamPatterns> {
     for (const streams of this.#tenants.values()) yield* streams.values();
   }
 
@@ -241,12 +244,12 @@ function* visibleClusters(
 ): Generator<LevelCluster> {
   for (const [level, drain] of byLevel) {
     for (const cluster of drain.clusters()) {
-      if (!filter || !mayQuoteDeleted(cluster, stream, filter)) yield { level, cluster };
+      if (!filter || !mayContainDeletedText(cluster, stream, filter)) yield { level, cluster };
     }
   }
 }
 
-function mayQuoteDeleted(
+function mayContainDeletedText(
   { counts, firstLine }: Cluster,
   stream: StreamId,
   filter: DeleteFilter,
@@ -262,33 +265,38 @@ function getOrCreateDrain({ byLevel }: StreamPatterns, level: string, bucketsMax
   return drain;
 }
 
-/** Returns the bucket number of a row. A double is precise enough for ten-second buckets. */
-function bucketAt(lanes: Uint32Array, row: number): number {
-  const ns = (lanes[2 * row + 1]! | 0) * 2 ** 32 + lanes[2 * row]!;
+/**
+ * Returns a row's time bucket, given the timestamps as pairs of 32-bit halves. A double is precise
+ * enough for ten-second buckets.
+ */
+function bucketAt(timeHalves: Uint32Array, row: number): number {
+  const ns = (timeHalves[2 * row + 1]! | 0) * 2 ** 32 + timeHalves[2 * row]!;
   return Math.floor(ns / (BUCKET_MS * 1e6));
 }
-
-// Finds the log level of a row: from its metadata, else from its line, else from its stream.
 
 const UNKNOWN = "unknown";
 /** Only these levels are accepted: each has its own tree, so their number must be bounded. */
 const KNOWN_LEVELS: ReadonlySet<string> = new Set(LEVELS);
 
+/**
+ * Finds the log level of a row: from its metadata, else from its text, else from its stream labels.
+ */
 class LevelReader {
   #metadata: MetadataColumn | undefined;
   #streamLevel = UNKNOWN;
 
   start({ metadata }: Block, labels: Labels): void {
     this.#metadata = metadata;
-    const named = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
-    this.#streamLevel = LEVEL_WORDS.get(named.toLowerCase()) ?? UNKNOWN;
+    const levelLabel = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
+    this.#streamLevel = LEVEL_WORDS.get(levelLabel.toLowerCase()) ?? UNKNOWN;
   }
 
   read(row: number, lineLevel: string | undefined): string {
     if (this.#metadata !== undefined) {
       const { symbols, firsts, pairs } = this.#metadata;
       for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
-        // Compare by text, since the symbol occurs twice if the client also sent it.
+        // Compare names and not symbol indexes: the name is in the table twice if the client also
+        // sent it.
         if (symbols[pairs[2 * pair]!] !== DETECTED_LEVEL) continue;
         const level = symbols[pairs[2 * pair + 1]!] ?? "";
         return KNOWN_LEVELS.has(level) ? level : UNKNOWN;

@@ -1,13 +1,14 @@
 /**
- * Splits a line into tokens at whitespace and punctuation. The separators, together with the tokens
- * that are keys, form the line's *shape*. Only lines of the same shape share a pattern:
+ * The tokenizer for log pattern detection. It splits a line at whitespace and punctuation. The
+ * separators, together with the tokens that are keys, form the line's *shape*, and only lines of
+ * the same shape share a pattern. With T for any other token:
  *
  *     took 15ms, user="ann lee"      tokens  took 15ms user "ann lee"
  *                                    shape   T " " T ", " user '="' T '"'
  *
- * This guarantees that a pattern matches its lines. The text after a `<_>` starts with a separator
- * that the token does not contain, so `|>`, which takes the first match and never backtracks, stops
- * exactly at the end of the token.
+ * This guarantees that a pattern matches its lines. LogQL's `|>` filter ends a `<_>` wildcard at
+ * the first occurrence of the text that follows it. That text starts with a separator which the
+ * token does not contain, so the wildcard covers exactly the token.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -20,11 +21,11 @@ const TOKENS_MAX = 64;
 /** Byte classes; all other bytes are 0. */
 const SEPARATOR = 1;
 const DIGIT = 2;
-const GREATER = 3;
-const KINDS = new Uint8Array(256);
-for (const byte of utf8(" \t\n\r\v\f=,:;\"'()[]{}|")) KINDS[byte] = SEPARATOR;
-for (const byte of utf8("0123456789")) KINDS[byte] = DIGIT;
-for (const byte of utf8(">")) KINDS[byte] = GREATER;
+const GREATER_THAN = 3;
+const BYTE_CLASSES = new Uint8Array(256);
+for (const byte of utf8(" \t\n\r\v\f=,:;\"'()[]{}|")) BYTE_CLASSES[byte] = SEPARATOR;
+for (const byte of utf8("0123456789")) BYTE_CLASSES[byte] = DIGIT;
+for (const byte of utf8(">")) BYTE_CLASSES[byte] = GREATER_THAN;
 
 const MINUS = 0x2d;
 const PLUS = 0x2b;
@@ -47,7 +48,7 @@ const FNV_PRIME = 0x01000193;
 /** A token of at least this many bytes that contains a digit is an id. */
 const ID_BYTES = 16;
 
-/** Levels by the hash of the words that name them, in lower case, in upper case, and with a capital. */
+/** Log levels, keyed by the hash of each spelling, such as `warn`, `Warn` and `WARN`. */
 const LEVELS = new Map<number, { readonly word: Uint8Array; readonly level: string }>();
 for (const [lower, level] of LEVEL_WORDS) {
   const capital = lower[0]!.toUpperCase() + lower.slice(1);
@@ -92,14 +93,15 @@ export class Tokens {
   /** 1 for a token that is always variable: a number, an id or a time. */
   readonly masked = new Uint8Array(TOKENS_MAX);
   /**
-   * 1 for keys, and for values that do not identify the kind of line: `user=ann`, `"user":"ann"`.
+   * 1 for a token that is left out when lines are compared: a key, or a value that says nothing
+   * about the kind of line, like `ann` in `user=ann`.
    */
   readonly ignored = new Uint8Array(TOKENS_MAX);
   /** The hash of the separators and keys, in order. */
   shape = 0;
   /** True if the line continues after the last token that was read. */
   isTruncated = false;
-  /** The first word in it that names a level. */
+  /** The log level named by the first level word in the line, if any. */
   level: string | undefined;
 
   read(text: Uint8Array, start: number, end: number): void {
@@ -107,18 +109,18 @@ export class Tokens {
     let count = 0;
     let shape = FNV_BASIS;
     /** The shape up to the end of the last token, used if the line is not read to its end. */
-    let closed = shape;
+    let shapeAtLastToken = shape;
     this.level = undefined;
     /** The last four separators since the previous token, packed into one number. */
-    let gap = 0;
+    let recentSeparators = 0;
     let at = start;
     while (at < end) {
       const byte = text[at]!;
-      if (KINDS[byte] === SEPARATOR) {
+      if (BYTE_CLASSES[byte] === SEPARATOR) {
         // Ignore what follows a substantial first line; it is usually a stack trace.
         if (byte === NEWLINE && count >= HEAD_TOKENS_MIN && at + 1 < end) break;
         shape = Math.imul(shape ^ byte, FNV_PRIME);
-        gap = (gap << 8) | byte;
+        recentSeparators = (recentSeparators << 8) | byte;
         at++;
         continue;
       }
@@ -128,18 +130,18 @@ export class Tokens {
       let hash = FNV_BASIS;
       let digits = 0;
       let hasCapture = false;
-      const isQuoted = (gap & 0xff) === QUOTE;
-      const quoted =
-        isQuoted && opensQuotedValue(gap) && !this.#isMessageKey(count - 1)
+      const isQuoted = (recentSeparators & 0xff) === QUOTE;
+      const quoteEnd =
+        isQuoted && opensQuotedValue(recentSeparators) && !this.#isMessageKey(count - 1)
           ? endOfQuoted(text, from, end)
           : from;
       for (; at < end; at++) {
         const next = text[at]!;
-        const kind = KINDS[next]!;
+        const kind = BYTE_CLASSES[next]!;
         if (kind !== 0) {
           if (kind === DIGIT) digits++;
-          else if (kind === GREATER) hasCapture = true;
-          else if (at >= quoted) break;
+          else if (kind === GREATER_THAN) hasCapture = true;
+          else if (at >= quoteEnd) break;
         }
         hash = Math.imul(hash ^ next, FNV_PRIME);
       }
@@ -148,8 +150,8 @@ export class Tokens {
       hashes[count] = hash;
       const isMasked =
         // An unquoted JSON value is a number, `null` or a boolean.
-        (gap & 0xffff) === JSON_VALUE ||
-        (gap & 0xffffff) === JSON_VALUE_SPACED ||
+        (recentSeparators & 0xffff) === JSON_VALUE ||
+        (recentSeparators & 0xffffff) === JSON_VALUE_SPACED ||
         (digits > 0 && isNumberOrId(text, from, { size: at - from, digits })) ||
         (hasCapture && looksLikeCapture(text, from, at));
       masked[count] = isMasked ? 1 : 0;
@@ -158,19 +160,19 @@ export class Tokens {
       const isIgnored =
         isKey ||
         // The whole value of a key (`=ann`), or a single quoted word.
-        (((gap & 0xff) === EQUALS || (isQuoted && text[at] === QUOTE)) &&
+        (((recentSeparators & 0xff) === EQUALS || (isQuoted && text[at] === QUOTE)) &&
           !this.#isMessageKey(count - 1)) ||
         isPathOrPlaceholder(text, from, at);
       ignored[count++] = isIgnored ? 1 : 0;
-      closed = shape;
-      gap = 0;
+      shapeAtLastToken = shape;
+      recentSeparators = 0;
       if (digits === 0 && MAYBE_LEVEL[hash & 1023] === 1 && this.level === undefined) {
         this.level = levelAt(text, { from, end: at, hash });
       }
     }
     this.isTruncated = at < end;
     this.count = count;
-    this.shape = this.isTruncated ? closed : shape;
+    this.shape = this.isTruncated ? shapeAtLastToken : shape;
   }
 
   #isMessageKey(index: number): boolean {
@@ -180,15 +182,18 @@ export class Tokens {
   }
 }
 
-/** Whether a quote follows the sign between key and value, as in `key="`, `"key":"` and `"key": "`. */
-function opensQuotedValue(gap: number): boolean {
-  const before = ((gap >> 8) & 0xff) === SPACE ? gap >> 16 : gap >> 8;
+/**
+ * Whether the last separator, a quote, follows `=` or `:`, as in `key="`, `"key":"` and `"key": "`.
+ */
+function opensQuotedValue(recentSeparators: number): boolean {
+  const before =
+    ((recentSeparators >> 8) & 0xff) === SPACE ? recentSeparators >> 16 : recentSeparators >> 8;
   return (before & 0xff) === COLON || (before & 0xff) === EQUALS;
 }
 
 /**
- * Returns the end of a quoted value, which is one token even with spaces (`"São Paulo"`), or else
- * `from`.
+ * Returns the offset of the closing quote, so that a value like `"São Paulo"` is one token. Returns
+ * `from` if the value is unterminated or contains a backslash.
  */
 function endOfQuoted(text: Uint8Array, from: number, end: number): number {
   for (let at = from; at < end; at++) {
@@ -203,27 +208,33 @@ function endOfQuoted(text: Uint8Array, from: number, end: number): number {
 function isPathOrPlaceholder(text: Uint8Array, from: number, end: number): boolean {
   const first = text[from]!;
   if (first === SLASH || (first === MINUS && end - from === 1)) return true;
-  return text[end] === COLON && KINDS[text[end + 1]!] === DIGIT;
+  return text[end] === COLON && BYTE_CLASSES[text[end + 1]!] === DIGIT;
 }
 
-/** Begins or ends with a number, or is an id: many digits, or long with one. */
+/**
+ * Whether a token that contains digits is variable: it starts or ends with a number, is at least
+ * half digits, or is long enough to be an ID.
+ */
 function isNumberOrId(
   text: Uint8Array,
   from: number,
   { size, digits }: { size: number; digits: number },
 ): boolean {
   const first = text[from]!;
-  if (KINDS[first] === DIGIT) return true;
+  if (BYTE_CLASSES[first] === DIGIT) return true;
   const isSigned = first === MINUS || first === PLUS || first === DOT;
-  if (isSigned && KINDS[text[from + 1]!] === DIGIT) return true;
+  if (isSigned && BYTE_CLASSES[text[from + 1]!] === DIGIT) return true;
   if (2 * digits >= size || size >= ID_BYTES) return true;
   // A name with a numeric suffix is variable: `user17` and `exec-4`, but not `HTTP/2`.
   let at = from + size;
-  while (KINDS[text[at - 1]!] === DIGIT) at--;
+  while (BYTE_CLASSES[text[at - 1]!] === DIGIT) at--;
   return from + size - at === digits && text[at - 1] !== SLASH;
 }
 
-/** `<b>` in a pattern would be a capture, so such a token is never a part of one. */
+/**
+ * Whether a token contains text like `<b>`. A pattern would read that as a capture, so the token
+ * must become a wildcard.
+ */
 function looksLikeCapture(text: Uint8Array, from: number, end: number): boolean {
   return /<[a-zA-Z_][a-zA-Z0-9_]*>/.test(fromUtf8(text, from, end));
 }
@@ -232,9 +243,9 @@ function levelAt(
   text: Uint8Array,
   { from, end, hash }: { from: number; end: number; hash: number },
 ): string | undefined {
-  const known = LEVELS.get(hash);
-  if (known === undefined || known.word.length !== end - from) return undefined;
-  return matchesAt(text, known.word, from) ? known.level : undefined;
+  const candidate = LEVELS.get(hash);
+  if (candidate === undefined || candidate.word.length !== end - from) return undefined;
+  return matchesAt(text, candidate.word, from) ? candidate.level : undefined;
 }
 
 function hashBytes(bytes: Uint8Array, from: number, end: number): number {

@@ -1,4 +1,7 @@
-/** Decompresses a push body and picks the decoder for its content type. */
+/**
+ * Decompresses the HTTP body of a push and picks the decoder for its content type. It handles both
+ * Loki's own push API and OTLP/HTTP.
+ */
 
 import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
@@ -23,7 +26,7 @@ export interface PushBody {
   readonly bytes: Uint8Array;
   readonly contentType: string;
   readonly contentEncoding: string;
-  /** Accounts for additional bytes that this push holds in memory. It may throw. */
+  /** Reserves memory for the decompressed body. It throws if the reservation is rejected. */
   readonly hold?: (bytes: number) => void;
 }
 
@@ -158,7 +161,7 @@ function jsonHint(bytes: Uint8Array): string {
     : "";
 }
 
-// The Content-Type of a push, read as strictly as Go's package mime reads it.
+// The functions below parse the Content-Type header as strictly as Go's `mime` package does.
 
 const TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]*/;
 const PARAMETER =
@@ -168,7 +171,7 @@ const PARAMETER =
 export function parseMediaType(header: string): string {
   const [before = ""] = header.split(";", 1);
   const type = before.trim().toLowerCase();
-  checkType(type);
+  validateMediaType(type);
   let rest = header.slice(before.length);
   for (let match = PARAMETER.exec(rest); match !== null; match = PARAMETER.exec(rest)) {
     rest = rest.slice(match[0].length);
@@ -178,7 +181,7 @@ export function parseMediaType(header: string): string {
   return type;
 }
 
-function checkType(type: string): void {
+function validateMediaType(type: string): void {
   const first = TOKEN.exec(type)![0];
   if (first === "") throw new BadRequest("mime: no media type");
   const rest = type.slice(first.length);
@@ -191,7 +194,7 @@ function checkType(type: string): void {
   }
 }
 
-// Decompresses an OTLP/HTTP body and picks its decoder.
+// The functions below handle OTLP/HTTP bodies.
 
 /**
  * Returns the steps that decode the body. Throws BadRequest for invalid input, and LimitExceeded
@@ -203,12 +206,14 @@ export async function openOtlpBody(
   codecs: Codecs,
   sizeMax: number,
 ): Promise<OpenBody<void>> {
-  const decode = selectDecoder(body.contentType);
-  const bytes = await decompress(body, codecs, sizeMax);
+  const decode = selectOtlpDecoder(body.contentType);
+  const bytes = await decodeOtlpContentEncoding(body, codecs, sizeMax);
   return { size: bytes.length, steps: decode(bytes, builder) };
 }
 
-function selectDecoder(contentType: string): (bytes: Uint8Array, builder: OtlpStreams) => Steps {
+function selectOtlpDecoder(
+  contentType: string,
+): (bytes: Uint8Array, builder: OtlpStreams) => Steps {
   const [type = ""] = contentType.split(";", 1);
   switch (type.trim().toLowerCase()) {
     case "application/x-protobuf":
@@ -220,7 +225,11 @@ function selectDecoder(contentType: string): (bytes: Uint8Array, builder: OtlpSt
   }
 }
 
-async function decompress(body: PushBody, codecs: Codecs, sizeMax: number): Promise<Uint8Array> {
+async function decodeOtlpContentEncoding(
+  body: PushBody,
+  codecs: Codecs,
+  sizeMax: number,
+): Promise<Uint8Array> {
   const { bytes, contentEncoding } = body;
   switch (contentEncoding) {
     case "":

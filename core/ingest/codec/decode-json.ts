@@ -15,8 +15,8 @@ import { RowsBuilder, tooMany } from "./rows-builder.ts";
 import { SECONDS_MAX } from "./timestamp-column.ts";
 
 /**
- * Throws BadRequest with the byte offset and the expected token. The body is modified and holds the
- * lines afterwards.
+ * Decodes a push incrementally, modifying `body`: the returned rows point into it. Invalid input
+ * throws BadRequest with the byte offset and the expected token.
  */
 export function jsonSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
@@ -36,7 +36,7 @@ class PushReader {
     if (!json.null()) {
       json.enter("{", "a push");
       for (let index = 0; json.more("}", index); index++) {
-        if (json.key() === "streams") streams = yield* this.#streams();
+        if (json.key() === "streams") streams = yield* this.#readStreams();
         else json.skip();
       }
     }
@@ -44,36 +44,36 @@ class PushReader {
     return streams;
   }
 
-  *#streams(): Steps<RawStream[]> {
+  *#readStreams(): Steps<RawStream[]> {
     const json = this.#json;
     const streams = new RawStreams();
     if (json.null()) return [];
     json.enter("[", "the streams");
     for (let index = 0; json.more("]", index); index++) {
-      if (!json.null()) streams.add(yield* this.#stream());
+      if (!json.null()) streams.add(yield* this.#readStream());
       yield;
     }
     return streams.take();
   }
 
-  *#stream(): Steps<RawStream> {
+  *#readStream(): Steps<RawStream> {
     const json = this.#json;
     let labelText = "";
     json.enter("{", "a stream");
     for (let index = 0; json.more("}", index); index++) {
       switch (json.key()) {
         case "stream":
-          labelText = printPairs(this.#object("a label", (what) => json.anyText(what)));
+          labelText = printPairs(this.#readStringMap("a label", (what) => json.anyText(what)));
           break;
         case "labels":
           json.string("the labels");
           labelText = json.text();
           break;
         case "values":
-          yield* this.#list("the values", () => this.#tuple());
+          yield* this.#readEntries("the values", () => this.#readEntry());
           break;
         case "entries":
-          yield* this.#list("the entries", () => this.#entry());
+          yield* this.#readEntries("the entries", () => this.#readLegacyEntry());
           break;
         default:
           json.skip();
@@ -82,38 +82,38 @@ class PushReader {
     return { labelText, rows: this.#rows.take(json.bytes) };
   }
 
-  /** If a member is repeated, the last one wins. */
-  *#list(what: string, item: () => void): Steps {
+  /** Reads a stream's list of entries. If the stream has several such lists, the last one wins. */
+  *#readEntries(what: string, readItem: () => void): Steps {
     const json = this.#json;
     this.#rows.drop();
     if (json.null()) return;
     json.enter("[", what);
     for (let index = 0; json.more("]", index); index++) {
-      item();
+      readItem();
       if (endsStep(index)) yield;
     }
   }
 
-  /** `["<ns>", "line", {metadata}]` */
-  #tuple(): void {
+  /** Reads an entry of the current format, `["<ns>", "line", {metadata}]`. */
+  #readEntry(): void {
     const json = this.#json;
     json.enter("[", "an entry");
     json.string("the timestamp");
-    const { seconds, nanos } = this.#timestamp();
+    const { seconds, nanos } = this.#parseTimestamp();
     let start = 0;
     let end = 0;
     for (let index = 1; json.more("]", index); index++) {
       if (index === 1) {
         json.string("the line");
         [start, end] = [json.start, json.end];
-      } else if (index === 2 && !json.null()) this.#metadata();
+      } else if (index === 2 && !json.null()) this.#readMetadata();
       else if (index > 2) json.skip();
     }
     this.#rows.add(seconds, nanos, start, end);
   }
 
-  /** `{"ts": "2026-11-23T06:34:59Z", "line": "…"}` */
-  #entry(): void {
+  /** Reads an entry of the older format, `{"ts": "2026-11-23T06:34:59Z", "line": "…"}`. */
+  #readLegacyEntry(): void {
     const json = this.#json;
     let time = 0n;
     let start = 0;
@@ -124,7 +124,7 @@ class PushReader {
       if (key === "ts") {
         json.string("the time");
         const parsed = parseRfc3339(json.text());
-        if (parsed === undefined) throw this.#invalid("a time in RFC 3339");
+        if (parsed === undefined) throw this.#invalidValueError("a time in RFC 3339");
         time = parsed;
       } else if (key === "line") {
         json.string("the line");
@@ -134,16 +134,16 @@ class PushReader {
     this.#rows.add(Number(time / SECOND), Number(time % SECOND), start, end);
   }
 
-  #metadata(): void {
+  #readMetadata(): void {
     const json = this.#json;
-    const pairs = this.#object("structured metadata", (what) => {
+    const pairs = this.#readStringMap("structured metadata", (what) => {
       json.string(what);
       return json.text();
     });
     for (const [name, value] of pairs) this.#rows.pair(name, value);
   }
 
-  #object(what: string, read: (what: string) => string): Map<string, string> {
+  #readStringMap(what: string, read: (what: string) => string): Map<string, string> {
     const json = this.#json;
     const pairs = new Map<string, string>();
     if (json.null()) return pairs;
@@ -157,7 +157,7 @@ class PushReader {
   }
 
   /** Parses the string just read as decimal nanoseconds, split at the last nine digits. */
-  #timestamp(): { seconds: number; nanos: number } {
+  #parseTimestamp(): { seconds: number; nanos: number } {
     const { bytes, start, end } = this.#json;
     const signed = bytes[start] === MINUS || bytes[start] === PLUS;
     const first = signed ? start + 1 : start;
@@ -165,25 +165,26 @@ class PushReader {
     const seconds = parseDigits(bytes, first, middle);
     const nanos = parseDigits(bytes, middle, end);
     if (first === end || Number.isNaN(seconds + nanos)) {
-      throw this.#invalid("decimal nanoseconds");
+      throw this.#invalidValueError("decimal nanoseconds");
     }
     const sign = bytes[start] === MINUS ? -1 : 1;
-    // Up to 2^63 - 1, or 2^63 below zero: 9223372036854775808.
+    // The timestamp must fit an int64, which ranges from -9223372036854775808 to
+    // 9223372036854775807.
     const nanosMax = sign < 0 ? 854_775_808 : 854_775_807;
     if (seconds > SECONDS_MAX || (seconds === SECONDS_MAX && nanos > nanosMax)) {
-      throw this.#invalid("nanoseconds of at most 64 bits");
+      throw this.#invalidValueError("nanoseconds of at most 64 bits");
     }
     return { seconds: sign * seconds, nanos: sign * nanos };
   }
 
   /** Creates the error for the string just read. */
-  #invalid(expected: string): Error {
+  #invalidValueError(expected: string): Error {
     this.#json.at = this.#json.start;
     return this.#json.unexpected(expected);
   }
 }
 
-/** Members of one object of labels or of metadata. */
+/** The maximum number of members in one label or metadata object. */
 const MEMBERS_MAX = 1 << 18;
 const SECOND = 1_000_000_000n;
 const NANO_DIGITS = 9;

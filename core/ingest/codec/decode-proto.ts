@@ -17,7 +17,7 @@ const WIRE_GROUP = 3;
 const WIRE_GROUP_END = 4;
 const WIRE_FIXED32 = 5;
 
-/** Field numbers shifted and joined with their wire type: the tags that we read. */
+/** The protobuf tags that the decoder reads. A tag combines a field number and a wire type. */
 const TAG = {
   stream: (1 << 3) | WIRE_BYTES,
   labels: (1 << 3) | WIRE_BYTES,
@@ -33,9 +33,9 @@ const TAG = {
 
 /** A typical entry size, used to size the columns initially. */
 const ENTRY_BYTES = 128;
-const ROWS_FIRST_MAX = 65_536;
+const INITIAL_ROWS_MAX = 65_536;
 
-/** Most names and values of metadata are those of the line before. */
+/** Caches decoded strings, because most metadata names and values repeat from line to line. */
 const TEXTS = new TextCache();
 
 /** Throws BadRequest with the error texts of Go's protobuf. The rows are views of `body`. */
@@ -43,6 +43,7 @@ export function decodeProto(body: Uint8Array): RawStream[] {
   return runStepsSync(protoSteps(body));
 }
 
+/** Like `decodeProto`, but decodes incrementally so that the caller can yield between steps. */
 export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }
@@ -56,7 +57,7 @@ class PushReader {
   constructor(body: Uint8Array) {
     this.#body = body;
     this.#rows = new RowsBuilder(
-      Math.min(ROWS_FIRST_MAX, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
+      Math.min(INITIAL_ROWS_MAX, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
     );
     this.#pairs = new FastMetadataReader(body, this.#rows, TEXTS);
   }
@@ -65,51 +66,54 @@ class PushReader {
     const streams = new RawStreams();
     const end = this.#body.length;
     while (this.#at < end) {
-      const tag = this.#tag(end);
-      if (tag === TAG.stream) streams.add(yield* this.#stream(this.#span(end)));
+      const tag = this.#readTag(end);
+      if (tag === TAG.stream) streams.add(yield* this.#readStream(this.#readFieldEnd(end)));
       else this.#skip(tag, end, [1]);
       yield;
     }
     return streams.take();
   }
 
-  /** The fast path does not yield: a million entries fit in one time slice. */
-  *#stream(end: number): Steps<RawStream> {
+  /**
+   * Reads one stream. The fast path does not yield, since it decodes a million entries in one time
+   * slice.
+   */
+  *#readStream(end: number): Steps<RawStream> {
     let labelText = "";
     this.#pairs.startStream();
     for (let field = 0; this.#at < end; field++) {
       if (endsStep(field)) yield;
       this.#at = readEntriesFast(this.#body, this.#at, end, this.#rows);
       if (this.#at === end) break;
-      const tag = this.#tag(end);
-      if (tag === TAG.entry) this.#entry(this.#span(end));
-      else if (tag === TAG.labels) labelText = this.#text(end);
+      const tag = this.#readTag(end);
+      if (tag === TAG.entry) this.#readEntry(this.#readFieldEnd(end));
+      else if (tag === TAG.labels) labelText = this.#readText(end);
       else this.#skip(tag, end, [1, 2]);
     }
     return { labelText, rows: this.#rows.take(this.#body) };
   }
 
-  #entry(end: number): void {
+  #readEntry(end: number): void {
     let seconds = 0;
     let nanos = 0;
     // An empty line has no field, but its offset must still lie between its neighbours'.
     let start = this.#at;
     let stop = start;
     while (this.#at < end) {
-      const tag = this.#tag(end);
+      const tag = this.#readTag(end);
       if (tag === TAG.line) {
-        stop = this.#span(end);
+        stop = this.#readFieldEnd(end);
         start = this.#at;
         this.#at = this.#pairs.read(stop, end);
       } else if (tag === TAG.timestamp) {
-        const timeEnd = this.#span(end);
+        const timeEnd = this.#readFieldEnd(end);
         while (this.#at < timeEnd) {
-          const part = this.#tag(timeEnd);
-          if (part === TAG.seconds) seconds = this.#signed(timeEnd);
-          else if (part === TAG.nanos) nanos = this.#signed(timeEnd);
+          const part = this.#readTag(timeEnd);
+          if (part === TAG.seconds) seconds = this.#readSignedVarint(timeEnd);
+          else if (part === TAG.nanos) nanos = this.#readSignedVarint(timeEnd);
           else this.#skip(part, timeEnd, [1, 2]);
         }
-      } else if (tag === TAG.metadata) this.#metadata(this.#span(end));
+      } else if (tag === TAG.metadata) this.#readMetadata(this.#readFieldEnd(end));
       else this.#skip(tag, end, [1, 2, 3]);
     }
     if (nanos < 0 || nanos >= 1e9) {
@@ -118,43 +122,49 @@ class PushReader {
     this.#rows.add(seconds, nanos, start, stop);
   }
 
-  #metadata(end: number): void {
+  #readMetadata(end: number): void {
     let name = "";
     let value = "";
     while (this.#at < end) {
-      const tag = this.#tag(end);
-      if (tag === TAG.name) name = this.#text(end);
-      else if (tag === TAG.value) value = this.#text(end);
+      const tag = this.#readTag(end);
+      if (tag === TAG.name) name = this.#readText(end);
+      else if (tag === TAG.value) value = this.#readText(end);
       else this.#skip(tag, end, [1, 2]);
     }
     this.#rows.pair(name, value);
   }
 
-  #tag(end: number): number {
+  #readTag(end: number): number {
     const tag = this.#uvarint(end);
     if (tag < 8) throw new BadRequest(`proto: illegal tag 0 (wire type ${tag})`);
     return tag;
   }
 
-  /** Reads a length; gives the offset just past the field, whose first byte is next. */
-  #span(end: number): number {
+  /**
+   * Reads a field's length prefix and returns the field's end offset. The cursor is left at its
+   * content.
+   */
+  #readFieldEnd(end: number): number {
     const stop = this.#uvarint(end) + this.#at;
     if (stop > end) throw new BadRequest("unexpected EOF");
     return stop;
   }
 
-  #text(end: number): string {
-    const stop = this.#span(end);
+  #readText(end: number): string {
+    const stop = this.#readFieldEnd(end);
     const text = TEXTS.read(this.#body, this.#at, stop);
     this.#at = stop;
     return text;
   }
 
-  /** Whole numbers up to 64 bits, as doubles: exact below 2^53, which is all that a time or a length needs. */
+  /**
+   * Reads a varint of up to 64 bits as a number. It is exact below 2^53, which is enough for
+   * seconds and lengths.
+   */
   #uvarint(end: number): number {
     const body = this.#body;
     let value = 0;
-    // Fast path: 31 bits, without a double.
+    // Fast path: values of up to 31 bits need only integer arithmetic.
     for (let at = this.#at, shift = 0; at < end; shift += 7) {
       const byte = body[at++]!;
       if (shift === 28 && byte > 7) break;
@@ -184,12 +194,13 @@ class PushReader {
     throw new BadRequest("proto: integer overflow");
   }
 
-  /** A varint in two's complement: a negative value takes all ten bytes. */
-  #signed(end: number): number {
+  /** Reads a signed varint in two's complement, where a negative value takes all ten bytes. */
+  #readSignedVarint(end: number): number {
     const first = this.#at;
     const value = this.#uvarint(end);
     if (value < 0x8000_0000_0000_0000) return value;
-    // Negative, so take it apart: ~value is small, and value = -(~value + 1).
+    // The value is negative and was rounded as a double. Decode its small complement instead, and
+    // use value = -(~value + 1).
     let inverse = 0;
     for (let at = first, scale = 1; at < this.#at; at++, scale *= 128) {
       const bits = ~this.#body[at]! & (at === first + 9 ? 0x01 : 0x7f);
@@ -210,7 +221,7 @@ class PushReader {
 
   #skipValue(wire: number, end: number): void {
     if (wire === WIRE_VARINT) this.#uvarint(end);
-    else if (wire === WIRE_BYTES) this.#at = this.#span(end);
+    else if (wire === WIRE_BYTES) this.#at = this.#readFieldEnd(end);
     else if (wire === WIRE_FIXED64 || wire === WIRE_FIXED32) {
       this.#at += wire === WIRE_FIXED64 ? 8 : 4;
       if (this.#at > end) throw new BadRequest("unexpected EOF");
@@ -223,7 +234,7 @@ class PushReader {
   /** Groups are deprecated, but decoders must still skip them. */
   #skipGroup(end: number): void {
     for (let depth = 1; depth > 0; ) {
-      const wire = this.#tag(end) & 7;
+      const wire = this.#readTag(end) & 7;
       if (wire === WIRE_GROUP) depth++;
       else if (wire === WIRE_GROUP_END) depth--;
       else this.#skipValue(wire, end);
@@ -293,17 +304,18 @@ function readExactVarint(body: Uint8Array, from: number, to: number): number {
   return value;
 }
 
-// Structured metadata as nearly all senders write it, with sizes of one byte:
+// The fast path for structured metadata pairs in the layout that nearly all clients write, where
+// every size takes one byte:
 //
 //     1a size | 0a size name | 12 size value
 //
-// Most pairs repeat the pair at the same position in the entry before, or at least its name. A
-// comparison of bytes then replaces decoding the text and looking up its symbol.
+// Most pairs, or at least their names, equal the pair at the same position in the previous entry.
+// Comparing the bytes then avoids decoding the text and looking up its symbol.
 
 const PAIR = 0x1a;
 const NAME = 0x0a;
 const VALUE = 0x12;
-const POSITIONS = 128;
+const CACHED_PAIRS_MAX = 128;
 
 class FastMetadataReader {
   readonly #body: Uint8Array;
@@ -321,7 +333,7 @@ class FastMetadataReader {
     this.#texts = texts;
   }
 
-  /** Symbols are numbered by stream. */
+  /** Clears the cached pairs, because each stream has its own symbol table. */
   startStream(): void {
     this.#cachedSlots = 0;
   }
@@ -333,7 +345,11 @@ class FastMetadataReader {
   read(at: number, end: number): number {
     const body = this.#body;
     const last = this.#last;
-    for (let slot = 0; slot < 3 * POSITIONS && end - at >= 8 && body[at] === PAIR; slot += 3) {
+    for (
+      let slot = 0;
+      slot < 3 * CACHED_PAIRS_MAX && end - at >= 8 && body[at] === PAIR;
+      slot += 3
+    ) {
       const size = body[at + 1]!;
       const stop = at + 2 + size;
       if (size >= 0x80 || size < 6 || stop > end) break;
@@ -352,7 +368,7 @@ class FastMetadataReader {
     const nameEnd = at + 4 + body[at + 3]!;
     if (body[at + 2] !== NAME || nameEnd + 2 >= stop) return false;
     if (body[nameEnd] !== VALUE || nameEnd + 2 + body[nameEnd + 1]! !== stop) return false;
-    // With its tag and size, and the value's tag.
+    // The compared range includes the name's tag and size, and the value's tag.
     const nameSize = nameEnd - at - 1;
     const isSameName =
       slot < this.#cachedSlots && nameSize >= 4 && this.#equals(last[slot]! + 2, at + 2, nameSize);
@@ -364,7 +380,7 @@ class FastMetadataReader {
     return true;
   }
 
-  /** `size` is at least 4. */
+  /** Compares two ranges of the body, four bytes at a time. `size` must be at least 4. */
   #equals(earlier: number, at: number, size: number): boolean {
     const view = this.#view;
     for (let offset = 0; offset < size - 4; offset += 4)

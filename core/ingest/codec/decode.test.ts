@@ -19,7 +19,7 @@ type Stream = [labels: string, rows: Row[]];
 
 const SECOND = 1_000_000_000n;
 const BOUNDS = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
-/** Only names that metadata normalization leaves unchanged. */
+/** Generates names that metadata normalization leaves unchanged. */
 const name = fc.stringMatching(/^_?[a-z][a-z0-9]{0,3}_?$/);
 const metadata = fc.dictionary(name, fc.string({ unit: "binary", maxLength: 6 }), { maxKeys: 3 });
 const row: fc.Arbitrary<Row> = fc.oneof(
@@ -66,7 +66,7 @@ test("decodeProto() reads what a client writes", () => {
   );
 });
 
-test("decodeProto() gives views of the body", () => {
+test("decodeProto() returns views of the body instead of copies", () => {
   const body = encode([["{}", [[5n, "hello"]]]]);
   assert.equal(decodeProto(body)[0]!.rows.text, body);
 });
@@ -189,7 +189,7 @@ test("decodeProto() rejects with the error texts of Go's protobuf", () => {
   check([0x0a, ...Array.from({ length: 11 }, () => 0xff)], "proto: integer overflow");
 });
 
-test("a damaged body gives BadRequest or streams, never anything else", () => {
+test("a damaged body either decodes or throws BadRequest", () => {
   const rows: Row[] = [
     [1n, "one\n"],
     [2n, "two", { k: "é" }],
@@ -250,7 +250,7 @@ function encode(streams: readonly Stream[]): Uint8Array {
   for (const [labels, rows] of streams) {
     const stream = new ProtoWriter().string(1, labels);
     for (const [time, line, object = {}] of rows) {
-      // Nanoseconds count up from a second, before 1970 too.
+      // The nanos field is never negative, even for timestamps before 1970.
       const nanos = ((time % SECOND) + SECOND) % SECOND;
       const timestamp = new ProtoWriter().int64(1, (time - nanos) / SECOND).int64(2, nanos);
       const entry = new ProtoWriter().message(1, timestamp).string(2, line);

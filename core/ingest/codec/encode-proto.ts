@@ -1,4 +1,7 @@
-/** Writes streams as `logproto.PushRequest`, which decode-proto.ts reads. */
+/**
+ * Encodes streams as the protobuf message `logproto.PushRequest`. The hex literals are the field
+ * tags listed in decode-proto.ts, which reads this format.
+ */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { EncodedSymbols } from "../../lib/bytes/encoded-symbols.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -23,7 +26,7 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
     ({ labelText, rows }) => labelText.length + lineBytes(rows) + ENTRY_BYTES * (rows.rows + 1),
   );
   const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
-  const largest = sizes.reduce((most, size) => Math.max(most, size), 0);
+  const largest = sizes.reduce((max, size) => Math.max(max, size), 0);
   const stream =
     largest > SCRATCH_BYTES_MAX ? new ByteWriter(largest) : (scratch ??= new ByteWriter());
   for (const { labels, labelText, rows } of streams) {
@@ -78,21 +81,22 @@ function writeEntries(out: ByteWriter, rows: Block): void {
 const SECOND = 1_000_000_000;
 
 /**
- * Splits two 32-bit halves into seconds and nanoseconds, dividing in steps that stay below 2^53.
+ * Writes a protobuf Timestamp from the two 32-bit halves of a nanosecond time. The division into
+ * seconds and nanoseconds is done in steps that stay below 2^53.
  */
 function writeTime(out: ByteWriter, low: number, high: number): void {
   const upper = high * 4096 + Math.floor(low / 0x100000);
-  const seconds = Math.floor(upper / SECOND);
-  const rest = (upper - seconds * SECOND) * 0x100000 + (low % 0x100000);
-  const whole = seconds * 0x100000 + Math.floor(rest / SECOND);
+  const upperSeconds = Math.floor(upper / SECOND);
+  const rest = (upper - upperSeconds * SECOND) * 0x100000 + (low % 0x100000);
+  const totalSeconds = upperSeconds * 0x100000 + Math.floor(rest / SECOND);
   const nanos = rest % SECOND;
   const sizeAt = out.size + 1;
   out.u8(0x0a);
   out.u8(0);
-  if (whole !== 0) {
+  if (totalSeconds !== 0) {
     out.u8(0x08);
-    if (whole > 0) out.uvarint(whole);
-    else out.uvarint64(BigInt(whole));
+    if (totalSeconds > 0) out.uvarint(totalSeconds);
+    else out.uvarint64(BigInt(totalSeconds));
   }
   if (nanos !== 0) {
     out.u8(0x10);
@@ -125,7 +129,9 @@ function writePairs(
   }
 }
 
-/** Includes the tag. An empty string has no field. */
-function fieldSize(written: number): number {
-  return written === 1 ? 0 : 1 + written;
+/**
+ * Returns the size of a string field including its tag, or 0 for an empty string, which is omitted.
+ */
+function fieldSize(prefixedSize: number): number {
+  return prefixedSize === 1 ? 0 : 1 + prefixedSize;
 }

@@ -12,7 +12,7 @@ export class JsonCursor {
   readonly bytes: Uint8Array;
   /** Offset of the next byte. */
   at = 0;
-  /** Where the string that `string()` has read lies in `bytes`. */
+  /** The byte range of the most recently read string. */
   start = 0;
   end = 0;
 
@@ -37,7 +37,10 @@ export class JsonCursor {
     return -1;
   }
 
-  /** Reads a string; `start` and `end` then say where it is. */
+  /**
+   * Reads a string and stores its byte range in `start` and `end`. `what` names the value in
+   * errors.
+   */
   string(what: string): void {
     if (this.peek() !== QUOTE) throw this.unexpected(`a string for ${what}`);
     const bytes = this.bytes;
@@ -59,7 +62,8 @@ export class JsonCursor {
     throw this.unexpected('the closing "');
   }
 
-  protected passString(): void {
+  /** Skips a string without unescaping it. */
+  protected skipString(): void {
     const { bytes } = this;
     for (let at = this.at + 1; at < bytes.length; at++) {
       const byte = bytes[at]!;
@@ -88,7 +92,7 @@ export class JsonCursor {
     return JSON.stringify(text);
   }
 
-  /** A number, true, false or null. */
+  /** Consumes a number, `true`, `false` or `null`, and throws on anything else. */
   protected literal(): void {
     const start = this.at;
     while (this.at < this.bytes.length && LITERAL_BYTES[this.bytes[this.at]!] === 1) this.at++;
@@ -135,16 +139,16 @@ export class JsonCursor {
 
   /** Decodes `\uXXXX` or a surrogate pair. A lone surrogate becomes U+FFFD. */
   #codePoint(at: number): number {
-    const high = this.#unit(at);
+    const high = this.#parseCodeUnit(at);
     if (high < 0xd800 || high >= 0xe000) return high;
-    const followed = this.bytes[at + 6] === BACKSLASH && this.bytes[at + 7] === LETTER_U;
-    if (high >= 0xdc00 || !followed) return 0xfffd;
-    const low = this.#unit(at + 6);
+    const hasSecondEscape = this.bytes[at + 6] === BACKSLASH && this.bytes[at + 7] === LETTER_U;
+    if (high >= 0xdc00 || !hasSecondEscape) return 0xfffd;
+    const low = this.#parseCodeUnit(at + 6);
     if (low < 0xdc00 || low >= 0xe000) return 0xfffd;
     return 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
   }
 
-  #unit(at: number): number {
+  #parseCodeUnit(at: number): number {
     let value = 0;
     for (let index = at + 2; index < at + 6; index++) {
       const digit = HEX_DIGITS.indexOf(String.fromCharCode(this.bytes[index] ?? 0).toLowerCase());
@@ -182,7 +186,7 @@ const SIMPLE_ESCAPES: ReadonlyMap<number, number> = new Map(
   }).map(([letter, char]) => [letter.charCodeAt(0), char.charCodeAt(0)]),
 );
 
-/** Writes a character at `at`; gives the offset after it. */
+/** Writes a code point as UTF-8 and returns the offset after it. */
 function putUtf8(bytes: Uint8Array, at: number, code: number): number {
   if (code < 0x80) {
     bytes[at] = code;

@@ -1,9 +1,10 @@
 /**
- * Reads JSON from bytes, value by value, without making objects: the caller knows what it wants.
- * Strings stay where they are; one with escapes is unescaped in place, since it never grows.
+ * A pull parser that reads JSON from bytes one value at a time, without building objects. Strings
+ * are not copied: they are unescaped in place, which never makes them longer. The `what` parameters
+ * name the expected value in error messages.
  *
- *   json.enter("[", "the streams");
- *   for (let index = 0; json.more("]", index); index++) { … }
+ *     json.enter("[", "the streams");
+ *     for (let index = 0; json.more("]", index); index++) { … }
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { TextCache } from "../../lib/bytes/text-cache.ts";
@@ -19,13 +20,16 @@ const LETTER_N = 0x6e;
 export class JsonScanner extends JsonCursor {
   readonly #texts = new TextCache();
 
-  /** Goes into an array or object. */
+  /** Consumes the opening bracket of an array or object. */
   enter(open: "[" | "{", what: string): void {
     if (this.peek() !== open.charCodeAt(0)) throw this.unexpected(`${open} of ${what}`);
     this.at++;
   }
 
-  /** Whether item `index` follows; goes past the comma before it, or past the closing bracket. */
+  /**
+   * Returns whether the array or object has an item at `index`. It consumes the comma before that
+   * item, or else the closing bracket.
+   */
   more(close: "]" | "}", index: number): boolean {
     const byte = this.peek();
     if (byte === close.charCodeAt(0)) {
@@ -39,7 +43,7 @@ export class JsonScanner extends JsonCursor {
     return true;
   }
 
-  /** The name of the next member of an object; goes past its colon. */
+  /** Reads the name of an object's next member and the colon after it. */
   key(): string {
     this.string("the name of a member");
     const name = this.text();
@@ -48,14 +52,14 @@ export class JsonScanner extends JsonCursor {
     return name;
   }
 
-  /** Reads `null` if that is what comes next. */
+  /** Consumes a `null` if one comes next, and returns whether it did. */
   null(): boolean {
     if (this.peek() !== LETTER_N) return false;
     this.literal();
     return true;
   }
 
-  /** The string that was just read. */
+  /** Decodes the most recently read string. */
   text(): string {
     return this.#texts.read(this.bytes, this.start, this.end);
   }
@@ -83,7 +87,7 @@ export class JsonScanner extends JsonCursor {
     }
   }
 
-  /** The text of a string, a number, true or false; `start` and `end` say where it is. */
+  /** Reads a string, number or boolean as text, and stores its byte range in `start` and `end`. */
   scalar(what: string): string {
     if (this.peek() === QUOTE) this.string(what);
     else {
@@ -117,7 +121,7 @@ export class JsonScanner extends JsonCursor {
     do {
       const byte = this.peek();
       if (byte === -1) throw this.unexpected("a value");
-      if (byte === QUOTE) this.passString();
+      if (byte === QUOTE) this.skipString();
       else if (byte === 0x7b || byte === 0x5b) {
         depth++;
         this.at++;

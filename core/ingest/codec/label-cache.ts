@@ -7,7 +7,7 @@ import type { Labels } from "../../model/labels.ts";
 
 export interface ParsedLabels {
   readonly labels: Labels;
-  /** Canonical text. */
+  /** The labels in canonical form, such as `{app="x", env="prod"}`. */
   readonly text: string;
 }
 
@@ -18,8 +18,8 @@ const CHARS_MAX = 8 * 1024 * 1024;
 const TEXT_MAX = 64 * 1024;
 
 export class LabelCache {
-  /** In insertion order, oldest first. */
-  readonly #sets = new Map<string, ParsedLabels>();
+  /** The parsed labels by source text. The oldest entry is evicted first. */
+  readonly #entries = new Map<string, ParsedLabels>();
   readonly #charsMax: number;
   #chars = 0;
 
@@ -27,24 +27,24 @@ export class LabelCache {
     this.#charsMax = charsMax;
   }
 
-  /** Throws BadRequest when the text is no label set. */
+  /** Returns the parsed labels. Throws BadRequest if the text is not a valid label set. */
   get(text: string): ParsedLabels {
-    const cached = this.#sets.get(text);
+    const cached = this.#entries.get(text);
     if (cached !== undefined) return cached;
     const labels = internLabels(parseLabels(text));
     const canonical = printLabels(labels);
     // Most clients send the canonical form, so the key's string is shared.
-    const set = { labels, text: canonical === text ? text : canonical };
-    if (text.length <= TEXT_MAX) this.#insert(text, set);
-    return set;
+    const parsed = { labels, text: canonical === text ? text : canonical };
+    if (text.length <= TEXT_MAX) this.#insert(text, parsed);
+    return parsed;
   }
 
-  #insert(text: string, set: ParsedLabels): void {
-    this.#sets.set(text, set);
+  #insert(text: string, parsed: ParsedLabels): void {
+    this.#entries.set(text, parsed);
     this.#chars += text.length;
-    for (const oldest of this.#sets.keys()) {
+    for (const oldest of this.#entries.keys()) {
       if (this.#chars <= this.#charsMax) return;
-      this.#sets.delete(oldest);
+      this.#entries.delete(oldest);
       this.#chars -= oldest.length;
     }
   }

@@ -1,4 +1,7 @@
-/** Metadata names are normalized as in Loki 3.7.6. Names that Loki rejects stay distinct. */
+/**
+ * Tests that structured metadata names are normalized as in Loki 3.7.6, and that names which Loki
+ * would reject get distinct replacements.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -27,7 +30,7 @@ test("metadataName() normalizes to a valid label name", () => {
   check("__error__", "__error__");
 });
 
-test("metadataName() keeps names apart that have no Latin letter or digit", () => {
+test("metadataName() maps names without Latin letters or digits to distinct results", () => {
   assert.equal(metadataName("서울"), "U_c11c_c6b8");
   assert.equal(metadataName("🙂"), "U_1f642");
   const names = ["서울", "부산", "é", "è", ".", "-", "..", "_", "__", "___", "а", "б", "._"];

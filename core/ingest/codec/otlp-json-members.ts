@@ -6,7 +6,7 @@ import type { JsonScanner } from "./json-scanner.ts";
 import type { Lanes } from "./otlp-record.ts";
 import { setTime } from "./timestamp-column.ts";
 
-/** Scratch. */
+/** Scratch space for the two halves of a parsed timestamp. */
 const TIME = new Uint32Array(2);
 
 export class JsonMembers {
@@ -17,10 +17,10 @@ export class JsonMembers {
   }
 
   /**
-   * An object whose `head` must be read before its `list`, in whichever order they stand: a list that
-   * comes first is skipped and returned to.
+   * Reads an object that has a header member (a resource or scope) and a list that depends on it.
+   * If the list comes first in the JSON, it is skipped and read after the header.
    */
-  *headThenList({ head, readHead, noHead, list, item }: HeadThenList): Steps {
+  *headThenList({ head, readHead, onMissingHead, list, item }: HeadThenList): Steps {
     const json = this.#json;
     let hasHead = false;
     const deferredOffsets: number[] = [];
@@ -29,22 +29,22 @@ export class JsonMembers {
         hasHead = true;
         readHead();
       } else if (key !== list) json.skip();
-      else if (hasHead) yield* this.longList(list, item);
+      else if (hasHead) yield* this.listInSteps(list, item);
       else {
         deferredOffsets.push(json.at);
         json.skipRaw();
       }
     }
-    if (!hasHead) noHead();
+    if (!hasHead) onMissingHead();
     const end = json.at;
     for (const at of deferredOffsets) {
       json.at = at;
-      yield* this.longList(list, item);
+      yield* this.listInSteps(list, item);
     }
     json.at = end;
   }
 
-  /** The names of the members that are not `null`. The caller reads or skips each value. */
+  /** Yields the names of an object's non-null members. The caller must read or skip each value. */
   *keys(what: string): Generator<string> {
     const json = this.#json;
     if (json.null()) return;
@@ -56,7 +56,7 @@ export class JsonMembers {
   }
 
   /** Reads a list, yielding after each item. */
-  *longList(what: string, item: () => Steps | undefined): Steps {
+  *listInSteps(what: string, item: () => Steps | undefined): Steps {
     const json = this.#json;
     if (json.null()) return;
     json.enter("[", what);
@@ -95,6 +95,7 @@ export class JsonMembers {
     return this.#json.text();
   }
 
+  /** Reads a hexadecimal trace or span ID. An all-zero ID is returned as "". */
   id(what: string): string {
     const id = this.text(what).toLowerCase();
     if (!/^[0-9a-f]*$/.test(id) || id.length % 2 !== 0)
@@ -109,7 +110,7 @@ export class JsonMembers {
     return bytes;
   }
 
-  /** Nanoseconds as a text or as a number. */
+  /** Reads a nanosecond timestamp given as a string or a number. */
   time(): Lanes {
     const text = this.#json.scalar("nanoseconds");
     if (!/^\d{1,20}$/.test(text)) throw this.#invalid("decimal nanoseconds");
@@ -125,14 +126,16 @@ export class JsonMembers {
 
   number(what: string): number {
     const text = this.#json.scalar(what);
-    const special = SPECIAL.get(text);
+    const special = NON_FINITE_NUMBERS.get(text);
     if (special !== undefined) return special;
     const value = Number(text);
     if (text === "" || Number.isNaN(value)) throw this.#invalid(what);
     return value;
   }
 
-  /** A number, or the name of one: `SEVERITY_NUMBER_INFO2` is 10. */
+  /**
+   * Reads a severity given as a number or an enum name. For example, `SEVERITY_NUMBER_INFO2` is 10.
+   */
   severity(): number {
     const text = this.#json.scalar("a severity's number");
     const named = SEVERITY.exec(text);
@@ -151,14 +154,18 @@ export class JsonMembers {
 }
 
 interface HeadThenList {
+  /** The name of the header member. */
   readonly head: string;
   readonly readHead: () => void;
-  readonly noHead: () => void;
+  /** Called instead of `readHead` if the object has no header. */
+  readonly onMissingHead: () => void;
+  /** The name of the list member. */
   readonly list: string;
+  /** Reads one item of the list. */
   readonly item: () => Steps | undefined;
 }
 
-const SPECIAL: ReadonlyMap<string, number> = new Map([
+const NON_FINITE_NUMBERS: ReadonlyMap<string, number> = new Map([
   ["NaN", Number.NaN],
   ["Infinity", Number.POSITIVE_INFINITY],
   ["-Infinity", Number.NEGATIVE_INFINITY],

@@ -1,6 +1,7 @@
 /**
- * Reads OpenTelemetry's JSON of logs into streams. It is proto3's JSON: names in camelCase or as in the
- * .proto file, 64-bit numbers as texts or numbers, enums as numbers or names; but ids are hexadecimal.
+ * Decodes an OpenTelemetry (OTLP) logs request in JSON into streams. It follows the proto3 JSON
+ * mapping: field names are camelCase or snake_case, 64-bit integers are strings or numbers, and
+ * enums are numbers or names. As an exception, trace and span IDs are hexadecimal.
  */
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { JsonScanner } from "./json-scanner.ts";
@@ -12,14 +13,14 @@ import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 const BRACE = 0x7b;
 
 /**
- * Throws BadRequest with the byte offset and the expected token. The body is modified; lines are
- * copied out of it.
+ * Decodes the body incrementally into `builder`, which copies the lines. The body is modified.
+ * Invalid input throws BadRequest with the byte offset and the expected token.
  */
 export function otlpJsonSteps(body: Uint8Array, builder: OtlpStreams): Steps {
-  return new Reader(body, builder).requests();
+  return new OtlpJsonReader(body, builder).requests();
 }
 
-class Reader {
+class OtlpJsonReader {
   readonly #json: JsonScanner;
   readonly #members: JsonMembers;
   readonly #builder: OtlpStreams;
@@ -34,7 +35,8 @@ class Reader {
   *requests(): Steps {
     do {
       for (const key of this.#members.keys("a request")) {
-        if (key === "resourceLogs") yield* this.#members.longList(key, () => this.#resourceLogs());
+        if (key === "resourceLogs")
+          yield* this.#members.listInSteps(key, () => this.#resourceLogs());
         else this.#json.skip();
       }
     } while (this.#json.peek() === BRACE);
@@ -44,18 +46,18 @@ class Reader {
     return this.#members.headThenList({
       head: "resource",
       readHead: () => this.#resource(),
-      noHead: () => this.#builder.resource(new Map(), 0),
+      onMissingHead: () => this.#builder.resource(new Map(), 0),
       list: "scopeLogs",
       item: () => this.#scopeLogs(),
     });
   }
 
   #scopeLogs(): Steps {
-    const none = { name: "", version: "", attributes: new Map(), dropped: 0 };
+    const emptyScope = { name: "", version: "", attributes: new Map(), dropped: 0 };
     return this.#members.headThenList({
       head: "scope",
       readHead: () => this.#scope(),
-      noHead: () => this.#builder.scope(none),
+      onMissingHead: () => this.#builder.scope(emptyScope),
       list: "logRecords",
       item: () => this.#record(),
     });
@@ -75,60 +77,60 @@ class Reader {
 
   #scope(): void {
     let attributes: OtlpMap = new Map();
-    const found = { name: "", version: "", dropped: 0 };
+    const scope = { name: "", version: "", dropped: 0 };
     this.#members.object("a scope", (key) => {
-      if (key === "name") found.name = this.#members.text("a name");
-      else if (key === "version") found.version = this.#members.text("a version");
+      if (key === "name") scope.name = this.#members.text("a name");
+      else if (key === "version") scope.version = this.#members.text("a version");
       else if (key === "attributes") attributes = this.#attributes(0);
-      else if (key === "droppedAttributesCount") found.dropped = this.#members.number("a count");
+      else if (key === "droppedAttributesCount") scope.dropped = this.#members.number("a count");
       else return false;
       return true;
     });
-    this.#builder.scope({ ...found, attributes });
+    this.#builder.scope({ ...scope, attributes });
   }
 
   #record(): undefined {
-    const found = createEmptyRecord();
+    const record = createEmptyRecord();
     this.#members.object("a log record", (key) => {
       switch (key) {
         case "timeUnixNano":
-          found.time = this.#members.time();
+          record.time = this.#members.time();
           return true;
         case "observedTimeUnixNano":
-          found.observed = this.#members.time();
+          record.observed = this.#members.time();
           return true;
         case "severityNumber":
-          found.severityNumber = this.#members.severity();
+          record.severityNumber = this.#members.severity();
           return true;
         case "severityText":
-          found.severityText = this.#members.text("a severity");
+          record.severityText = this.#members.text("a severity");
           return true;
         case "body":
-          found.body = this.#body();
+          record.body = this.#body();
           return true;
         case "attributes":
-          found.attributes = this.#attributes(0);
+          record.attributes = this.#attributes(0);
           return true;
         case "droppedAttributesCount":
-          found.dropped = this.#members.number("a count");
+          record.dropped = this.#members.number("a count");
           return true;
         case "flags":
-          found.flags = this.#members.number("flags");
+          record.flags = this.#members.number("flags");
           return true;
         case "traceId":
-          found.traceId = this.#members.id("a trace id");
+          record.traceId = this.#members.id("a trace id");
           return true;
         case "spanId":
-          found.spanId = this.#members.id("a span id");
+          record.spanId = this.#members.id("a span id");
           return true;
         case "eventName":
-          found.eventName = this.#members.text("the name of an event");
+          record.eventName = this.#members.text("the name of an event");
           return true;
         default:
           return false;
       }
     });
-    this.#builder.record(found);
+    this.#builder.record(record);
   }
 
   /** Returns a string body as a byte range, and any other body as a decoded value. */

@@ -5,10 +5,10 @@ import { WIRE } from "../../lib/bytes/proto.ts";
 import { TextCache } from "../../lib/bytes/text-cache.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { hexId, type Lanes } from "./otlp-record.ts";
-import { HEADS_MAX, RECORDS_MAX } from "./otlp-streams.ts";
+import { RECORDS_MAX, RESOURCES_AND_SCOPES_MAX } from "./otlp-streams.ts";
 import { tooMany } from "./rows-builder.ts";
 
-/** Field numbers with their wire type, as they stand in the body. */
+/** The tag of each field: its number times 8, plus its wire type. */
 export const FIELD = {
   resourceLogs: 1 * 8 + WIRE.bytes,
   resource: 1 * 8 + WIRE.bytes,
@@ -46,7 +46,10 @@ export const FIELD = {
 
 type Spans = [start: number, end: number][];
 
-/** `end` is always the end of the enclosing message. Invalid input throws Corrupt. */
+/**
+ * Reads protobuf values. Each `end` parameter is the end offset of the enclosing message. Invalid
+ * input throws Corrupt.
+ */
 export class ProtoFields {
   readonly cursor: ByteCursor;
   readonly #body: Uint8Array;
@@ -57,7 +60,7 @@ export class ProtoFields {
     this.#body = body;
   }
 
-  /** Calls `read` for each field. It must consume the value. */
+  /** Calls `read` with the tag of each field. The callback must consume the field's value. */
   fields(end: number, read: (tag: number, end: number) => void): void {
     const cursor = this.cursor;
     while (cursor.at < end) {
@@ -72,7 +75,8 @@ export class ProtoFields {
     return tag;
   }
 
-  each(spans: Spans, read: (tag: number, end: number) => void): void {
+  /** Calls `read` for every field in each of the byte ranges. */
+  fieldsInRanges(spans: Spans, read: (tag: number, end: number) => void): void {
     for (const [start, end] of spans) {
       this.cursor.at = start;
       this.fields(end, read);
@@ -89,14 +93,18 @@ export class ProtoFields {
       const { length } = spans[index]!;
       if (index === 1 && items === "records") {
         if (length === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
-      } else if (length === HEADS_MAX) throw tooMany("resources and scopes", HEADS_MAX);
+      } else if (length === RESOURCES_AND_SCOPES_MAX)
+        throw tooMany("resources and scopes", RESOURCES_AND_SCOPES_MAX);
       spans[index]!.push([this.cursor.at, stop]);
       this.cursor.at = stop;
     });
     return spans;
   }
 
-  /** Reads a length; gives the offset after the field, whose first byte is next. */
+  /**
+   * Reads a field's length prefix and returns the field's end offset. The cursor is left at its
+   * content.
+   */
   span(end: number): number {
     const size = this.cursor.uvarint();
     const stop = this.cursor.at + size;
@@ -116,6 +124,7 @@ export class ProtoFields {
     return text;
   }
 
+  /** Reads a trace or span ID as hexadecimal text. */
   id(end: number): string {
     const stop = this.span(end);
     const id = hexId(this.#body, this.cursor.at, stop);
@@ -123,6 +132,7 @@ export class ProtoFields {
     return id;
   }
 
+  /** Reads a fixed64 value as its low and high 32-bit halves. */
   lanes(end: number): Lanes {
     this.#require(8, end);
     return [this.cursor.u32le(), this.cursor.u32le()];

@@ -1,6 +1,7 @@
 /**
- * Reads `ExportLogsServiceRequest`, OpenTelemetry's protobuf of logs, into streams. One cursor over the
- * body; a message is a loop up to its end. Fields that we do not know are skipped.
+ * Decodes an OpenTelemetry (OTLP) logs request in protobuf, `ExportLogsServiceRequest`, into
+ * streams. All nested messages share one cursor, and each is read up to its end offset. Unknown
+ * fields are skipped.
  */
 
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
@@ -11,27 +12,29 @@ import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
 import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
 import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
-/** Throws BadRequest when the body is no such message. Lines are copied out of the body. */
-export function* otlpProtoSteps(body: Uint8Array, into: OtlpStreams): Steps {
+/**
+ * Decodes the body incrementally, copying the lines. Throws BadRequest if the message is invalid.
+ */
+export function* otlpProtoSteps(body: Uint8Array, builder: OtlpStreams): Steps {
   try {
-    yield* new Reader(body, into).request();
+    yield* new OtlpProtoReader(body, builder).request();
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     throw new BadRequest(`proto: ${error.message}`, { cause: error });
   }
 }
 
-class Reader {
+class OtlpProtoReader {
   readonly #body: Uint8Array;
   readonly #proto: ProtoFields;
   readonly #cursor: ByteCursor;
   readonly #builder: OtlpStreams;
 
-  constructor(body: Uint8Array, into: OtlpStreams) {
+  constructor(body: Uint8Array, builder: OtlpStreams) {
     this.#body = body;
     this.#proto = new ProtoFields(body);
     this.#cursor = this.#proto.cursor;
-    this.#builder = into;
+    this.#builder = builder;
   }
 
   *request(): Steps {
@@ -49,7 +52,7 @@ class Reader {
     const [resource, scopes] = this.#proto.split(end, "scopes", FIELD.resource, FIELD.scopeLogs);
     const attributes = new Map<string, OtlpValue>();
     let dropped = 0;
-    this.#proto.each(resource, (tag, stop) => {
+    this.#proto.fieldsInRanges(resource, (tag, stop) => {
       if (tag === FIELD.resourceAttribute) this.#keyValue(this.#proto.span(stop), attributes, 0);
       else if (tag === FIELD.resourceDropped) dropped = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
@@ -66,15 +69,15 @@ class Reader {
   *#scopeLogs(end: number): Steps {
     const [scope, records] = this.#proto.split(end, "records", FIELD.scope, FIELD.record);
     const attributes = new Map<string, OtlpValue>();
-    const found = { name: "", version: "", dropped: 0 };
-    this.#proto.each(scope, (tag, stop) => {
-      if (tag === FIELD.scopeName) found.name = this.#proto.text(stop);
-      else if (tag === FIELD.scopeVersion) found.version = this.#proto.text(stop);
+    const scopeFields = { name: "", version: "", dropped: 0 };
+    this.#proto.fieldsInRanges(scope, (tag, stop) => {
+      if (tag === FIELD.scopeName) scopeFields.name = this.#proto.text(stop);
+      else if (tag === FIELD.scopeVersion) scopeFields.version = this.#proto.text(stop);
       else if (tag === FIELD.scopeAttribute) this.#keyValue(this.#proto.span(stop), attributes, 0);
-      else if (tag === FIELD.scopeDropped) found.dropped = this.#cursor.uvarint();
+      else if (tag === FIELD.scopeDropped) scopeFields.dropped = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
-    this.#builder.scope({ ...found, attributes } satisfies OtlpScope);
+    this.#builder.scope({ ...scopeFields, attributes } satisfies OtlpScope);
     for (const [start, stop] of records) {
       this.#cursor.at = start;
       this.#record(stop);
@@ -85,49 +88,49 @@ class Reader {
 
   #record(end: number): void {
     const cursor = this.#cursor;
-    const found = createEmptyRecord();
+    const record = createEmptyRecord();
     const attributes = new Map<string, OtlpValue>();
-    found.attributes = attributes;
+    record.attributes = attributes;
     this.#proto.fields(end, (tag, stop) => {
       switch (tag) {
         case FIELD.time:
-          found.time = this.#proto.lanes(stop);
+          record.time = this.#proto.lanes(stop);
           break;
         case FIELD.observed:
-          found.observed = this.#proto.lanes(stop);
+          record.observed = this.#proto.lanes(stop);
           break;
         case FIELD.severityNumber:
-          found.severityNumber = cursor.uvarint();
+          record.severityNumber = cursor.uvarint();
           break;
         case FIELD.severityText:
-          found.severityText = this.#proto.text(stop);
+          record.severityText = this.#proto.text(stop);
           break;
         case FIELD.body:
-          found.body = this.#line(this.#proto.span(stop));
+          record.body = this.#line(this.#proto.span(stop));
           break;
         case FIELD.attribute:
           this.#keyValue(this.#proto.span(stop), attributes, 0);
           break;
         case FIELD.dropped:
-          found.dropped = cursor.uvarint();
+          record.dropped = cursor.uvarint();
           break;
         case FIELD.flags:
-          found.flags = cursor.u32le();
+          record.flags = cursor.u32le();
           break;
         case FIELD.traceId:
-          found.traceId = this.#proto.id(stop);
+          record.traceId = this.#proto.id(stop);
           break;
         case FIELD.spanId:
-          found.spanId = this.#proto.id(stop);
+          record.spanId = this.#proto.id(stop);
           break;
         case FIELD.eventName:
-          found.eventName = this.#proto.text(stop);
+          record.eventName = this.#proto.text(stop);
           break;
         default:
           this.#proto.skip(tag, stop);
       }
     });
-    this.#builder.record(found);
+    this.#builder.record(record);
   }
 
   /** Returns a string body as a byte range, without decoding it. */
@@ -146,7 +149,7 @@ class Reader {
     return this.#value(end, 0);
   }
 
-  #keyValue(end: number, into: Map<string, OtlpValue>, depth: number): void {
+  #keyValue(end: number, target: Map<string, OtlpValue>, depth: number): void {
     this.#builder.values.add();
     let key = "";
     let value: OtlpValue = null;
@@ -155,7 +158,7 @@ class Reader {
       else if (tag === FIELD.value) value = this.#value(this.#proto.span(stop), depth);
       else this.#proto.skip(tag, stop);
     });
-    into.set(key, value);
+    target.set(key, value);
   }
 
   #value(end: number, depth: number): OtlpValue {

@@ -1,6 +1,6 @@
 /**
- * Where attributes of OpenTelemetry go: into labels, into structured metadata, or nowhere
- * (`limits_config.otlp_config`).
+ * Applies `limits_config.otlp_config`, which decides whether an OpenTelemetry attribute becomes a
+ * label, becomes structured metadata, or is dropped.
  */
 
 import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
@@ -13,9 +13,9 @@ export interface OtlpRules {
   readonly severityTextAsLabel: boolean;
 }
 
-/** The rules of a tenant, made once for each configuration. */
+/** Compiles a tenant's rules, or returns the cached result for the same configuration. */
 export function compileOtlpRules(config: OtlpConfig): OtlpRules {
-  let rules = RULES.get(config);
+  let rules = COMPILED_RULES.get(config);
   if (rules === undefined) {
     rules = {
       resource: new AttributeRules(config.resource),
@@ -23,13 +23,13 @@ export function compileOtlpRules(config: OtlpConfig): OtlpRules {
       log: new AttributeRules(config.log),
       severityTextAsLabel: config.severityTextAsLabel,
     };
-    RULES.set(config, rules);
+    COMPILED_RULES.set(config, rules);
   }
   return rules;
 }
 
-/** A configuration object keeps its identity until limits are reloaded. */
-const RULES = new WeakMap<OtlpConfig, OtlpRules>();
+/** Keyed by the configuration object, which is replaced only when the limits are reloaded. */
+const COMPILED_RULES = new WeakMap<OtlpConfig, OtlpRules>();
 
 export class AttributeRules {
   readonly #rules: readonly Rule[];

@@ -1,14 +1,15 @@
 /**
- * Builds streams from OTLP resources, scopes and records, given in that order. The tenant's rules
- * route the attributes, and lines are copied into one buffer. As in Loki's query results, a
- * duplicate name takes the scope's value, else the resource's, else the record's.
+ * Builds Loki streams from an OpenTelemetry push. A decoder passes in each resource, then each of
+ * its scopes, then that scope's records. The tenant's rules turn attributes into labels or
+ * metadata, and lines are copied into one buffer. If an attribute name occurs at several levels,
+ * the scope overrides the resource, which overrides the record, as in Loki's query results.
  */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import { addFields, isSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
+import { addFields, isTimeSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
 import type { AttributeRules, OtlpRules } from "./otlp-rules.ts";
 import {
   flattenOtlp,
@@ -27,7 +28,7 @@ export interface OtlpStream {
   readonly labelText: string;
   readonly rows: Block;
   /** Whether the resource has `service.name`, wherever the rules route it. */
-  readonly isNamed: boolean;
+  readonly hasServiceName: boolean;
 }
 
 export interface OtlpScope {
@@ -37,29 +38,32 @@ export interface OtlpScope {
   readonly dropped: number;
 }
 
-/** Records, resources and scopes that one push may have: small bodies can hold very many empty ones. */
+/**
+ * Limits on the records, and on the resources plus scopes, in one push. Even a small body can
+ * contain a huge number of empty ones.
+ */
 export const RECORDS_MAX = 500_000;
-export const HEADS_MAX = 500_000;
+export const RESOURCES_AND_SCOPES_MAX = 500_000;
 /** The limit on the total length of flattened names, each of which repeats its parents' names. */
 const NESTED_NAMES_MAX = 1 << 26;
-/** Characters of JSON made of arrays and maps. */
+/** The limit on the total length of the JSON that arrays and maps are formatted as. */
 const PRINTED_MAX = 1 << 25;
-const ROWS_FIRST = 16;
+const INITIAL_ROWS = 16;
 
 type Pair = readonly [name: string, value: string];
 
 interface PendingStream {
   readonly labels: Labels;
   readonly labelText: string;
-  readonly isNamed: boolean;
+  readonly hasServiceName: boolean;
   readonly rows: RowsBuilder;
 }
 
 export class OtlpStreams {
   readonly values = new ValueCount();
   readonly #labelCount = new LabelCount();
-  readonly #push = new PushMetadata();
-  #printed = 0;
+  readonly #pushMetadata = new PushMetadata();
+  #printedChars = 0;
   readonly #rules: OtlpRules;
   /** The timestamp for records that have none. */
   readonly #now: Lanes;
@@ -71,15 +75,15 @@ export class OtlpStreams {
   #scopeMetadata: ReadonlyMap<string, string> = new Map();
   /** Resource and scope metadata, merged at the first record. */
   #sharedMetadata: ReadonlyMap<string, string> | undefined;
-  #isNamed = false;
+  #hasServiceName = false;
   /** This resource's streams, keyed by record-level labels ("" for none). */
   #byRecordLabels = new Map<string, PendingStream>();
   /** The current record's metadata. */
   readonly #metadata = new Map<string, string>();
   readonly #recordLabels = new Map<string, string>();
   #records = 0;
-  #heads = 0;
-  #nestedNames = 0;
+  #resourcesAndScopes = 0;
+  #nestedNameChars = 0;
 
   constructor(rules: OtlpRules, now: bigint) {
     this.#rules = rules;
@@ -88,7 +92,7 @@ export class OtlpStreams {
   }
 
   resource(attributes: OtlpMap, dropped: number): void {
-    this.#beginHead();
+    this.#beginResourceOrScope();
     const { resource } = this.#rules;
     const labels = new Map<string, string>();
     const metadata = new Map(countPair("resource_dropped_attributes_count", dropped));
@@ -98,18 +102,18 @@ export class OtlpStreams {
     this.#addAttributes(attributes, resource, { labels, metadata });
     this.#resourceLabels = [...labels];
     const service = attributes.get("service.name");
-    this.#isNamed = service !== undefined && service !== null && service !== "";
+    this.#hasServiceName = service !== undefined && service !== null && service !== "";
   }
 
   scope({ name, version, attributes, dropped }: OtlpScope): void {
-    this.#beginHead();
-    const into = new Map([
+    this.#beginResourceOrScope();
+    const target = new Map([
       ...textPair("scope_name", name),
       ...textPair("scope_version", version),
       ...countPair("scope_dropped_attributes_count", dropped),
     ]);
-    this.#addAttributes(attributes, this.#rules.scope, { labels: into, metadata: into });
-    this.#scopeMetadata = into;
+    this.#addAttributes(attributes, this.#rules.scope, { labels: target, metadata: target });
+    this.#scopeMetadata = target;
   }
 
   record(record: OtlpRecord): void {
@@ -124,13 +128,13 @@ export class OtlpStreams {
     if (this.#rules.severityTextAsLabel && severityText !== "") {
       labels.set("severity_text", severityText);
     }
-    const { rows } = this.#stream(labels);
+    const { rows } = this.#getOrCreateStream(labels);
     this.#addPairs(rows);
 
     const start = this.#text.size;
-    this.#line(record.body);
+    this.#appendLine(record.body);
     const { time, observed } = record;
-    const lanes = isSet(time) ? time : isSet(observed) ? observed : this.#now;
+    const lanes = isTimeSet(time) ? time : isTimeSet(observed) ? observed : this.#now;
     rows.addLanes(lanes[0], lanes[1], start, this.#text.size);
   }
 
@@ -143,24 +147,25 @@ export class OtlpStreams {
   }
 
   #addPairs(rows: RowsBuilder): void {
-    const own = this.#metadata;
+    const recordMetadata = this.#metadata;
     const shared = (this.#sharedMetadata ??= new Map([
       ...this.#resourceMetadata,
       ...this.#scopeMetadata,
     ]));
     let isShadowed = false;
-    for (const name of own.keys()) {
-      const other = shared.get(name);
-      isShadowed ||= other !== undefined;
-      rows.pair(name, other ?? own.get(name)!);
+    for (const name of recordMetadata.keys()) {
+      const sharedValue = shared.get(name);
+      isShadowed ||= sharedValue !== undefined;
+      rows.pair(name, sharedValue ?? recordMetadata.get(name)!);
     }
     if (!isShadowed) rows.sharedPairs(shared);
-    else for (const [name, text] of shared) if (!own.has(name)) rows.pair(name, text);
+    else for (const [name, text] of shared) if (!recordMetadata.has(name)) rows.pair(name, text);
   }
 
-  #beginHead(): void {
+  #beginResourceOrScope(): void {
     this.#sharedMetadata = undefined;
-    if (this.#heads++ === HEADS_MAX) throw tooMany("resources and scopes", HEADS_MAX);
+    if (this.#resourcesAndScopes++ === RESOURCES_AND_SCOPES_MAX)
+      throw tooMany("resources and scopes", RESOURCES_AND_SCOPES_MAX);
   }
 
   #addAttributes(
@@ -177,37 +182,38 @@ export class OtlpStreams {
   }
 
   /** Skips empty values, so that they do not hide the same name at another level. */
-  #flatten(name: string, value: OtlpValue, into: Map<string, string>): void {
+  #flatten(name: string, value: OtlpValue, target: Map<string, string>): void {
     flattenOtlp(name, value, (key, inner) => {
       const text = this.#print(inner);
-      if (key !== name) this.#nestedNames += key.length;
-      if (this.#nestedNames > NESTED_NAMES_MAX) {
+      if (key !== name) this.#nestedNameChars += key.length;
+      if (this.#nestedNameChars > NESTED_NAMES_MAX) {
         throw tooMany("characters of names of nested attributes", NESTED_NAMES_MAX);
       }
       if (text === "") return;
-      into.set(this.#push.name(key), text);
+      target.set(this.#pushMetadata.name(key), text);
     });
   }
 
   #print(value: OtlpValue): string {
     const text = printOtlpValue(value);
-    if (typeof value === "object") this.#printed += text.length;
-    if (this.#printed > PRINTED_MAX) throw tooMany("characters of arrays and maps", PRINTED_MAX);
+    if (typeof value === "object") this.#printedChars += text.length;
+    if (this.#printedChars > PRINTED_MAX)
+      throw tooMany("characters of arrays and maps", PRINTED_MAX);
     return text;
   }
 
-  #line(body: OtlpRecord["body"]): void {
+  #appendLine(body: OtlpRecord["body"]): void {
     if (typeof body === "object" && body !== null && "start" in body) {
       this.#text.slice(body.bytes, body.start, body.end);
     } else this.#text.text(this.#print(body));
   }
 
-  #stream(own: ReadonlyMap<string, string>): PendingStream {
-    if (own.size > 0) checkLabelSize(own);
-    const key = own.size === 0 ? "" : JSON.stringify([...own]);
+  #getOrCreateStream(recordLabels: ReadonlyMap<string, string>): PendingStream {
+    if (recordLabels.size > 0) checkLabelSize(recordLabels);
+    const key = recordLabels.size === 0 ? "" : JSON.stringify([...recordLabels]);
     const cached = this.#byRecordLabels.get(key);
     if (cached !== undefined) return cached;
-    const pairs = new Map([...this.#resourceLabels, ...own]);
+    const pairs = new Map([...this.#resourceLabels, ...recordLabels]);
     // A stream needs a label, and this is Loki 3's fallback.
     if (pairs.size === 0) {
       pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
@@ -215,9 +221,9 @@ export class OtlpStreams {
     checkLabelSize(pairs);
     const labels = createLabels(pairs);
     const labelText = printLabels(labels);
-    const isNamed = this.#isNamed;
+    const hasServiceName = this.#hasServiceName;
     // Streams that differ in service name discovery are kept separate.
-    const streamKey = `${isNamed} ${labelText}`;
+    const streamKey = `${hasServiceName} ${labelText}`;
     let stream = this.#streams.get(streamKey);
     if (stream === undefined) {
       if (this.#streams.size === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
@@ -225,8 +231,8 @@ export class OtlpStreams {
       stream = {
         labels,
         labelText,
-        isNamed,
-        rows: new RowsBuilder(ROWS_FIRST, this.#push),
+        hasServiceName,
+        rows: new RowsBuilder(INITIAL_ROWS, this.#pushMetadata),
       };
       this.#streams.set(streamKey, stream);
     }

@@ -8,7 +8,7 @@ import { formatFloat } from "../../lib/go/float.ts";
 import { quoteJsonWithoutHtmlEscapes } from "../../lib/go/json-text.ts";
 import { tooMany } from "./rows-builder.ts";
 
-/** Whole numbers are bigint, so that 64 bits keep all their digits. */
+/** A decoded value. Integers are bigints, so that 64-bit values keep their precision. */
 export type OtlpValue =
   | null
   | string
@@ -22,29 +22,33 @@ export type OtlpValue =
 /** If a key is repeated, the last value wins. */
 export type OtlpMap = ReadonlyMap<string, OtlpValue>;
 
-/** How deep values may hold others. */
+/** The maximum nesting depth of arrays and maps. */
 export const OTLP_DEPTH_MAX = 64;
 
-/** Attributes and items that one push may have. */
+/** The maximum number of attributes and array items in one push. */
 const VALUES_MAX = 1 << 22;
 /** The same limit for one record, resource or scope, whose values are in memory together. */
-const HELD_VALUES_MAX = 1 << 18;
-/** Characters of one array or map. Its JSON may be six times as long. */
+const RECORD_VALUES_MAX = 1 << 18;
+/**
+ * The limit on the characters in one array or map. Escaping may make its JSON six times as long.
+ */
 const STRUCTURED_TEXT_MAX = 1 << 22;
 
-/** Counts the values of a push as they are read, so that a body of empty ones is not held whole. */
+/**
+ * Enforces the limits on values during decoding, before a flood of empty values can exhaust memory.
+ */
 export class ValueCount {
   #values = 0;
-  #held = 0;
+  #recordValues = 0;
 
-  /** A record, resource or scope is complete. */
+  /** Resets the per-record count. Call it when a record, resource or scope is complete. */
   release(): void {
-    this.#held = 0;
+    this.#recordValues = 0;
   }
 
   add(): void {
-    if (this.#held++ === HELD_VALUES_MAX)
-      throw tooMany("attributes and values in one record", HELD_VALUES_MAX);
+    if (this.#recordValues++ === RECORD_VALUES_MAX)
+      throw tooMany("attributes and values in one record", RECORD_VALUES_MAX);
     if (this.#values++ === VALUES_MAX) throw tooMany("attributes and values", VALUES_MAX);
   }
 }
@@ -96,10 +100,10 @@ function printJson(value: OtlpValue): string {
   return String(value);
 }
 
-/** Very small and very large numbers in the form with an exponent, as in JSON. */
+/** Formats a double, using exponent notation for very small and very large values as JSON does. */
 function printDouble(value: number): string {
-  const size = Math.abs(value);
+  const magnitude = Math.abs(value);
   if (!Number.isFinite(value)) return formatFloat(value);
-  if (size !== 0 && (size < 1e-6 || size >= 1e21)) return String(value);
+  if (magnitude !== 0 && (magnitude < 1e-6 || magnitude >= 1e21)) return String(value);
   return Object.is(value, -0) ? "-0" : formatFloat(value);
 }

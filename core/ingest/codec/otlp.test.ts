@@ -26,16 +26,16 @@ function decodeStreams(decode: Decode, body: Uint8Array, config: OtlpConfig = DE
   return into.take().map((stream): DecodedStream => [stream.labelText, ...toRowTuples(stream)]);
 }
 
-const json = (value: unknown, config?: OtlpConfig) =>
+const decodeJson = (value: unknown, config?: OtlpConfig) =>
   decodeStreams(
     otlpJsonSteps,
     utf8(typeof value === "string" ? value : JSON.stringify(value)),
     config,
   );
-const proto = (message: ProtoWriter, config?: OtlpConfig) =>
+const decodeProto = (message: ProtoWriter, config?: OtlpConfig) =>
   decodeStreams(otlpProtoSteps, message.take(), config);
 
-// The messages, by their field numbers.
+// Builders for OTLP protobuf messages. The numbers are field numbers.
 const text = (value: string) => new ProtoWriter().string(1, value);
 const keyValue = (key: string, value: ProtoWriter) =>
   new ProtoWriter().string(1, key).message(2, value);
@@ -48,7 +48,7 @@ function repeated(into: ProtoWriter, field: number, messages: readonly ProtoWrit
   return into;
 }
 
-/** A 64-bit field of eight bytes; ProtoWriter has no such method since doubles are all that we send. */
+/** Writes a fixed64 field by passing its bits as a double, which has the same wire type. */
 function fixed64(into: ProtoWriter, field: number, value: bigint): ProtoWriter {
   return into.double(field, new Float64Array(BigUint64Array.of(value).buffer)[0]!);
 }
@@ -89,10 +89,12 @@ test("every field of a protobuf record is mapped", () => {
     span_id: "eee19b7ec3c1b174",
     dropped_attributes_count: "3",
   };
-  assert.deepEqual(proto(request(logs)), [['{service_name="shop"}', [TIME, "the line", metadata]]]);
+  assert.deepEqual(decodeProto(request(logs)), [
+    ['{service_name="shop"}', [TIME, "the line", metadata]],
+  ]);
 });
 
-test("flags are four bytes, ids of zeros are none, fields of other versions are skipped", () => {
+test("flags are read as fixed32, all-zero IDs are omitted, and unknown fields are skipped", () => {
   const record = fixed64(new ProtoWriter(), 1, TIME)
     .message(5, text("x"))
     .bytes(9, new Uint8Array(16));
@@ -101,7 +103,7 @@ test("flags are four bytes, ids of zeros are none, fields of other versions are 
   const flagged = Uint8Array.of(...bytes, 0x45, 1, 0, 0, 0);
   const scope = new ProtoWriter().bytes(2, flagged);
   const body = request(new ProtoWriter().message(2, scope));
-  assert.deepEqual(proto(body), [
+  assert.deepEqual(decodeProto(body), [
     ['{service_name="unknown_service"}', [TIME, "x", { flags: "1" }]],
   ]);
 });
@@ -111,7 +113,10 @@ test("a resource and a scope apply regardless of field order", () => {
   const scope = new ProtoWriter().message(2, record).message(1, new ProtoWriter().string(1, "lib"));
   const service = resource(keyValue("service.name", text("late")));
   const want = [['{service_name="late"}', [TIME, "x", { scope_name: "lib" }]]];
-  assert.deepEqual(proto(request(new ProtoWriter().message(2, scope).message(1, service))), want);
+  assert.deepEqual(
+    decodeProto(request(new ProtoWriter().message(2, scope).message(1, service))),
+    want,
+  );
   const late = {
     scopeLogs: [
       {
@@ -121,10 +126,10 @@ test("a resource and a scope apply regardless of field order", () => {
     ],
     resource: { attributes: [{ key: "service.name", value: { stringValue: "late" } }] },
   };
-  assert.deepEqual(json({ resourceLogs: [late] }), want);
+  assert.deepEqual(decodeJson({ resourceLogs: [late] }), want);
 });
 
-test("JSON has the same fields in camelCase or as the .proto has them, numbers as texts or numbers", () => {
+test("JSON accepts camelCase and snake_case names, and integers as strings or numbers", () => {
   const camel = {
     timeUnixNano: String(TIME),
     observedTimeUnixNano: "1",
@@ -159,7 +164,7 @@ test("JSON has the same fields in camelCase or as the .proto has them, numbers a
     },
   ];
   const want = [['{service_name="unknown_service"}', rows]];
-  assert.deepEqual(json({ resourceLogs: [{ scopeLogs: [{ logRecords: [camel] }] }] }), want);
+  assert.deepEqual(decodeJson({ resourceLogs: [{ scopeLogs: [{ logRecords: [camel] }] }] }), want);
   const snake = JSON.stringify({ resource_logs: [{ scope_logs: [{ log_records: [camel] }] }] })
     .replace("timeUnixNano", "time_unix_nano")
     .replace("observedTimeUnixNano", "observed_time_unix_nano")
@@ -168,19 +173,19 @@ test("JSON has the same fields in camelCase or as the .proto has them, numbers a
     .replace('"9007199254740993"', "9007199254740993")
     .replace("stringValue", "string_value")
     .replace("droppedAttributesCount", "dropped_attributes_count");
-  assert.deepEqual(json(snake), want);
+  assert.deepEqual(decodeJson(snake), want);
 });
 
-const record = (more: object) => {
-  const rows = json({ resourceLogs: [{ scopeLogs: [{ logRecords: [more] }] }] });
+const record = (fields: object) => {
+  const rows = decodeJson({ resourceLogs: [{ scopeLogs: [{ logRecords: [fields] }] }] });
   return rows[0]![1] as ReturnType<typeof toRowTuples>[number];
 };
 
-test("the time is the record's, else when it was observed, else now", () => {
+test("a missing timestamp falls back to the observed time, then to the current time", () => {
   assert.equal(record({ timeUnixNano: "5", observedTimeUnixNano: "7" })[0], 5n);
   assert.equal(record({ timeUnixNano: "0", observedTimeUnixNano: "7" })[0], 7n);
   assert.equal(record({})[0], NOW);
-  // Past what 64 signed bits hold it is their end, which is too new for any limit.
+  // A timestamp beyond the int64 range is clamped to the maximum.
   assert.equal(record({ timeUnixNano: "18446744073709551615" })[0], 2n ** 63n - 1n);
 });
 
@@ -263,14 +268,17 @@ test("tenant rules make an attribute a label or metadata, or drop it", () => {
     log: [...drop, { action: "index_label", attributes: ["zone"], regex: "" }],
     severityTextAsLabel: true,
   };
-  const common = { service_name: "service.name!", host_name: "host.name!" };
-  const info = { severity_text: "INFO", ...common };
-  assert.deepEqual(json(body, config), [
+  const resourceMetadata = { service_name: "service.name!", host_name: "host.name!" };
+  const info = { severity_text: "INFO", ...resourceMetadata };
+  assert.deepEqual(decodeJson(body, config), [
     ['{severity_text="INFO", team="team!"}', [1n, "", { team: "team!", ...info }], [3n, "", info]],
-    ['{severity_text="WARN", team="team!"}', [2n, "", { severity_text: "WARN", ...common }]],
+    [
+      '{severity_text="WARN", team="team!"}',
+      [2n, "", { severity_text: "WARN", ...resourceMetadata }],
+    ],
     [
       '{severity_text="WARN", team="team!", zone="a"}',
-      [4n, "", { severity_text: "WARN", ...common }],
+      [4n, "", { severity_text: "WARN", ...resourceMetadata }],
     ],
   ]);
 });
@@ -285,21 +293,21 @@ test("resources with equal labels are one stream", () => {
     },
     scopeLogs: [{ logRecords: [{ timeUnixNano: "1", body: { stringValue: line } }] }],
   });
-  assert.deepEqual(json({ resourceLogs: [logs("x", "h1"), logs("y", "h2")] }), [
+  assert.deepEqual(decodeJson({ resourceLogs: [logs("x", "h1"), logs("y", "h2")] }), [
     ['{service_name="a"}', [1n, "x", { host: "h1" }], [1n, "y", { host: "h2" }]],
   ]);
 });
 
 test("null, an empty body and an empty request produce no streams", () => {
-  assert.deepEqual(json("{}"), []);
-  assert.deepEqual(json('{"resourceLogs":null}'), []);
-  assert.deepEqual(json('{"resourceLogs":[{"scopeLogs":null,"resource":null}]}'), []);
+  assert.deepEqual(decodeJson("{}"), []);
+  assert.deepEqual(decodeJson('{"resourceLogs":null}'), []);
+  assert.deepEqual(decodeJson('{"resourceLogs":[{"scopeLogs":null,"resource":null}]}'), []);
   assert.deepEqual(decodeStreams(otlpProtoSteps, new Uint8Array(0)), []);
 });
 
-test("invalid JSON is rejected with what was expected", () => {
+test("invalid JSON is rejected with an error that names the expected token", () => {
   const assertRejects = (body: string, want: RegExp) =>
-    assert.throws(() => json(body), { name: "BadRequest", message: want }, body);
+    assert.throws(() => decodeJson(body), { name: "BadRequest", message: want }, body);
   const withRecord = (rest: string) =>
     `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{${rest}}]}]}]}`;
   assertRejects("", /expected \{ of a request, the body ends there/);
@@ -325,14 +333,14 @@ test("truncated or corrupted protobuf throws only BadRequest", () => {
     keyValue("k", new ProtoWriter().message(5, new ProtoWriter().message(1, text("y")))),
   );
   const bytes = request(new ProtoWriter().message(2, scopeLogs(record))).take();
-  const tries = [...bytes.keys()].map((at) => bytes.slice(0, at));
+  const damagedBodies = [...bytes.keys()].map((at) => bytes.slice(0, at));
   for (let bit = 0; bit < 8 * bytes.length; bit++) {
     const changed = bytes.slice();
     changed[bit >> 3]! ^= 1 << (bit & 7);
-    tries.push(changed);
+    damagedBodies.push(changed);
   }
   let rejected = 0;
-  for (const body of tries) {
+  for (const body of damagedBodies) {
     try {
       decodeStreams(otlpProtoSteps, body);
     } catch (error) {
@@ -340,7 +348,7 @@ test("truncated or corrupted protobuf throws only BadRequest", () => {
       rejected++;
     }
   }
-  assert.ok(rejected > bytes.length, `${rejected} of ${tries.length}`);
+  assert.ok(rejected > bytes.length, `${rejected} of ${damagedBodies.length}`);
   let deep = text("x");
   for (let depth = 0; depth < 80; depth++) {
     deep = new ProtoWriter().message(5, new ProtoWriter().message(1, deep));
@@ -348,7 +356,7 @@ test("truncated or corrupted protobuf throws only BadRequest", () => {
   const nested = request(
     new ProtoWriter().message(2, scopeLogs(new ProtoWriter().message(5, deep))),
   );
-  assert.throws(() => proto(nested), /nested deeper than 64/);
+  assert.throws(() => decodeProto(nested), /nested deeper than 64/);
 });
 
 test("too many empty records are rejected, naming the limit", () => {

@@ -1,4 +1,4 @@
-/** Compares the fast path for entries with the general decoder. */
+/** Tests that the fast path for protobuf push entries agrees with the general decoder. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
@@ -38,14 +38,14 @@ test("the fast path handles only current timestamps and lines up to 16 kB", () =
       const want = [1_800_000_000n * 1_000_000_000n + BigInt(nanos), "x".repeat(size)];
       assert.deepEqual(decodeFast(encodeEntry(1_800_000_000, nanos, size)), want);
     }
-  const others = [
+  const unsupported = [
     [5, 0, 9],
     [2 ** 31, 0, 9],
     [-1, 0, 9],
     [1.8e9, 1e9, 9],
     [1.8e9, 1, 17_000],
   ] as const;
-  for (const [seconds, nanos, size] of others)
+  for (const [seconds, nanos, size] of unsupported)
     assert.equal(decodeFast(encodeEntry(seconds, nanos, size)), undefined);
 });
 
@@ -53,12 +53,12 @@ test("the fast path skips a mutated entry or agrees with the general decoder", (
   const random = new Random(9);
   let handled = 0;
   for (let round = 0; round < 5000; round++) {
-    const whole = encodeEntry(
+    const intact = encodeEntry(
       random.int(1e9, 2e9),
       random.int(0, 2 ** random.int(0, 30)),
       random.int(1, 200),
     );
-    const entry = whole.with(random.int(0, Math.min(18, whole.length)), random.int(0, 256));
+    const entry = intact.with(random.int(0, Math.min(18, intact.length)), random.int(0, 256));
     const read = decodeFast(entry);
     if (read === undefined) continue;
     handled++;

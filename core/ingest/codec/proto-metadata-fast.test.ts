@@ -1,3 +1,7 @@
+/**
+ * Tests that the fast path for structured metadata in protobuf pushes agrees with the general
+ * decoder.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
@@ -22,7 +26,7 @@ const TEXTS = [
   "x".repeat(118),
   "x".repeat(130),
 ];
-/** An unknown field in front of a pair leaves it to the general reader. */
+/** Prepending this unknown field to a pair forces the general decoder. */
 const UNKNOWN_FIELD = [0x78, 0];
 
 function decode(streams: Uint8Array[][][], prefix: number[]): string[][][] | string {
@@ -50,7 +54,7 @@ function decode(streams: Uint8Array[][][], prefix: number[]): string[][][] | str
   }
 }
 
-test("repeated, similar and damaged pairs are read as the general reader reads them", () => {
+test("the fast path and the general decoder agree on repeated, similar and damaged pairs", () => {
   const random = new Random(4);
   const list = <T>(max: number, make: () => T) => Array.from({ length: random.int(1, max) }, make);
   const pick = <T>(items: T[]) => items[random.int(0, items.length)]!;

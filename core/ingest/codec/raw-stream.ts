@@ -3,7 +3,7 @@ import type { Block } from "../../model/block.ts";
 import { STREAMS_MAX, tooMany } from "./rows-builder.ts";
 
 export interface RawStream {
-  /** Text of the labels as it came, `{app="x"}`. */
+  /** The labels as the client sent them, such as `{app="x"}`. */
   readonly labelText: string;
   /** Rows in arrival order. Their `text` is the request body. */
   readonly rows: Block;
@@ -13,6 +13,7 @@ export interface RawStream {
 const LABEL_CHARS_MAX = 1 << 24;
 const STREAM_LABEL_CHARS_MAX = 1 << 21;
 
+/** Sums the label characters of a push, and throws LimitExceeded (413) above the limits. */
 export class LabelCount {
   #chars = 0;
 
@@ -23,7 +24,7 @@ export class LabelCount {
   }
 }
 
-/** For labels that are yet to be quoted, which takes many times their size. */
+/** Checks the size of one stream's labels before they are quoted, since quoting can multiply it. */
 export function checkLabelSize(labels: ReadonlyMap<string, string>): void {
   let chars = 0;
   for (const [name, value] of labels) chars += name.length + value.length;
@@ -35,7 +36,10 @@ function checkStreamLabels(chars: number): void {
     throw tooMany("characters of labels in one stream", STREAM_LABEL_CHARS_MAX);
 }
 
-/** The streams of one push. Throws LimitExceeded (413) on what would be too many to hold. */
+/**
+ * Collects the streams of one push. Throws LimitExceeded (413) if there are too many streams or
+ * label characters.
+ */
 export class RawStreams {
   readonly #streams: RawStream[] = [];
   readonly #labels = new LabelCount();

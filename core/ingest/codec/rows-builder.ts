@@ -1,6 +1,7 @@
 /**
- * Columns that a decoder fills row by row. All streams of a push get views of the same buffers,
- * which avoids allocations per stream.
+ * Builds the columnar blocks of a push as a decoder adds rows. All streams of a push get views of
+ * the same buffers, which avoids allocations per stream. Metadata names and values are stored once
+ * per stream, as numbered symbols.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
@@ -17,7 +18,7 @@ const INITIAL_ROWS = 256;
  */
 const ROWS_MAX = 1 << 22;
 const PAIRS_MAX = 1 << 22;
-/** Distinct metadata names and values, counted for each stream. */
+/** The limit on symbols, summed over the streams of a push. */
 const SYMBOLS_MAX = 1 << 20;
 const NAME_CHARS_MAX = 1 << 18;
 /** The limit on streams in a push, including empty ones, which take only two bytes. */
@@ -25,7 +26,7 @@ export const STREAMS_MAX = 100_000;
 
 const CACHED_NAMES_MAX = 10_000;
 
-/** What all builders of one push share. */
+/** The metadata counters and name cache that all builders of one push share. */
 export class PushMetadata {
   pairs = 0;
   symbols = 0;
@@ -46,14 +47,14 @@ export class PushMetadata {
 
 export class RowsBuilder {
   #times: BigInt64Array<ArrayBuffer>;
-  /** The same memory as `#times`: low lane, high lane. */
+  /** A view of `#times` as 32-bit halves, with the low half first. */
   #lanes: Uint32Array<ArrayBuffer>;
   #starts: Uint32Array;
   #ends: Uint32Array;
   #rows = 0;
-  #streamRow = 0;
+  #streamFirstRow = 0;
 
-  // Metadata is rare, so its columns are made for those streams only that have some.
+  // Metadata is rare, so its columns are created only for streams that have some.
   /** Symbols are per stream, because consumers iterate over all of a stream's symbols. */
   #symbols: string[] = [];
   #symbolSizes: number[] = [];
@@ -61,8 +62,8 @@ export class RowsBuilder {
   readonly #pairs = new PairList();
   /** The index of each row's first pair within the stream, up to the last row with metadata. */
   readonly #firsts: number[] = [];
-  #streamPair = 0;
-  /** What `sharedPairs` was given last, and its indexes. */
+  #streamFirstPair = 0;
+  /** The map last passed to `sharedPairs`, cached together with its symbol indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
   #sharedSymbols: number[] = [];
   readonly #push: PushMetadata;
@@ -75,22 +76,22 @@ export class RowsBuilder {
     this.#ends = new Uint32Array(rows);
   }
 
-  /** Rows of the stream that is being filled. */
+  /** The number of rows in the current stream. */
   get rows(): number {
-    return this.#rows - this.#streamRow;
+    return this.#rows - this.#streamFirstRow;
   }
 
   /** Adds a row whose line is `text[start, end)`. `nanos` may be negative or above a second. */
   add(seconds: number, nanos: number, start: number, end: number): void {
-    const row = this.#next(start, end);
+    const row = this.#appendRow(start, end);
     setTime(this.#lanes, row, seconds, nanos);
   }
 
   /** Adds a row from the 32-bit halves of its unsigned nanoseconds, clamped to 63 bits. */
   addLanes(low: number, high: number, start: number, end: number): void {
-    const row = this.#next(start, end);
-    const over = high > 0x7fffffff;
-    setLanes(this.#lanes, row, over ? 0xffffffff : low, over ? 0x7fffffff : high);
+    const row = this.#appendRow(start, end);
+    const overflows = high > 0x7fffffff;
+    setLanes(this.#lanes, row, overflows ? 0xffffffff : low, overflows ? 0x7fffffff : high);
   }
 
   /**
@@ -122,13 +123,13 @@ export class RowsBuilder {
     for (let at = 0; at < symbols.length; at += 2) this.#pairs.add(symbols[at]!, symbols[at + 1]!);
   }
 
-  /** Ends a stream: its rows so far, over `text`. The next `add` begins another stream. */
+  /** Finishes the current stream and returns its rows, whose offsets point into `text`. */
   take(text: Uint8Array): Block {
-    const first = this.#streamRow;
+    const first = this.#streamFirstRow;
     const last = this.#rows;
     const metadata = this.#takeMetadata(first, last);
-    this.#streamRow = last;
-    this.#streamPair = this.#pairs.count;
+    this.#streamFirstRow = last;
+    this.#streamFirstPair = this.#pairs.count;
     this.#resetSymbols();
     const rows = last - first;
     const times = this.#times.subarray(first, last);
@@ -138,10 +139,10 @@ export class RowsBuilder {
     return { rows, times, text, starts, ends, metadata };
   }
 
-  /** Forgets the rows of the stream that is being filled. */
+  /** Discards the rows of the current stream. */
   drop(): void {
-    this.#rows = this.#streamRow;
-    this.#pairs.count = this.#streamPair;
+    this.#rows = this.#streamFirstRow;
+    this.#pairs.count = this.#streamFirstPair;
     this.#resetSymbols();
   }
 
@@ -149,7 +150,7 @@ export class RowsBuilder {
     this.#push.pairs += count;
     if (this.#push.pairs > PAIRS_MAX) throw tooMany("metadata pairs", PAIRS_MAX);
     while (this.#firsts.length <= this.rows)
-      this.#firsts.push(this.#pairs.count - this.#streamPair);
+      this.#firsts.push(this.#pairs.count - this.#streamFirstPair);
   }
 
   #resetSymbols(): void {
@@ -161,7 +162,7 @@ export class RowsBuilder {
     this.#symbolIndexes.clear();
   }
 
-  #next(start: number, end: number): number {
+  #appendRow(start: number, end: number): number {
     const row = this.#rows;
     if (row === ROWS_MAX) throw tooMany("lines", ROWS_MAX);
     if (row === this.#starts.length) this.#grow();
@@ -172,7 +173,7 @@ export class RowsBuilder {
   }
 
   #takeMetadata(first: number, last: number): MetadataColumn | undefined {
-    const count = this.#pairs.count - this.#streamPair;
+    const count = this.#pairs.count - this.#streamFirstPair;
     if (count === 0) return undefined;
     const firsts = new Uint32Array(last - first + 1).fill(count);
     firsts.set(this.#firsts);
@@ -180,7 +181,7 @@ export class RowsBuilder {
       symbols: this.#symbols,
       symbolSizes: this.#symbolSizes,
       firsts,
-      pairs: this.#pairs.from(this.#streamPair),
+      pairs: this.#pairs.from(this.#streamFirstPair),
     };
   }
 
@@ -198,7 +199,10 @@ export class RowsBuilder {
     return this.#symbols.push(text) - 1;
   }
 
-  /** Streams taken before keep their views of the smaller columns, which nobody writes to any more. */
+  /**
+   * Doubles the columns. Finished streams keep their views of the old columns, which no longer
+   * change.
+   */
   #grow(): void {
     const rows = this.#starts.length * 2;
     const times = new BigInt64Array(rows);
@@ -222,7 +226,7 @@ export function tooMany(what: string, max: number): LimitExceeded {
 // A growable column of metadata pairs, each stored as the symbol indexes of its name and value.
 
 const NONE = new Uint32Array(0);
-const PAIRS_FIRST = 8;
+const INITIAL_PAIRS = 8;
 
 export class PairList {
   #numbers: Uint32Array;
@@ -236,7 +240,7 @@ export class PairList {
   add(name: number, value: number): void {
     const at = 2 * this.count++;
     if (at === this.#numbers.length)
-      this.#numbers = growArray(this.#numbers, Math.max(2 * PAIRS_FIRST, 2 * at));
+      this.#numbers = growArray(this.#numbers, Math.max(2 * INITIAL_PAIRS, 2 * at));
     this.#numbers[at] = name;
     this.#numbers[at + 1] = value;
   }

@@ -9,15 +9,19 @@ export const SERVICE_NAME = "service_name";
 export const UNKNOWN_SERVICE = "unknown_service";
 
 /** Labels of the streams that Loki derives from others, which already belong to a service. */
-const DERIVED = ["__aggregated_metric__", "__pattern__"];
+const DERIVED_STREAM_LABELS = ["__aggregated_metric__", "__pattern__"];
 
-/** The set itself when it has a service name, or when `names` is empty: then nothing is discovered. */
-export function withServiceName(set: ParsedLabels, names: readonly string[]): ParsedLabels {
-  if (names.length === 0 || set.labels.length === 0) return set;
-  if (labelValue(set.labels, SERVICE_NAME) !== "") return set;
-  if (DERIVED.some((name) => labelValue(set.labels, name) !== "")) return set;
-  const source = names.find((name) => labelValue(set.labels, name) !== "");
-  const value = source === undefined ? UNKNOWN_SERVICE : labelValue(set.labels, source);
-  const labels = createLabels([...set.labels, [SERVICE_NAME, value]]);
+/**
+ * Adds `service_name` with the value of the first label in `names` that the stream has. Returns the
+ * input unchanged if it already has a service name, or if `names` is empty, which disables
+ * discovery.
+ */
+export function withServiceName(parsed: ParsedLabels, names: readonly string[]): ParsedLabels {
+  if (names.length === 0 || parsed.labels.length === 0) return parsed;
+  if (labelValue(parsed.labels, SERVICE_NAME) !== "") return parsed;
+  if (DERIVED_STREAM_LABELS.some((name) => labelValue(parsed.labels, name) !== "")) return parsed;
+  const source = names.find((name) => labelValue(parsed.labels, name) !== "");
+  const value = source === undefined ? UNKNOWN_SERVICE : labelValue(parsed.labels, source);
+  const labels = createLabels([...parsed.labels, [SERVICE_NAME, value]]);
   return { labels, text: printLabels(labels) };
 }

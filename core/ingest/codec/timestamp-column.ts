@@ -1,15 +1,19 @@
-/** Writes timestamps into a 64-bit nanosecond column as two 32-bit lanes, avoiding BigInt. */
+/**
+ * Writes timestamps into a 64-bit nanosecond column without using BigInt. The column is accessed as
+ * 32-bit halves ("lanes"), with the low half first.
+ */
 
 /** The largest 64-bit timestamp, in the year 2262. */
 export const SECONDS_MAX = 9_223_372_036;
 const NANOS_MAX = 854_775_807;
 
 /**
- * All intermediate values stay below 2^53, so doubles are exact. Out-of-range times are clamped,
- * and are then too old or too new for any limit.
+ * Stores `seconds * 1e9 + nanos` in a row, exactly. Times outside the int64 range are clamped, so
+ * that validation treats them as too old or too new.
  */
 export function setTime(lanes: Uint32Array, row: number, seconds: number, nanos: number): void {
-  // Fast path: 1970 to 2038. The low lane is exact in 32 bits, and what is left is near enough to a multiple of 2^32.
+  // Fast path for 1970 to 2038. Math.imul computes the low half exactly. The remainder is a
+  // multiple of 2^32 apart from a small floating-point error, so rounding gives the high half.
   if ((seconds | 0) === seconds && (nanos | 0) === nanos && (seconds | nanos) >= 0) {
     const low = (Math.imul(seconds, 1e9) + nanos) | 0;
     lanes[2 * row] = low;
@@ -21,8 +25,9 @@ export function setTime(lanes: Uint32Array, row: number, seconds: number, nanos:
     return;
   }
   // The minimum is -SECONDS_MAX with -854775808 nanos, or one second less with positive nanos.
-  const over = seconds === -SECONDS_MAX ? nanos + NANOS_MAX + 1 : nanos - 1e9 + NANOS_MAX + 1;
-  if (seconds < -SECONDS_MAX - 1 || (seconds <= -SECONDS_MAX && over < 0)) {
+  const nanosAboveMin =
+    seconds === -SECONDS_MAX ? nanos + NANOS_MAX + 1 : nanos - 1e9 + NANOS_MAX + 1;
+  if (seconds < -SECONDS_MAX - 1 || (seconds <= -SECONDS_MAX && nanosAboveMin < 0)) {
     setLanes(lanes, row, 0, 0x80000000);
     return;
   }
@@ -37,7 +42,7 @@ export function setTime(lanes: Uint32Array, row: number, seconds: number, nanos:
 }
 
 export function setLanes(lanes: Uint32Array, row: number, low: number, high: number): void {
-  // Storing takes the value modulo 2^32, below 2^53 exactly.
+  // A Uint32Array stores values modulo 2^32, which is exact for integers below 2^53.
   lanes[2 * row] = low;
   lanes[2 * row + 1] = high;
 }

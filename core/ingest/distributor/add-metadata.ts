@@ -1,4 +1,7 @@
-/** Merges discovered structured metadata with the metadata that the client sent. */
+/**
+ * Adds structured metadata that the distributor derives, such as log levels, to the metadata that
+ * the client sent.
+ */
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { PairList } from "../codec/rows-builder.ts";
@@ -26,11 +29,11 @@ export function* addMetadata(
   const lookup: MetadataLookup = (name) => clientPairs.get(name);
   for (let row = 0; row < block.rows; row++) {
     clientPairs.seekRow(row);
-    const found = find(row, lookup);
-    for (let at = 0; at < found.length; at++) clientPairs.omit(found[at]![0]);
+    const derivedPairs = find(row, lookup);
+    for (let at = 0; at < derivedPairs.length; at++) clientPairs.omit(derivedPairs[at]![0]);
     clientPairs.copyTo(pairs);
-    for (let at = 0; at < found.length; at++)
-      pairs.add(symbol(found[at]![0]), symbol(found[at]![1]));
+    for (let at = 0; at < derivedPairs.length; at++)
+      pairs.add(symbol(derivedPairs[at]![0]), symbol(derivedPairs[at]![1]));
     firsts[row + 1] = pairs.count;
     if (endsStep(row)) yield;
   }
@@ -50,10 +53,11 @@ const NO_METADATA: MetadataColumn = {
 class ClientPairs {
   readonly #column: MetadataColumn;
   /**
-   * Name IDs start at 1. They differ from symbols because several symbols may have the same text.
+   * Maps each distinct name to an ID, starting at 1. Symbol indexes cannot serve as IDs, because
+   * several symbols may have the same text.
    */
-  readonly #byName = new Map<string, number>();
-  readonly #bySymbol: Uint32Array;
+  readonly #idByName = new Map<string, number>();
+  readonly #idBySymbol: Uint32Array;
   /** For each name ID, its first pair in the last row that had it, or -1 if omitted. */
   readonly #pairByName = [-1];
   #first = 0;
@@ -61,7 +65,7 @@ class ClientPairs {
 
   constructor(column = NO_METADATA) {
     this.#column = column;
-    this.#bySymbol = new Uint32Array(column.symbols.length);
+    this.#idBySymbol = new Uint32Array(column.symbols.length);
   }
 
   /** The number of pairs in all rows. */
@@ -80,12 +84,12 @@ class ClientPairs {
 
   get(name: string): string | undefined {
     const { symbols, pairs } = this.#column;
-    const pair = this.#pairByName[this.#byName.get(name) ?? 0]!;
+    const pair = this.#pairByName[this.#idByName.get(name) ?? 0]!;
     return pair < this.#first ? undefined : symbols[pairs[2 * pair + 1]!];
   }
 
   omit(name: string): void {
-    this.#pairByName[this.#byName.get(name) ?? 0] = -1;
+    this.#pairByName[this.#idByName.get(name) ?? 0] = -1;
   }
 
   copyTo(list: PairList): void {
@@ -97,13 +101,13 @@ class ClientPairs {
   }
 
   #nameId(symbol: number): number {
-    const known = this.#bySymbol[symbol] ?? 0;
-    if (known > 0) return known;
+    const cachedId = this.#idBySymbol[symbol] ?? 0;
+    if (cachedId > 0) return cachedId;
     const name = this.#column.symbols[symbol] ?? "";
-    const number = this.#byName.get(name) ?? this.#pairByName.push(-1) - 1;
-    this.#byName.set(name, number);
-    this.#bySymbol[symbol] = number;
-    return number;
+    const id = this.#idByName.get(name) ?? this.#pairByName.push(-1) - 1;
+    this.#idByName.set(name, id);
+    this.#idBySymbol[symbol] = id;
+    return id;
   }
 }
 
@@ -119,8 +123,8 @@ export function* withOnePair(
   const pairs = new Uint32Array(2 * block.rows);
   for (let row = 0; row < block.rows; row++) {
     const value = find(row);
-    const known = symbols.indexOf(value);
-    pairs[2 * row + 1] = known >= 0 ? known : symbols.push(value) - 1;
+    const index = symbols.indexOf(value);
+    pairs[2 * row + 1] = index >= 0 ? index : symbols.push(value) - 1;
     firsts[row + 1] = row + 1;
     if (endsStep(row)) yield;
   }

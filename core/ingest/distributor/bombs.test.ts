@@ -12,8 +12,8 @@ import { BadRequest } from "../../model/errors.ts";
 import { openBody } from "../codec/body.ts";
 import {
   attribute,
+  type BodyFormat,
   DECODERS,
-  type Kind,
   message,
   nested,
   otlpRecord,
@@ -24,7 +24,7 @@ import {
 
 function testRejects(
   name: string,
-  kind: Kind,
+  kind: BodyFormat,
   make: () => Uint8Array,
   status: number,
   text: RegExp,

@@ -3,13 +3,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { DECODERS, type Kind, message, otlpRecord, records, surround } from "./testing/bodies.ts";
+import {
+  type BodyFormat,
+  DECODERS,
+  message,
+  otlpRecord,
+  records,
+  surround,
+} from "./testing/bodies.ts";
 
 type Row = readonly [time: bigint, line: string, ...pairs: string[]];
 
 function testAccepts(
   name: string,
-  kind: Kind,
+  kind: BodyFormat,
   body: Uint8Array | string,
   want: readonly (readonly [labels: string, ...rows: Row[]])[],
 ) {
@@ -35,28 +42,28 @@ function testAccepts(
 
 const jsonPush = (values: string, labels = '{"a":"b"}') =>
   `{"streams":[{"stream":${labels},"values":[${values}]}]}`;
-const AB = '{a="b"}';
+const LABELS = '{a="b"}';
 testAccepts(
   "a duplicate member, keeping the last",
   "json",
   '{"streams":[{"stream":{"a":"x"},"values":[["1","no"]],"stream":{"a":"y","a":"b"},"values":[["2","yes"]]}]}',
-  [[AB, [2n, "yes"]]],
+  [[LABELS, [2n, "yes"]]],
 );
 testAccepts(
   "a duplicate streams member, keeping the last",
   "json",
   `{"streams":[{"stream":{"a":"x"},"values":[["1","no"]]}],${jsonPush('["2","yes"]').slice(1)}`,
-  [[AB, [2n, "yes"]]],
+  [[LABELS, [2n, "yes"]]],
 );
 testAccepts("an unpaired surrogate", "json", jsonPush('["1","a\\ud800b\\udc00\\ud83d\\ude00"]'), [
-  [AB, [1n, "a\ufffdb\ufffd\u{1f600}"]],
+  [LABELS, [1n, "a\ufffdb\ufffd\u{1f600}"]],
 ]);
-testAccepts("NUL in a line", "json", jsonPush('["1","a\\u0000b"]'), [[AB, [1n, "a\0b"]]]);
+testAccepts("NUL in a line", "json", jsonPush('["1","a\\u0000b"]'), [[LABELS, [1n, "a\0b"]]]);
 testAccepts(
   "a line with invalid UTF-8",
   "json",
   surround('{"streams":[{"stream":{"a":"b"},"values":[["1","', Uint8Array.of(0xff, 0x41), '"]]}]}'),
-  [[AB, [1n, "\ufffdA"]]],
+  [[LABELS, [1n, "\ufffdA"]]],
 );
 for (const [value, want] of [
   ["12", "12"],
@@ -80,15 +87,15 @@ testAccepts(
   ),
   [['{a="caf\\ufffd.log"}', [1n, "x"]]],
 );
-testAccepts("before 1970", "json", jsonPush('["-1","x"]'), [[AB, [-1n, "x"]]]);
+testAccepts("a timestamp before 1970", "json", jsonPush('["-1","x"]'), [[LABELS, [-1n, "x"]]]);
 testAccepts("the largest 64-bit timestamp", "json", jsonPush('["9223372036854775807","x"]'), [
-  [AB, [2n ** 63n - 1n, "x"]],
+  [LABELS, [2n ** 63n - 1n, "x"]],
 ]);
 testAccepts("an empty metadata name", "json", jsonPush('["1","x",{"":"v"}]'), [
-  [AB, [1n, "x", "_", "v"]],
+  [LABELS, [1n, "x", "_", "v"]],
 ]);
 testAccepts(
-  "__proto__ as any other name",
+  "__proto__ as an ordinary name",
   "json",
   jsonPush('["1","x",{"__proto__":"v"}]', '{"__proto__":"b"}'),
   [['{__proto__="b"}', [1n, "x", "__proto__", "v"]]],
@@ -98,7 +105,7 @@ const protoPush = (...fields: Uint8Array[]) =>
   message(
     1,
     Uint8Array.from([
-      ...new ProtoWriter().string(1, AB).take(),
+      ...new ProtoWriter().string(1, LABELS).take(),
       ...message(2, Uint8Array.from(fields.flatMap((bytes) => [...bytes]))),
     ]),
   );
@@ -109,7 +116,7 @@ testAccepts(
   "duplicate timestamp and line fields, keeping the last",
   "proto",
   protoPush(timestamp(1, 1), line("no"), timestamp(2, 5), line("yes")),
-  [[AB, [2_000_000_005n, "yes"]]],
+  [[LABELS, [2_000_000_005n, "yes"]]],
 );
 testAccepts(
   "unknown fields and groups",
@@ -121,19 +128,19 @@ testAccepts(
     line("x"),
     timestamp(0, 7),
   ),
-  [[AB, [7n, "x"]]],
+  [[LABELS, [7n, "x"]]],
 );
 testAccepts(
   "overlong varints for a tag and a length",
   "proto",
   protoPush(Uint8Array.of(0x92, 0x80, 0x00, 0x81, 0x80, 0x00, 0x78), timestamp(0, 7)),
-  [[AB, [7n, "x"]]],
+  [[LABELS, [7n, "x"]]],
 );
 testAccepts(
   "a timestamp after 2262, clamped to the maximum",
   "proto",
   protoPush(timestamp(99_999_999_999, 0), line("x")),
-  [[AB, [2n ** 63n - 1n, "x"]]],
+  [[LABELS, [2n ** 63n - 1n, "x"]]],
 );
 testAccepts(
   "Go's zero time, clamped to the minimum",
@@ -142,19 +149,19 @@ testAccepts(
     message(1, Uint8Array.of(0x08, 0x80, 0x92, 0xb8, 0xc3, 0x98, 0xfe, 0xff, 0xff, 0xff, 0x01)),
     line("x"),
   ),
-  [[AB, [-(2n ** 63n), "x"]]],
+  [[LABELS, [-(2n ** 63n), "x"]]],
 );
-testAccepts("no time", "proto", protoPush(line("x")), [[AB, [0n, "x"]]]);
+testAccepts("an entry without a timestamp", "proto", protoPush(line("x")), [[LABELS, [0n, "x"]]]);
 
-const UNKNOWN = '{service_name="unknown_service"}';
-testAccepts("an empty record", "otlp json", records("{}"), [[UNKNOWN, [7n, ""]]]);
+const UNKNOWN_SERVICE_LABELS = '{service_name="unknown_service"}';
+testAccepts("an empty record", "otlp json", records("{}"), [[UNKNOWN_SERVICE_LABELS, [7n, ""]]]);
 testAccepts(
   "a duplicate attribute name, keeping the last",
   "otlp json",
   records(
     '{"attributes":[{"key":"a.b","value":{"stringValue":"no"}},{"key":"a.b","value":{"stringValue":"yes"}}],"timeUnixNano":"1"}',
   ),
-  [[UNKNOWN, [1n, "", "a_b", "yes"]]],
+  [[UNKNOWN_SERVICE_LABELS, [1n, "", "a_b", "yes"]]],
 );
 testAccepts(
   "names that collide when normalized, keeping the last",
@@ -162,19 +169,19 @@ testAccepts(
   records(
     '{"attributes":[{"key":"a.b","value":{"stringValue":"no"}},{"key":"a-b","value":{"stringValue":"yes"}}],"timeUnixNano":"1"}',
   ),
-  [[UNKNOWN, [1n, "", "a_b", "yes"]]],
+  [[UNKNOWN_SERVICE_LABELS, [1n, "", "a_b", "yes"]]],
 );
 testAccepts(
-  "64 bits of a whole number",
+  "the largest 64-bit integer",
   "otlp json",
   records('{"body":{"intValue":"9223372036854775807"},"timeUnixNano":"1"}'),
-  [[UNKNOWN, [1n, "9223372036854775807"]]],
+  [[UNKNOWN_SERVICE_LABELS, [1n, "9223372036854775807"]]],
 );
 testAccepts(
   "a time past 2262",
   "otlp json",
   records('{"body":{"stringValue":"x"},"timeUnixNano":"18446744073709551615"}'),
-  [[UNKNOWN, [2n ** 63n - 1n, "x"]]],
+  [[UNKNOWN_SERVICE_LABELS, [2n ** 63n - 1n, "x"]]],
 );
 testAccepts(
   "unknown groups",
@@ -190,5 +197,5 @@ testAccepts(
       ...message(5, new ProtoWriter().string(1, "x").take()),
     ),
   ),
-  [[UNKNOWN, [7n, "x"]]],
+  [[UNKNOWN_SERVICE_LABELS, [7n, "x"]]],
 );

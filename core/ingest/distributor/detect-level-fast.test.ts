@@ -1,3 +1,4 @@
+/** Tests the byte-level fast path of log level detection against the full implementation. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -24,24 +25,25 @@ test("detectLevelFast() finds the level of typical lines", () => {
 test("detectLevelFast() agrees with detectLevel() or returns undefined", () => {
   const random = new Random(20261225);
   const names = [...LEVEL_NAMES.keys()].flatMap((name) => [name, name.toUpperCase()]);
-  const others = [...' \t\n\r\u00a0\u2003\ufeff"=:,![](){}_-x7é\\', "\\u0069nfo", "msg", "Inf"];
-  const piece = () => random.pick(random.pick([names, others, others]));
-  const text = (most: number) => Array.from({ length: random.int(0, most) }, piece).join("");
+  const noise = [...' \t\n\r\u00a0\u2003\ufeff"=:,![](){}_-x7é\\', "\\u0069nfo", "msg", "Inf"];
+  const piece = () => random.pick(random.pick([names, noise, noise]));
+  const text = (maxPieces: number) =>
+    Array.from({ length: random.int(0, maxPieces) }, piece).join("");
   const key = () => random.pick(["level", "lvl", "severity", "msg", "SEVERITY"]);
-  const forms = [
+  const lineGenerators = [
     () => text(8),
     () => `${text(3)} ${key()}=${text(2)} ${key()}="${text(2)}"${text(2)}`,
     () => `{"${key()}":"${text(3)}","a":{"${key()}" : "${text(2)}"}}`,
   ];
   let detected = 0;
   for (let round = 0; round < 30_000; round++) {
-    const line = random.pick(forms)();
+    const line = random.pick(lineGenerators)();
     const level = detect(line);
     if (level === undefined) continue;
     detected++;
     // A field name with special characters makes detectLevel() parse every line.
-    for (const more of [[], ["a b"]]) {
-      const logLevelFields = [...DEFAULT_LIMITS.logLevelFields, ...more];
+    for (const extraFields of [[], ["a b"]]) {
+      const logLevelFields = [...DEFAULT_LIMITS.logLevelFields, ...extraFields];
       assert.equal(level, detectLevel(line, { ...DEFAULT_LIMITS, logLevelFields }), line);
     }
   }

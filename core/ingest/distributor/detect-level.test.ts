@@ -1,10 +1,11 @@
+/** Tests which field determines the log level when a line has several level fields. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { detectLevel } from "./detect-level.ts";
 
 const NAMES = { logLevelFields: ["level", "severity"], logLevelFromJsonMaxDepth: 2 };
 
-test("of two level fields the first in log_level_fields counts, and of a repeated one its first value", () => {
+test("detectLevel() prefers the field listed first in log_level_fields, and the first value of a repeated field", () => {
   for (const line of [
     "severity=warn level=error",
     "level=error level=info",

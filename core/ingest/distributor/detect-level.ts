@@ -15,14 +15,14 @@ const SEVERITY_NUMBER = "severity_number";
 const SEVERITIES = ["trace", "debug", "info", "warn", "error", "fatal"];
 
 /** Matches a delimited level keyword anywhere in a line. */
-const WORD = new RegExp(
+const LEVEL_KEYWORD = new RegExp(
   String.raw`(?:^|[\s[({"=])(${[...LEVEL_WORDS.keys()].join("|")})(?=$|[ \t\n[\](){}:,!"=])`,
   "i",
 );
 
 export type { LevelNames };
 
-/** The rows with a level for each, in metadata. */
+/** Returns the block with `detected_level` metadata added to every row. */
 export function withLevels(block: Block, labels: Labels, names: LevelNames): Steps<Block> {
   const fields = names.logLevelFields;
   const streamLevel = firstNonEmpty(fields, (name) => labelValue(labels, name));
@@ -47,7 +47,9 @@ function detectRowLevel(block: Block, row: number, names: LevelNames): string {
   return fastLevel ?? detectLevel(decodeLinePrefix(block, row), names);
 }
 
-/** OpenTelemetry's numbers: four for each level, from 1 on. */
+/**
+ * Maps an OpenTelemetry severity number to a level: 1 to 4 is trace, 5 to 8 is debug, and so on.
+ */
 function severityToLevel(text: string | undefined): string | undefined {
   if (text === undefined || !/^\d{1,2}$/.test(text)) return undefined;
   const number = Number(text);
@@ -61,7 +63,7 @@ function normalizeLevel(name: string): string {
 
 /** Returns the level in a line's JSON or logfmt fields, else its first level keyword. */
 export function detectLevel(line: string, names: LevelNames): string {
-  const word = WORD.exec(line)?.[1];
+  const word = LEVEL_KEYWORD.exec(line)?.[1];
   const keywordLevel = word === undefined ? "unknown" : normalizeLevel(word);
   return fieldLevel(line, names, keywordLevel);
 }
@@ -70,27 +72,27 @@ export function detectLevel(line: string, names: LevelNames): string {
 // lines name one level or none. Any result equals that of `detectLevel`.
 
 /** Bit flags that classify bytes. */
-const OPENS = 1;
-const CLOSES = 2;
+const LEFT_DELIMITER = 1;
+const RIGHT_DELIMITER = 2;
 const BEFORE_VALUE = 4;
-const BEGINS = 8;
+const NAME_START = 8;
 const WORD_CHAR = 16;
-const KINDS = new Uint8Array(256);
-function mark(kind: number, bytes: string): void {
-  for (const byte of utf8(bytes)) KINDS[byte]! |= kind;
+const BYTE_FLAGS = new Uint8Array(256);
+function mark(flags: number, bytes: string): void {
+  for (const byte of utf8(bytes)) BYTE_FLAGS[byte]! |= flags;
 }
-mark(OPENS, ' \t\n\v\f\r[({"=');
-mark(CLOSES, ' \t\n[](){}:,!"=');
+mark(LEFT_DELIMITER, ' \t\n\v\f\r[({"=');
+mark(RIGHT_DELIMITER, ' \t\n[](){}:,!"=');
 mark(BEFORE_VALUE, '"=');
 for (let byte = 0; byte < 128; byte++)
-  if (/\w/.test(String.fromCharCode(byte))) KINDS[byte]! |= WORD_CHAR;
-for (const [first] of LEVEL_NAMES.keys()) mark(BEGINS, first! + first!.toUpperCase());
+  if (/\w/.test(String.fromCharCode(byte))) BYTE_FLAGS[byte]! |= WORD_CHAR;
+for (const [first] of LEVEL_NAMES.keys()) mark(NAME_START, first! + first!.toUpperCase());
 // A non-ASCII byte may belong to Unicode whitespace.
-KINDS.fill(OPENS, 128);
+BYTE_FLAGS.fill(LEFT_DELIMITER, 128);
 
 const BACKSLASH = 0x5c;
 const LETTER_U = 0x75;
-const LOWER = 0x20;
+const LOWERCASE_BIT = 0x20;
 const NAMES = Array.from(LEVEL_NAMES, ([name, level]) => ({
   bytes: utf8(name),
   level,
@@ -98,31 +100,35 @@ const NAMES = Array.from(LEVEL_NAMES, ([name, level]) => ({
 }));
 type Name = (typeof NAMES)[number];
 
-/** By the lower five bits of their first two letters. */
-const BY_START: (Name[] | undefined)[] = new Array(1024).fill(undefined);
-for (const name of NAMES) (BY_START[prefixKey(name.bytes, 0)] ??= []).push(name);
+/** The level names, indexed by the low five bits of each of their first two letters. */
+const NAMES_BY_PREFIX: (Name[] | undefined)[] = new Array(1024).fill(undefined);
+for (const name of NAMES) (NAMES_BY_PREFIX[prefixKey(name.bytes, 0)] ??= []).push(name);
 
-/** Returns undefined if a field might disagree with the first level keyword. */
+/**
+ * Returns the line's level, or undefined if the line must be parsed because a field might disagree
+ * with the first level keyword.
+ */
 export function detectLevelFast(text: Uint8Array, start: number, end: number): string | undefined {
   let keywordLevel: string | undefined;
   let valueLevel: string | undefined;
-  let before = OPENS;
+  let previousFlags = LEFT_DELIMITER;
   for (let at = start; at + 1 < end; at++) {
     const byte = text[at]!;
-    const kind = KINDS[byte]!;
-    // A name may hide behind an escape.
+    const flags = BYTE_FLAGS[byte]!;
+    // A Unicode escape could spell a level name, so the line must be parsed.
     if (byte === BACKSLASH && text[at + 1] === LETTER_U) return undefined;
     // Both conditions share a branch, because either alone is badly predicted.
-    const mayBegin = (before & OPENS) * (kind & BEGINS) !== 0;
+    const mayBegin = (previousFlags & LEFT_DELIMITER) * (flags & NAME_START) !== 0;
     const name = mayBegin ? nameAt(text, at, end) : undefined;
     if (name !== undefined) {
       if (at > start && text[at - 1]! >= 128) return undefined;
       const after = at + name.bytes.length;
-      if (name.isWord && (after === end || KINDS[text[after]!]! & CLOSES))
+      if (name.isWord && (after === end || BYTE_FLAGS[text[after]!]! & RIGHT_DELIMITER))
         keywordLevel ??= name.level;
-      if (before & BEFORE_VALUE && (valueLevel ??= name.level) !== name.level) return undefined;
+      if (previousFlags & BEFORE_VALUE && (valueLevel ??= name.level) !== name.level)
+        return undefined;
     }
-    before = kind;
+    previousFlags = flags;
   }
   keywordLevel ??= "unknown";
   return valueLevel === undefined || valueLevel === keywordLevel ? keywordLevel : undefined;
@@ -134,15 +140,16 @@ function prefixKey(text: Uint8Array, at: number): number {
 
 /** Returns the level name that matches the whole word at `at`, ignoring case. */
 function nameAt(text: Uint8Array, at: number, end: number): Name | undefined {
-  const names = BY_START[prefixKey(text, at)];
+  const names = NAMES_BY_PREFIX[prefixKey(text, at)];
   if (names === undefined) return undefined;
   for (const name of names) {
     const { bytes } = name;
     const after = at + bytes.length;
-    if (after > end || (after < end && KINDS[text[after]!]! & WORD_CHAR)) continue;
-    let same = 0;
-    while (same < bytes.length && (text[at + same]! | LOWER) === bytes[same]) same++;
-    if (same === bytes.length) return name;
+    if (after > end || (after < end && BYTE_FLAGS[text[after]!]! & WORD_CHAR)) continue;
+    let matched = 0;
+    while (matched < bytes.length && (text[at + matched]! | LOWERCASE_BIT) === bytes[matched])
+      matched++;
+    if (matched === bytes.length) return name;
   }
   return undefined;
 }

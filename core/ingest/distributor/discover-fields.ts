@@ -47,7 +47,9 @@ export function withFields(
 
 const orEmpty = (lookup: MetadataLookup) => (name: string) => lookup(name) ?? "";
 
-/** Looks fields of one line up by their names. */
+/**
+ * Parses a row's line as JSON or logfmt, and returns a function that looks up its fields by name.
+ */
 function createFieldReader(block: Block, row: number): (name: string) => string {
   const line = decodeLinePrefix(block, row);
   if (!isJson(line)) {

@@ -1,4 +1,7 @@
-/** What Loki 3 adds to a push: `service_name` and `detected_level`. */
+/**
+ * Tests the discovery of the `service_name` label and the `detected_level` metadata for pushed
+ * streams.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +15,7 @@ import { detectLevel, withLevels } from "./detect-level.ts";
 const FIELDS = ["level", "LEVEL", "severity", "lvl"];
 const NAMES = { logLevelFields: FIELDS, logLevelFromJsonMaxDepth: 2 };
 
-test("withServiceName() takes the first label of the list that is there", () => {
+test("withServiceName() uses the first configured label that the stream has", () => {
   const check = (labels: Record<string, string>, want: string | undefined) => {
     const set = { labels: createLabels(labels), text: printLabels(createLabels(labels)) };
     const found = withServiceName(set, ["app", "container"]);
@@ -26,7 +29,7 @@ test("withServiceName() takes the first label of the list that is there", () => 
   check({}, undefined);
 });
 
-test("detectLevel() looks into fields first, then for words", () => {
+test("detectLevel() prefers a level field to a keyword in the text", () => {
   const check = (line: string, want: string) => assert.equal(detectLevel(line, NAMES), want, line);
   check('{"level":"WARNING","msg":"error"}', "warn");
   check('{"a":{"severity":"fatal"}}', "fatal");
@@ -42,7 +45,7 @@ test("detectLevel() looks into fields first, then for words", () => {
   check("x".repeat(100_000), "unknown");
 });
 
-test("withLevels() prefers metadata of the name, then labels, then metadata, then the line", () => {
+test("withLevels() prefers an existing detected_level, then labels, then other metadata, then the line", () => {
   const check = (
     labels: Record<string, string>,
     metadata: Record<string, string>,
@@ -62,7 +65,7 @@ test("withLevels() prefers metadata of the name, then labels, then metadata, the
 
 test("detectLevel() returns the same level with and without its fast path", () => {
   // A field name with special characters disables the fast path.
-  const parsing = { ...NAMES, logLevelFields: [...NAMES.logLevelFields, "no such/name"] };
+  const withoutFastPath = { ...NAMES, logLevelFields: [...NAMES.logLevelFields, "no such/name"] };
   const random = new Random(1);
   const keys = ["level", "LEVEL", "lvl", "severity", "sublevel", "msg", "l\\u0065vel"];
   const values = ["info", "ERROR", "wrn", "", "an error here", "level=debug", "\\u0069nfo", "x"];
@@ -74,7 +77,7 @@ test("detectLevel() returns the same level with and without its fast path", () =
     const json = pairs.map(([key, value]) => `"${key}"${random.pick([":", " : "])}"${value}"`);
     const logfmt = pairs.map(([key, value]) => `${key}=${random.pick([value, `"${value}"`])}`);
     for (const line of [`{${json}}`, `{"a":{"b":{${json}}}}`, `{${json},}`, logfmt.join(" ")]) {
-      assert.equal(detectLevel(line, NAMES), detectLevel(line, parsing), line);
+      assert.equal(detectLevel(line, NAMES), detectLevel(line, withoutFastPath), line);
     }
   }
 });

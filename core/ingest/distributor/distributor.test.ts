@@ -1,3 +1,6 @@
+/**
+ * Tests when the distributor frees the buffer of a push, and the order in which it forwards pushes.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
@@ -16,8 +19,9 @@ import { Distributor } from "./distributor.ts";
 const LINE_SIZE = 100_000;
 
 /**
- * `push` sends one-line streams of a repeated letter. `letters` returns what each forwarded push
- * holds now.
+ * Creates a distributor with a recording pusher. `push` sends lines that repeat one letter.
+ * `letters` reads that letter back from each forwarded push, which reveals whether its buffer was
+ * overwritten.
  */
 function setup({ returnsRows = false, answered = Promise.resolve(), clock = new SimClock() }) {
   const forwarded: PushStream[] = [];
@@ -69,7 +73,7 @@ test("a push's buffer is reused after the response only if the pusher has releas
 test("a JSON body is freed after the response only if the pusher has released the rows", {
   skip: !("transfer" in ArrayBuffer.prototype),
 }, async () => {
-  const leftAfter = async (returnsRows: boolean) => {
+  const bodyLengthAfterPush = async (returnsRows: boolean) => {
     const clock = new SimClock();
     const values = [[`${clock.now()}`, "a".repeat(LINE_SIZE)]];
     const bytes = utf8(JSON.stringify({ streams: [{ stream: { pod: "a" }, values }] }));
@@ -77,8 +81,8 @@ test("a JSON body is freed after the response only if the pusher has released th
     await setup({ returnsRows, clock }).distributor.push(SINGLE_TENANT, body);
     return bytes.length;
   };
-  assert.equal(await leftAfter(true), 0);
-  assert.ok((await leftAfter(false)) > LINE_SIZE);
+  assert.equal(await bodyLengthAfterPush(true), 0);
+  assert.ok((await bodyLengthAfterPush(false)) > LINE_SIZE);
 });
 
 test("large pushes are forwarded in order without awaiting responses, and small ones overtake them", async () => {

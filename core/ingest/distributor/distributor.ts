@@ -41,11 +41,11 @@ export interface DistributorOptions {
   readonly logger: Logger;
   /** The maximum size of a push after decompression. */
   readonly bodyBytesMax: number;
-  /** How many distributors share a tenant's rate; one unless a ring says so. */
+  /** Returns the number of distributors that share a tenant's rate limit. It defaults to one. */
   readonly distributors?: () => number;
-  /** Without it, streams are not sharded by rate. */
+  /** Looks up the current rate of a stream. If it is omitted, streams are not sharded by rate. */
   readonly streamRates?: StreamRateLookup;
-  /** `ingester.max_chunk_age`; Loki's default when left out. */
+  /** The `ingester.max_chunk_age` setting. It defaults to two hours. */
   readonly chunkAgeMaxMs?: number;
 }
 
@@ -75,9 +75,9 @@ interface ProcessedPush {
   readonly result: ValidationResult | Promise<ValidationResult>;
 }
 
-const LARGE_BYTES = 64 << 10;
+const LARGE_PUSH_BYTES = 64 << 10;
 
-const CHUNK_AGE_MS = 2 * 3_600_000;
+const DEFAULT_CHUNK_AGE_MS = 2 * 3_600_000;
 
 export class Distributor {
   readonly #options: DistributorOptions;
@@ -130,8 +130,9 @@ export class Distributor {
   async #processInOrder(push: Push): Promise<ProcessedPush> {
     const pacer = new Pacer(this.#options.clock, undefined, "ingest");
     // A large body queues while compressed, so it keeps its position and holds less memory.
-    const body = push.body.bytes.length < LARGE_BYTES ? await this.#decompress(push) : undefined;
-    if (body !== undefined && body.size < LARGE_BYTES)
+    const body =
+      push.body.bytes.length < LARGE_PUSH_BYTES ? await this.#decompress(push) : undefined;
+    if (body !== undefined && body.size < LARGE_PUSH_BYTES)
       return await this.#process(push, body, pacer);
     return await this.#largePushLock.run(async () => {
       if (body === undefined) await pacer.yield();
@@ -177,7 +178,10 @@ export class Distributor {
     return { size, decode: this.#decodeOtlp(steps, builder, limits) };
   }
 
-  /** Not a closure: each generator function has its own prototype, which would deoptimize callers. */
+  /**
+   * This is a method rather than a closure, because each new generator function has its own
+   * prototype, which would deoptimize callers.
+   */
   *#decodeLoki(steps: Steps<RawStream[]>, limits: Limits): Steps<PushStream[]> {
     const streams: PushStream[] = [];
     for (const { labelText, rows } of yield* steps) {
@@ -189,8 +193,8 @@ export class Distributor {
 
   *#decodeOtlp(steps: Steps, builder: OtlpStreams, limits: Limits): Steps<PushStream[]> {
     yield* steps;
-    return builder.take().map(({ labels, labelText, rows, isNamed }) => {
-      return isNamed
+    return builder.take().map(({ labels, labelText, rows, hasServiceName }) => {
+      return hasServiceName
         ? { labels, labelText, rows }
         : toPushStream({ labels, text: labelText }, rows, limits);
     });
@@ -228,9 +232,9 @@ export class Distributor {
   /** Shards streams by time, then by rate. */
   #shard(tenant: Tenant, streams: readonly PushStream[], limits: Limits): readonly PushStream[] {
     const { shardStreams } = limits;
-    const { clock, chunkAgeMaxMs = CHUNK_AGE_MS } = this.#options;
+    const { clock, chunkAgeMaxMs = DEFAULT_CHUNK_AGE_MS } = this.#options;
     const { timeShardsAfterMs } = shardStreams;
-    const timed =
+    const timeSharded =
       timeShardsAfterMs === undefined || chunkAgeMaxMs <= 0
         ? streams
         : streams.flatMap((stream) =>
@@ -239,8 +243,8 @@ export class Distributor {
               lengthMs: chunkAgeMaxMs / 2,
             }),
           );
-    if (this.#sharder === undefined || !shardStreams.enabled) return timed;
-    return this.#sharder.shard(tenant, timed, shardStreams);
+    if (this.#sharder === undefined || !shardStreams.enabled) return timeSharded;
+    return this.#sharder.shard(tenant, timeSharded, shardStreams);
   }
 
   /** Sends the streams to the ingesters and adds their rejection, if any, to the result. */
@@ -272,20 +276,20 @@ const EMPTY_RESULT: ValidationResult = {
 
 /** The ingester's rejection sets the status and comes first, since Loki reports only that one. */
 function mergeRejection(rejection: BadRequest, validated: ValidationResult): ValidationResult {
-  const { lines, rejection: before } = validated;
+  const { lines, rejection: validationError } = validated;
   const { status, message, entries = lines } = rejection;
   return {
     ...validated,
     lines: lines - entries,
     rejectedLines: validated.rejectedLines + entries,
     rejection:
-      before === undefined
+      validationError === undefined
         ? rejection
-        : new BadRequest(`${message}\n${before.message}`, { status }),
+        : new BadRequest(`${message}\n${validationError.message}`, { status }),
   };
 }
 
-// Adds the service name, log levels and fields that Loki 3 discovers.
+// The functions below add the service name, log levels and fields that Loki 3 derives from a push.
 
 /** Builds a push stream, with `service_name` if the tenant enables it. */
 function toPushStream(labels: ParsedLabels, rows: Block, limits: Limits): PushStream {

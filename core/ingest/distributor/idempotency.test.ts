@@ -1,3 +1,4 @@
+/** Tests the deduplication of retried pushes by their idempotency key. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -8,9 +9,9 @@ import { IdempotencyCache } from "./idempotency.ts";
 test("a push is skipped only if a stored push had the same tenant, key and bytes", async () => {
   const cache = new IdempotencyCache(NOOP_METER);
   const first = { tenant: literalTenant("a"), id: "b1" as string | null, bytes: utf8("lines") };
-  const isStored = async (other: Partial<typeof first>) => {
+  const isStored = async (overrides: Partial<typeof first>) => {
     let calls = 0;
-    await cache.once({ ...first, ...other }, async () => calls++);
+    await cache.once({ ...first, ...overrides }, async () => calls++);
     return calls === 1;
   };
   const failedPush = () =>
@@ -21,12 +22,12 @@ test("a push is skipped only if a stored push had the same tenant, key and bytes
   await Promise.all([failedPush(), failedPush()]);
   assert.deepEqual(await Promise.all([isStored({}), isStored({})]), [true, false]);
   assert.equal(await isStored({}), false);
-  for (const other of [
+  for (const overrides of [
     { tenant: literalTenant("b") },
     { id: "b2" },
     { bytes: utf8("other") },
     { id: null },
     { id: null },
   ])
-    assert.equal(await isStored(other), true);
+    assert.equal(await isStored(overrides), true);
 });

@@ -9,41 +9,44 @@ import type { Meter } from "../../ports/meter.ts";
 
 export const BATCH_HEADER = "Idempotency-Key";
 
-/** The cache holds between this many keys and twice as many. */
+/** The size of one generation of keys. The cache keeps the current and the previous generation. */
 const BATCHES_MAX = 20_000;
 const ID_CHARS_MAX = 128;
 
 export class IdempotencyCache {
   readonly #meter: Meter;
   readonly #inFlight = new Map<string, Promise<unknown>>();
-  #newer = new Set<string>();
-  #older = new Set<string>();
+  #currentKeys = new Set<string>();
+  #previousKeys = new Set<string>();
 
   constructor(meter: Meter) {
     this.#meter = meter;
   }
 
-  /** Only fully stored pushes are remembered, and a retry must have the same bytes. */
+  /**
+   * Calls `store` unless a push with the same tenant, ID and bytes is in flight or was fully
+   * stored.
+   */
   async once(
     { tenant, id, bytes }: { tenant: Tenant; id: string | null; bytes: Uint8Array },
     store: () => Promise<unknown>,
   ): Promise<unknown> {
     if (id === null || id === "" || id.length > ID_CHARS_MAX) return await store();
     const key = [tenant, id, bytes.length, crc32c(bytes)].join("\n");
-    const first = this.#inFlight.get(key);
-    if (first !== undefined || this.#newer.has(key) || this.#older.has(key)) {
+    const inFlight = this.#inFlight.get(key);
+    if (inFlight !== undefined || this.#currentKeys.has(key) || this.#previousKeys.has(key)) {
       this.#meter.count("lokits_repeated_batches_total", 1, { tenant });
-      return await first;
+      return await inFlight;
     }
     const storing = store();
     this.#inFlight.set(key, storing);
     try {
       await storing;
-      if (this.#newer.size >= BATCHES_MAX) {
-        this.#older = this.#newer;
-        this.#newer = new Set();
+      if (this.#currentKeys.size >= BATCHES_MAX) {
+        this.#previousKeys = this.#currentKeys;
+        this.#currentKeys = new Set();
       }
-      this.#newer.add(key);
+      this.#currentKeys.add(key);
       return undefined;
     } finally {
       this.#inFlight.delete(key);

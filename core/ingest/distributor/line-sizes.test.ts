@@ -1,3 +1,4 @@
+/** Tests the histogram of pushed line sizes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PushStream } from "../../model/push.ts";

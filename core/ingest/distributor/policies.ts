@@ -12,26 +12,30 @@ const WILDCARD_POLICY = "*";
 export class Policies {
   readonly #policies: StreamPolicies;
   readonly #enforced: readonly string[];
-  readonly #groups: readonly Group[];
+  readonly #compiled: readonly CompiledPolicy[];
 
   constructor({ policies, enforcedLabels }: Limits) {
     this.#policies = policies;
     this.#enforced = enforcedLabels;
-    this.#groups = compileGroups(policies.mapping);
+    this.#compiled = compilePolicies(policies.mapping);
   }
 
-  /** The policy of a stream; "" when it is in none. */
+  /** Returns the name of the stream's policy, or "" if none matches. */
   match(labels: Labels): string {
-    return this.#groups.find(({ matchers }) => matchesAll(matchers, labels))?.name ?? "";
+    return this.#compiled.find(({ matchers }) => matchesAll(matchers, labels))?.name ?? "";
   }
 
   /** Labels that a stream of this policy must have. */
   enforced(policy: string): readonly string[] {
     const { enforcedLabels } = this.#policies;
     if (enforcedLabels.size === 0) return this.#enforced;
-    const own = policy === "" ? [] : (enforcedLabels.get(policy) ?? []);
+    const policyLabels = policy === "" ? [] : (enforcedLabels.get(policy) ?? []);
     return [
-      ...new Set([...this.#enforced, ...(enforcedLabels.get(WILDCARD_POLICY) ?? []), ...own]),
+      ...new Set([
+        ...this.#enforced,
+        ...(enforcedLabels.get(WILDCARD_POLICY) ?? []),
+        ...policyLabels,
+      ]),
     ];
   }
 
@@ -41,21 +45,21 @@ export class Policies {
   }
 }
 
-interface Group {
+interface CompiledPolicy {
   readonly name: string;
   readonly matchers: readonly CompiledMatcher[];
 }
 
 /** Caches compiled matchers until the limits are reloaded. */
-const COMPILED = new WeakMap<readonly StreamPolicy[], readonly Group[]>();
+const COMPILED = new WeakMap<readonly StreamPolicy[], readonly CompiledPolicy[]>();
 
-function compileGroups(mapping: readonly StreamPolicy[]): readonly Group[] {
-  let groups = COMPILED.get(mapping);
-  if (groups === undefined) {
-    groups = mapping
+function compilePolicies(mapping: readonly StreamPolicy[]): readonly CompiledPolicy[] {
+  let compiled = COMPILED.get(mapping);
+  if (compiled === undefined) {
+    compiled = mapping
       .toSorted((a, b) => b.priority - a.priority || compareText(a.name, b.name))
       .map(({ name, selector }) => ({ name, matchers: selector.map(compileMatcher) }));
-    COMPILED.set(mapping, groups);
+    COMPILED.set(mapping, compiled);
   }
-  return groups;
+  return compiled;
 }

@@ -1,4 +1,7 @@
-/** Pushes to ingesters have the bytes that Loki's distributors send. */
+/**
+ * Tests the client that pushes to remote ingesters, including that it sends the same bytes as
+ * Loki's distributors.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
@@ -34,7 +37,7 @@ test("recorded pushes re-encode to identical bytes", () => {
   assert.ok(count > 20);
 });
 
-test("times before 1970 and far from it are written exactly", () => {
+test("negative and extreme timestamps round-trip exactly", () => {
   const times = [0n, 1n, 999_999_999n, 2n ** 63n - 1n, -1n, -1_500_000_000n];
   const stream = pushStream(
     { a: "b" },
@@ -57,7 +60,7 @@ test("remotePusher() delivers lines and reports how many were rejected", async (
     "ingester",
     servePusher({
       push: async (tenant, streams) => {
-        received = [tenant, streams.map((each) => [each.labelText, toRowTuples(each)])];
+        received = [tenant, streams.map((pushed) => [pushed.labelText, toRowTuples(pushed)])];
         throw new BadRequest(text, { status: 429 });
       },
     }),

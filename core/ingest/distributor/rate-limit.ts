@@ -5,7 +5,7 @@ import type { Limits } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 
-/** An evicted tenant starts again with a full bucket. */
+/** The maximum number of tracked tenants. An evicted tenant starts again with a full bucket. */
 const BUCKETS_MAX = 50_000;
 
 export class RateLimiter {
@@ -13,7 +13,10 @@ export class RateLimiter {
   readonly #clock: Clock;
   readonly #distributors: () => number;
 
-  /** `distributors`: how many share a tenant's rate when its strategy is global. */
+  /**
+   * `distributors` returns the number of distributors that divide a tenant's rate under the global
+   * strategy.
+   */
   constructor(clock: Clock, distributors: () => number = () => 1) {
     this.#clock = clock;
     this.#distributors = distributors;

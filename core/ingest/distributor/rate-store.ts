@@ -13,10 +13,10 @@ import type {
 } from "../../ports/stream-rates.ts";
 
 const NEWEST_WEIGHT = 0.4;
-/** A stream whose average is below this has stopped. */
+/** A stream is forgotten once its average falls below this many bytes per second. */
 const BYTES_MIN = 1;
 
-const UNKNOWN: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
+const ZERO_RATE: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
 
 export interface RateStoreDeps {
   readonly sources: () => readonly StreamRateSource[];
@@ -25,7 +25,7 @@ export interface RateStoreDeps {
   readonly clock: Clock;
   readonly meter: Meter;
   readonly logger: Logger;
-  /** `distributor.rate_store.stream_rate_update_interval`. */
+  /** The polling interval, set by `distributor.rate_store.stream_rate_update_interval`. */
   readonly intervalMs: number;
 }
 
@@ -38,7 +38,7 @@ export class RateStore implements StreamRateLookup {
   }
 
   rateOf(tenant: Tenant, stream: bigint): TotalStreamRate {
-    return this.#averages.get(streamKey(tenant, stream)) ?? UNKNOWN;
+    return this.#averages.get(streamKey(tenant, stream)) ?? ZERO_RATE;
   }
 
   /** Polls until the signal aborts. */
@@ -65,15 +65,15 @@ export class RateStore implements StreamRateLookup {
       ),
     );
     const reports = responses.filter((rates) => rates !== undefined);
-    this.#average(sumByStream(reports.flat(), Math.min(replicationFactor, reports.length)));
+    this.#updateAverages(sumByStream(reports.flat(), Math.min(replicationFactor, reports.length)));
     const tookMs = clock.ticksMs() - started;
     meter.observe("loki_rate_store_refresh_duration_seconds", tookMs / 1000);
   }
 
-  #average(newest: ReadonlyMap<string, Sum>): void {
+  #updateAverages(newest: ReadonlyMap<string, SummedRate>): void {
     const averages = new Map<string, TotalStreamRate>();
-    for (const [key, before] of this.#averages) {
-      const average = updateAverage(before, newest.get(key) ?? UNKNOWN);
+    for (const [key, previous] of this.#averages) {
+      const average = updateAverage(previous, newest.get(key) ?? ZERO_RATE);
       if (average.bytesPerSecond >= BYTES_MIN) averages.set(key, average);
     }
     const { meter } = this.#deps;
@@ -96,7 +96,7 @@ export class RateStore implements StreamRateLookup {
   }
 }
 
-interface Sum extends TotalStreamRate {
+interface SummedRate extends TotalStreamRate {
   readonly shards: number;
 }
 
@@ -104,15 +104,15 @@ interface Sum extends TotalStreamRate {
  * Sums over ingesters, since the shards of a stream are spread across them. Each shard is reported
  * by all of its replicas, so the sums are divided by their number.
  */
-function sumByStream(rates: readonly StreamRate[], replicas: number): Map<string, Sum> {
-  const sums = new Map<string, Sum>();
+function sumByStream(rates: readonly StreamRate[], replicas: number): Map<string, SummedRate> {
+  const sums = new Map<string, SummedRate>();
   for (const { tenant, stream, shards, bytesPerSecond, pushesPerSecond } of rates) {
     const key = streamKey(tenant, stream);
-    const before = sums.get(key);
+    const previous = sums.get(key);
     sums.set(key, {
-      shards: shards + (before?.shards ?? 0),
-      bytesPerSecond: bytesPerSecond + (before?.bytesPerSecond ?? 0),
-      pushesPerSecond: Math.max(pushesPerSecond, before?.pushesPerSecond ?? 0),
+      shards: shards + (previous?.shards ?? 0),
+      bytesPerSecond: bytesPerSecond + (previous?.bytesPerSecond ?? 0),
+      pushesPerSecond: Math.max(pushesPerSecond, previous?.pushesPerSecond ?? 0),
     });
   }
   for (const [key, sum] of sums) {
@@ -122,11 +122,11 @@ function sumByStream(rates: readonly StreamRate[], replicas: number): Map<string
   return sums;
 }
 
-function updateAverage(before: TotalStreamRate, newest: TotalStreamRate): TotalStreamRate {
+function updateAverage(previous: TotalStreamRate, newest: TotalStreamRate): TotalStreamRate {
   const mix = (a: number, b: number) => a + NEWEST_WEIGHT * (b - a);
   return {
-    bytesPerSecond: mix(before.bytesPerSecond, newest.bytesPerSecond),
-    pushesPerSecond: mix(before.pushesPerSecond, newest.pushesPerSecond),
+    bytesPerSecond: mix(previous.bytesPerSecond, newest.bytesPerSecond),
+    pushesPerSecond: mix(previous.pushesPerSecond, newest.pushesPerSecond),
   };
 }
 

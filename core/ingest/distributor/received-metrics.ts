@@ -1,4 +1,7 @@
-/** Counts received lines, and bytes by retention period, before validation. */
+/**
+ * Records the metrics of a push before validation: received lines, bytes by retention period, and a
+ * histogram of line sizes.
+ */
 
 import { lineBytes } from "../../model/block.ts";
 import type { Limits, RetentionRule } from "../../model/limits.ts";
@@ -68,23 +71,24 @@ function groupByRetention(
 const HOUR_MS = 3_600_000;
 
 /**
- * Cached until limits are reloaded. Cutoffs are computed for time 0, so each is its negated period.
+ * Caches the compiled retention rules until the limits are reloaded. The cutoffs are computed as if
+ * the current time were 0, so negating a cutoff gives its retention period.
  */
-const PERIODS = new WeakMap<readonly RetentionRule[], Cutoffs>();
+const CUTOFF_CACHE = new WeakMap<readonly RetentionRule[], Cutoffs>();
 
 function getCutoffs(limits: Limits): Cutoffs {
-  let cutoffs = PERIODS.get(limits.retentionStream);
+  let cutoffs = CUTOFF_CACHE.get(limits.retentionStream);
   if (cutoffs === undefined) {
     cutoffs = computeCutoffs(getRetentionRules(limits), 0);
-    PERIODS.set(limits.retentionStream, cutoffs);
+    CUTOFF_CACHE.set(limits.retentionStream, cutoffs);
   }
   return cutoffs;
 }
 
-// Histogram of the sizes of pushed lines. Lines are counted by bucket in one pass, so that a line costs next to
-// nothing.
+// The histogram of line sizes. Lines are first tallied by bucket, so that the meter is called once
+// per bucket instead of once per line.
 
-/** Bounds are powers of eight: bucket b has the sizes up to 8^b, the last one all above. */
+/** Bucket b counts sizes up to 8^b bytes, and the last bucket counts all larger ones. */
 const BUCKETS = 9;
 
 export function observeLineSizes(meter: Meter, streams: readonly PushStream[]): void {
@@ -94,7 +98,7 @@ export function observeLineSizes(meter: Meter, streams: readonly PushStream[]): 
     const { starts, ends } = rows;
     for (let row = 0; row < rows.rows; row++) {
       const size = ends[row]! - starts[row]!;
-      // Three bits a power: sizes of 9 to 64 are the numbers 8 to 63, which have four to six bits.
+      // Computes ceil(log8(size)) from the bit length of size - 1.
       const bucket =
         size <= 1 ? 0 : Math.min(BUCKETS - 1, Math.ceil((32 - Math.clz32(size - 1)) / 3));
       counts[bucket]!++;
@@ -103,7 +107,7 @@ export function observeLineSizes(meter: Meter, streams: readonly PushStream[]): 
   }
   for (let bucket = 0; bucket < BUCKETS; bucket++) {
     const count = counts[bucket]!;
-    // The mean of a bucket's sizes lies in the bucket, and the sum stays what it is.
+    // Observing the mean `count` times gives the same bucket count and sum as observing each size.
     if (count > 0) meter.observe("loki_bytes_per_line", sums[bucket]! / count, undefined, count);
   }
 }

@@ -5,7 +5,7 @@
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, printSeconds, unitHint } from "../../model/time.ts";
 
-/** Reasons as the metric `loki_discarded_samples_total` names them. */
+/** The values of the `reason` label of `loki_discarded_samples_total`. */
 export type Reason =
   | "missing_labels"
   | "max_label_names_per_series"
@@ -66,7 +66,9 @@ export function duplicateName(stream: string, name: string): Rejection {
   };
 }
 
-/** The policy is Loki's name for a group of streams, "" for those that are in none. */
+/**
+ * Rejects a stream that lacks enforced labels. `policy` is its stream policy, or "" if it has none.
+ */
 export function missingEnforced(
   stream: string,
   names: readonly string[],
@@ -90,9 +92,9 @@ export function ingestionBlocked(tenant: Tenant, untilMs: number, status: number
 /** Like `ingestionBlocked`, with the policy's name. */
 export function policyBlocked(
   policy: string,
-  about: { tenant: Tenant; untilMs: number; status: number },
+  block: { tenant: Tenant; untilMs: number; status: number },
 ): Rejection {
-  const { text, status } = ingestionBlocked(about.tenant, about.untilMs, about.status);
+  const { text, status } = ingestionBlocked(block.tenant, block.untilMs, block.status);
   return {
     reason: "blocked_ingestion_policy",
     text: `${text} (policy: '${policy}')`,

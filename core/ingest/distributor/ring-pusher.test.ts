@@ -105,15 +105,15 @@ test("an unreachable ingester is retried until the timeout", async () => {
   await clock.advance(1000);
   assert.equal(outcome(), "stored");
   assert.deepEqual([got.get("c")!.length, got.has("b")], [STREAMS.length, false]);
-  const gone = await startPush({ a: accepts, b: isDown, c: isDown });
-  await gone.clock.advance(5000);
-  assert.equal(gone.outcome(), "Unavailable  connection refused");
+  const outage = await startPush({ a: accepts, b: isDown, c: isDown });
+  await outage.clock.advance(5000);
+  assert.equal(outage.outcome(), "Unavailable  connection refused");
 });
 
 test("a hung ingester is skipped once its backlog is full, until it recovers", async () => {
   let resume = () => {};
-  const back = new Promise<void>((resolve) => (resume = resolve));
-  const { pusher, attempts, clock } = await startPush({ a: accepts, b: accepts, c: () => back });
+  const resumed = new Promise<void>((resolve) => (resume = resolve));
+  const { pusher, attempts, clock } = await startPush({ a: accepts, b: accepts, c: () => resumed });
   const large = [pushStream({ n: "large" }, [[1n, "x".repeat(1 << 20)]])];
   for (let count = 0; count < 100; count++) await pusher.push(SINGLE_TENANT, large);
   assert.deepEqual([attempts.get("a"), attempts.get("c")], [101, 17]);

@@ -23,7 +23,7 @@ export interface RingPusherDeps {
   readonly pusherAt: (instance: RingInstance) => Pusher;
   readonly clock: Clock;
   readonly meter: Meter;
-  /** How long an ingester that cannot be reached is tried again: `ingester_client.remote_timeout`. */
+  /** How long an unreachable ingester is retried, set by `ingester_client.remote_timeout`. */
   readonly retryMs: number;
 }
 
@@ -34,7 +34,10 @@ const BACKLOG_BYTES_MAX = 16 << 20;
 
 export class RingPusher implements Pusher {
   readonly #deps: RingPusherDeps;
-  /** For each instance, the bytes of completed pushes that are still in flight to it. */
+  /**
+   * For each ingester, the bytes still in flight to it from pushes whose outcome is already
+   * decided.
+   */
   readonly #backlog = new Map<string, number>();
 
   constructor(deps: RingPusherDeps) {
@@ -46,7 +49,7 @@ export class RingPusher implements Pusher {
     const outcome = new PushOutcome(streams.length);
     const inFlight = new Map<Replica, Promise<unknown>>();
     for (const replica of replicas.values()) {
-      const { instance, streams: assigned, votes } = replica;
+      const { instance, streams: assigned, quorums } = replica;
       const sent = this.#pushTo(
         instance,
         tenant,
@@ -54,11 +57,11 @@ export class RingPusher implements Pusher {
       ).then(
         () => {
           inFlight.delete(replica);
-          for (const vote of votes) outcome.stored(vote);
+          for (const quorum of quorums) outcome.stored(quorum);
         },
         (error) => {
           inFlight.delete(replica);
-          for (const vote of votes) outcome.failed(vote, error);
+          for (const quorum of quorums) outcome.failed(quorum, error);
         },
       );
       inFlight.set(replica, sent);
@@ -87,20 +90,24 @@ export class RingPusher implements Pusher {
     for (const stream of streams) {
       const token = streamToken(tenant, stream.labelText);
       const { instances, errorsMax } = this.#deps.ring.replicas(token, "write");
-      const vote: Vote = { missing: instances.length - errorsMax, errorsLeft: errorsMax };
+      const quorum: StreamQuorum = {
+        acksNeeded: instances.length - errorsMax,
+        errorsLeft: errorsMax,
+      };
       for (const instance of instances) {
         let replica = replicas.get(instance.id);
         if (replica === undefined)
-          replicas.set(instance.id, (replica = { instance, streams: [], votes: [] }));
+          replicas.set(instance.id, (replica = { instance, streams: [], quorums: [] }));
         replica.streams.push(stream);
-        replica.votes.push(vote);
+        replica.quorums.push(quorum);
       }
     }
     return replicas;
   }
 
   /**
-   * Retries cover an ingester's restart. They are safe because ingesters drop duplicate entries.
+   * Pushes to one ingester, retrying while it is unavailable, for example during a restart. Retries
+   * are safe because ingesters drop duplicate entries.
    */
   async #pushTo(
     instance: RingInstance,
@@ -132,12 +139,12 @@ export class RingPusher implements Pusher {
 interface Replica {
   readonly instance: RingInstance;
   readonly streams: PushStream[];
-  readonly votes: Vote[];
+  readonly quorums: StreamQuorum[];
 }
 
 /** The acknowledgements that a stream still needs, and the failures that it can still tolerate. */
-interface Vote {
-  missing: number;
+interface StreamQuorum {
+  acksNeeded: number;
   errorsLeft: number;
 }
 
@@ -150,10 +157,10 @@ class PushOutcome {
   #resolve = () => {};
   #reject: (error: unknown) => void = () => {};
   readonly #rejections: BadRequest[] = [];
-  #open: number;
+  #undecidedStreams: number;
 
   constructor(streams: number) {
-    this.#open = streams;
+    this.#undecidedStreams = streams;
     this.decided = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -161,12 +168,12 @@ class PushOutcome {
     if (streams === 0) this.#resolve();
   }
 
-  stored(vote: Vote): void {
-    if (--vote.missing === 0) this.#close();
+  stored(quorum: StreamQuorum): void {
+    if (--quorum.acksNeeded === 0) this.#markStreamDecided();
   }
 
-  failed(vote: Vote, error: unknown): void {
-    if (vote.errorsLeft-- !== 0 || vote.missing <= 0) return;
+  failed(quorum: StreamQuorum, error: unknown): void {
+    if (quorum.errorsLeft-- !== 0 || quorum.acksNeeded <= 0) return;
     if (!(error instanceof BadRequest)) {
       this.#reject(error);
       return;
@@ -174,14 +181,14 @@ class PushOutcome {
     // All streams of one call share its rejection.
     if (!this.#rejections.some(({ message }) => message === error.message))
       this.#rejections.push(error);
-    this.#close();
+    this.#markStreamDecided();
   }
 
-  #close(): void {
-    if (--this.#open > 0) return;
-    const [first, ...more] = this.#rejections;
+  #markStreamDecided(): void {
+    if (--this.#undecidedStreams > 0) return;
+    const [first, ...rest] = this.#rejections;
     if (first === undefined) this.#resolve();
-    else this.#reject(more.length === 0 ? first : mergeRejections(this.#rejections));
+    else this.#reject(rest.length === 0 ? first : mergeRejections(this.#rejections));
   }
 }
 

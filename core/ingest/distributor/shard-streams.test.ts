@@ -37,9 +37,9 @@ test("shardsFor() divides the expected rate by the desired rate", () => {
   assert.equal(shards(0, 100, 1), 1);
   assert.equal(shards(0, 101, 1), 2);
   assert.equal(shards(50, 200, 1), 3);
-  // A stream that is pushed more than once a second has the push in its rate once only.
+  // The push is added to the rate at most once, even for a stream with 20 pushes per second.
   assert.equal(shards(50, 200, 20), 3);
-  // One that is pushed each tenth second gets a tenth of the push.
+  // With one push every ten seconds, a tenth of the push is added.
   assert.equal(shards(1000, 90, 0.1), 2);
   assert.equal(shardsFor(1, { bytesPerSecond: 1e9, pushesPerSecond: 1 }, 0), 1);
   assert.equal(shardsFor(1, { bytesPerSecond: 1e12, pushesPerSecond: 1 }, 1), 1024);
@@ -51,7 +51,7 @@ test("rows are sharded round-robin across pushes, and a retry gets the same shar
   const sharder = new StreamSharder({ rateOf, meter, logger: NOOP_LOGGER });
   const settings = { enabled: true, loggingEnabled: false, desiredRate: 100 };
   let time = 0n;
-  const divide = (...lines: string[]) => {
+  const send = (...lines: string[]) => {
     time++;
     return resend(...lines);
   };
@@ -69,13 +69,13 @@ test("rows are sharded round-robin across pushes, and a retry gets the same shar
       )
       .map((stream) => [stream.labelText, ...toRowTuples(stream).map(([, line]) => line)]);
   const shard = (number: number) => `{__stream_shard__="${number}", app="x"}`;
-  assert.deepEqual(divide("a", "b", "c", "d", "e"), [
+  assert.deepEqual(send("a", "b", "c", "d", "e"), [
     [shard(0), "a", "d"],
     [shard(1), "b", "e"],
     [shard(2), "c"],
   ]);
-  assert.deepEqual(divide("a"), [[shard(0), "a"]]);
-  assert.deepEqual(divide("b", "c"), [
+  assert.deepEqual(send("a"), [[shard(0), "a"]]);
+  assert.deepEqual(send("b", "c"), [
     [shard(1), "b"],
     [shard(2), "c"],
   ]);
@@ -83,7 +83,7 @@ test("rows are sharded round-robin across pushes, and a retry gets the same shar
     [shard(1), "b"],
     [shard(2), "c"],
   ]);
-  assert.deepEqual(divide("d"), [[shard(0), "d"]]);
+  assert.deepEqual(send("d"), [[shard(0), "d"]]);
   assert.equal(values.get("loki_stream_sharding_count"), 5);
 });
 
@@ -121,12 +121,12 @@ test("the rate store weights the newest sample 0.4 and expires idle streams", as
 
 test("a failing ingester does not affect the rates from the others", async () => {
   const { meter, values } = recorder();
-  const one = [{ tenant: TENANT, stream: APP, shards: 1, bytesPerSecond: 7, pushesPerSecond: 1 }];
+  const rates = [{ tenant: TENANT, stream: APP, shards: 1, bytesPerSecond: 7, pushesPerSecond: 1 }];
   const store = new RateStore({
     sources: () => [
       { streamRates: () => Promise.reject(new Error("gone")) },
-      { streamRates: async () => one },
-      { streamRates: async () => one },
+      { streamRates: async () => rates },
+      { streamRates: async () => rates },
     ],
     clock: new SimClock(),
     meter,
@@ -204,21 +204,24 @@ test("a fast stream is sharded after its first second, and its shards share one 
   await push(lines(30));
   assert.deepEqual(streams(), { '{app="x"}': 30 });
   await clock.advance(1000);
-  // 30 KB a second and 30 KB more, of 10 KB each: six shards.
+  // A rate of 30 KB/s plus this 30 KB push, at 10 KB per shard, gives six shards.
   await push(lines(30));
-  const six = (each: number) =>
+  const sixShards = (linesPerShard: number) =>
     Object.fromEntries(
-      Array.from({ length: 6 }, (_, shard) => [`{__stream_shard__="${shard}", app="x"}`, each]),
+      Array.from({ length: 6 }, (_, shard) => [
+        `{__stream_shard__="${shard}", app="x"}`,
+        linesPerShard,
+      ]),
     );
-  assert.deepEqual(streams(), { '{app="x"}': 30, ...six(5) });
-  // The rate stays that of the whole stream: 30 KB, whether it comes in one stream or in six.
+  assert.deepEqual(streams(), { '{app="x"}': 30, ...sixShards(5) });
+  // The rate is summed over the six shards, so it stays at 30 KB/s.
   await clock.advance(1000);
   await push(lines(30));
-  assert.deepEqual(streams(), { '{app="x"}': 30, ...six(10) });
+  assert.deepEqual(streams(), { '{app="x"}': 30, ...sixShards(10) });
   // After an idle period the stream is no longer sharded.
   await clock.advance(60_000);
   await push(lines(1));
-  assert.deepEqual(streams(), { '{app="x"}': 31, ...six(10) });
+  assert.deepEqual(streams(), { '{app="x"}': 31, ...sixShards(10) });
 });
 
 test("slow streams, and tenants without the setting, are never sharded", async () => {
@@ -237,14 +240,14 @@ test("with sharding on, the stream rate limit accepts or rejects a push as a who
   const unsharded = setup(limit);
   await assert.rejects(unsharded.push(lines(5)), /total ignored: 2 out of 5 for stream/);
   assert.deepEqual(unsharded.streams(), { '{app="x"}': 3 });
-  const whole = setup({ ...limit, ...SHARDED });
+  const sharded = setup({ ...limit, ...SHARDED });
   await assert.rejects(
-    whole.push(lines(5)),
+    sharded.push(lines(5)),
     /for stream '\{app="x"\}' totaling 5KB, consider[\s\S]*total ignored: 5 out of 5 for stream: \{app="x"\}/,
   );
-  assert.deepEqual(whole.streams(), { '{app="x"}': 0 });
-  await whole.push(lines(3));
-  assert.deepEqual(whole.streams(), { '{app="x"}': 3 });
+  assert.deepEqual(sharded.streams(), { '{app="x"}': 0 });
+  await sharded.push(lines(3));
+  assert.deepEqual(sharded.streams(), { '{app="x"}': 3 });
 });
 
 test("the rate store counts the replicas of a stream once", async () => {

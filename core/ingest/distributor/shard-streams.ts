@@ -1,6 +1,6 @@
 /**
- * Splits streams that exceed a rate into shards, distinguished by the ordinary label
- * `__stream_shard__`.
+ * Splits streams into shards, which are ordinary streams with an extra label. High-volume streams
+ * are sharded by rate (`__stream_shard__`), and old lines by time (`__time_shard__`).
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -19,7 +19,10 @@ import {
 } from "../../ports/stream-rates.ts";
 import { selectRows } from "./validate.ts";
 
-/** Streams whose last push is remembered. A forgotten one begins with shard 0 again. */
+/**
+ * The maximum number of streams whose last assignment is cached. An evicted stream restarts at
+ * shard 0.
+ */
 const STREAMS_MAX = 100_000;
 const SHARDS_MAX = 1024;
 
@@ -64,14 +67,14 @@ export class StreamSharder {
    * Assigns rows round-robin. A retried push gets its previous assignment, since other shards would
    * store its lines twice.
    */
-  #assignRows(tenant: Tenant, stream: PushStream, wanted: number): PushStream[] {
+  #assignRows(tenant: Tenant, stream: PushStream, desiredShards: number): PushStream[] {
     const { labels, labelText, rows } = stream;
     const key = `${tenant} ${labelText}`;
     const push = `${rows.times[0]} ${rows.rows} ${lineBytes(rows)}`;
-    const before = this.#assignments.get(key);
-    const isRetry = before?.push === push;
-    const shards = isRetry ? before.shards : wanted;
-    const first = (isRetry ? before.first : (before?.next ?? 0)) % shards;
+    const previous = this.#assignments.get(key);
+    const isRetry = previous?.push === push;
+    const shards = isRetry ? previous.shards : desiredShards;
+    const first = (isRetry ? previous.first : (previous?.next ?? 0)) % shards;
     const count = Math.min(shards, rows.rows);
     this.#remember(key, { push, shards, first, next: (first + count) % shards });
     return Array.from({ length: count }, (_, index) => {
@@ -100,11 +103,16 @@ interface Assignment {
   /** Identifies a push by its first timestamp, row count and size. */
   readonly push: string;
   readonly shards: number;
+  /** The shard of this push's first row. */
   readonly first: number;
+  /** The shard at which the next push starts. */
   readonly next: number;
 }
 
-/** A stream without a known rate gets one shard, so a first push is never split. */
+/**
+ * Returns the number of shards needed to keep each at `desiredRate` bytes per second. A stream
+ * without a known rate gets one shard, so a first push is never split.
+ */
 export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate: number): number {
   if (desiredRate <= 0) return 1;
   const expected = rate.bytesPerSecond + pushBytes * Math.min(rate.pushesPerSecond, 1);
@@ -120,7 +128,9 @@ const TIME_SHARD = "__time_shard__";
 /** The limit on time shards per pushed stream. Further lines stay in the original stream. */
 const TIME_SHARDS_MAX = 1024;
 
-/** Rows from `recentMs` on stay in their stream. Times are Unix milliseconds. */
+/**
+ * Splits the rows older than `recentMs` (Unix milliseconds) into shards that each span `lengthMs`.
+ */
 export function shardByTime(
   stream: PushStream,
   { recentMs, lengthMs }: { recentMs: number; lengthMs: number },

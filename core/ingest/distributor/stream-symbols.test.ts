@@ -1,6 +1,7 @@
 /**
- * Consumers iterate over all symbols of a stream. With one table for the whole push, 5,000 streams
- * of 20 lines with trace IDs would take gigabytes.
+ * Tests that each decoded stream has its own table of metadata strings (symbols). Consumers iterate
+ * over the whole table, so with one table per push, 5,000 streams of 20 lines with trace IDs would
+ * take gigabytes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -40,7 +41,7 @@ function assertOwnSymbols({ rows, text, starts, ends, metadata }: Block): void {
   }
 }
 
-test("a stream of a push has its own symbols and no others, from JSON and from protobuf", () => {
+test("each stream decoded from JSON or protobuf has only its own symbols", () => {
   const streams = createStreams(30, 4);
   for (const { rows } of [...streams, ...decodeProto(encodePush(streams))]) assertOwnSymbols(rows);
 });

@@ -1,3 +1,4 @@
+/** Tests the validation of pushed labels and entries against a tenant's limits. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
@@ -9,7 +10,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import { validate } from "./validate.ts";
 
-/** 2023-10-28T03:00:00Z */
+/** The current time in these tests, 2023-10-28T03:00:00Z. */
 const NOW = 1698462000_000000000n;
 const HOUR = 3600_000000000n;
 const DAY = 24n * HOUR;
@@ -38,7 +39,7 @@ test("validate() rejects with Loki's error texts and keeps the valid entries", (
       labels,
       lines.map((line) => [NOW, line]),
     );
-  const at = (time: bigint, line: string) =>
+  const streamWithLineAt = (time: bigint, line: string) =>
     pushStream({ app: "x" }, [
       [NOW, "good"],
       [time, line],
@@ -84,19 +85,19 @@ test("validate() rejects with Loki's error texts and keeps the valid entries", (
   );
   check(
     {},
-    [at(NOW - 8n * DAY, "old")],
+    [streamWithLineAt(NOW - 8n * DAY, "old")],
     `entry for stream '{app="x"}' has timestamp too old: 2023-10-20T03:00:00Z, oldest acceptable timestamp is: 2023-10-21T03:00:00Z; see reject_old_samples and reject_old_samples_max_age in limits_config`,
     ["good"],
   );
-  check({}, [at(NOW - 7n * DAY, "edge")], undefined, ["good", "edge"]);
-  check({ rejectOldSamples: false }, [at(-5n, "old")], undefined, ["good", "old"]);
+  check({}, [streamWithLineAt(NOW - 7n * DAY, "edge")], undefined, ["good", "edge"]);
+  check({ rejectOldSamples: false }, [streamWithLineAt(-5n, "old")], undefined, ["good", "old"]);
   check(
     {},
-    [at(NOW + HOUR, "new")],
+    [streamWithLineAt(NOW + HOUR, "new")],
     `entry for stream '{app="x"}' has timestamp too new: 2023-10-28T04:00:00Z`,
     ["good"],
   );
-  check({}, [at(NOW + HOUR / 6n, "edge")], undefined, ["good", "edge"]);
+  check({}, [streamWithLineAt(NOW + HOUR / 6n, "edge")], undefined, ["good", "edge"]);
   check(
     { maxLineSize: 4 },
     [streamWith({ app: "x" }, "four", "fives", "é..")],
@@ -116,7 +117,7 @@ test("validate() rejects with Loki's error texts and keeps the valid entries", (
   );
 });
 
-test("validate() counts equal texts and names each different one", () => {
+test("validate() groups identical error messages and counts each group", () => {
   const stream = pushStream({ app: "x" }, [
     [NOW, "aaaaa"],
     [NOW, "bbbbb"],
@@ -155,21 +156,24 @@ test("structured metadata is accepted if allowed and within its limits", () => {
     [NOW, "c", { k: "é" }],
   ]);
   assert.equal(run([stream()], allowed).bytes, 3 + 4 + 3);
-  const few = run([stream()], { ...allowed, maxStructuredMetadataEntriesCount: 1 });
-  assert.match(few.rejection!.message, /has too many structured metadata labels: '2', limit: '1'/);
-  assert.deepEqual(toRowTuples(few.streams[0]!), [
+  const countLimited = run([stream()], { ...allowed, maxStructuredMetadataEntriesCount: 1 });
+  assert.match(
+    countLimited.rejection!.message,
+    /has too many structured metadata labels: '2', limit: '1'/,
+  );
+  assert.deepEqual(toRowTuples(countLimited.streams[0]!), [
     [NOW, "b"],
     [NOW, "c", { k: "é" }],
   ]);
-  const small = run([stream()], { ...allowed, maxStructuredMetadataSize: 3 });
+  const sizeLimited = run([stream()], { ...allowed, maxStructuredMetadataSize: 3 });
   assert.match(
-    small.rejection!.message,
+    sizeLimited.rejection!.message,
     /has structured metadata too large: '4' bytes, limit: '3' bytes/,
   );
 });
 
 test("max_line_size_truncate truncates long lines", () => {
-  const cut = { maxLineSize: 6, maxLineSizeTruncate: true };
+  const truncating = { maxLineSize: 6, maxLineSizeTruncate: true };
   const stream = () =>
     pushStream({ app: "x" }, [
       [NOW, "123456789"],
@@ -177,17 +181,20 @@ test("max_line_size_truncate truncates long lines", () => {
     ]);
   const lines = (limits: Partial<Limits>) =>
     toRowTuples(run([stream()], limits).streams[0]!).map(([, line]) => line);
-  assert.deepEqual(lines(cut), ["123456", "123456"]);
-  assert.deepEqual(lines({ ...cut, maxLineSizeTruncateIdentifier: "..." }), ["123...", "123456"]);
+  assert.deepEqual(lines(truncating), ["123456", "123456"]);
+  assert.deepEqual(lines({ ...truncating, maxLineSizeTruncateIdentifier: "..." }), [
+    "123...",
+    "123456",
+  ]);
 });
 
 test("increment_duplicate_timestamp separates entries with equal timestamps", () => {
-  const spread = (rows: [bigint, string][]) =>
+  const adjustTimestamps = (rows: [bigint, string][]) =>
     toRowTuples(
       run([pushStream({ app: "x" }, rows)], { incrementDuplicateTimestamp: true }).streams[0]!,
     ).map(([time, line]) => [Number(time - NOW), line]);
   assert.deepEqual(
-    spread([
+    adjustTimestamps([
       [NOW, "a"],
       [NOW, "b"],
       [NOW, "c"],
@@ -203,7 +210,7 @@ test("increment_duplicate_timestamp separates entries with equal timestamps", ()
     ],
   );
   assert.deepEqual(
-    spread([
+    adjustTimestamps([
       [NOW, "a"],
       [NOW, "a"],
       [NOW, "b"],

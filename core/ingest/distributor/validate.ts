@@ -127,7 +127,7 @@ class Validation {
       meter.count("loki_discarded_bytes_total", bytes, { reason, tenant });
     }
     if (this.#truncated.lines === 0) return;
-    // `truncated` is what Loki calls the label that has the tenant.
+    // Loki reports the tenant in a label named `truncated` for these metrics.
     const labels = { reason: "line_too_long", truncated: tenant };
     meter.count("loki_mutated_samples_total", this.#truncated.lines, labels);
     meter.count("loki_mutated_bytes_total", this.#truncated.bytes, labels);
@@ -192,12 +192,12 @@ function validateLabels(
   const namesMax = limits.maxLabelNamesPerSeries;
   const count = countNames(labels, limits);
   if (namesMax > 0 && count > namesMax) return tooManyNames(text, count, namesMax);
-  let before: string | undefined;
+  let previousName: string | undefined;
   for (const [name, value] of labels) {
     if (isLonger(name, limits.maxLabelNameLength)) return nameTooLong(text, name);
     if (isLonger(value, limits.maxLabelValueLength)) return valueTooLong(text, value);
-    if (name === before) return duplicateName(text, name);
-    before = name;
+    if (name === previousName) return duplicateName(text, name);
+    previousName = name;
   }
   const policy = policies.match(labels);
   const missing = policies.enforced(policy).filter((label) => labelValue(labels, label) === "");
@@ -208,13 +208,16 @@ function validateLabels(
   return policyBlocked(policy, { tenant, untilMs, status });
 }
 
-/** A service name that we may have added ourselves does not count. */
+/** Counts the labels, excluding `service_name` if the distributor may have added it. */
 function countNames(labels: Labels, limits: Limits): number {
   if (limits.discoverServiceName.length === 0) return labels.length;
   return labels.filter(([name]) => name !== SERVICE_NAME).length;
 }
 
-/** The limit is in UTF-8 bytes, of which a UTF-16 unit takes one to three. */
+/**
+ * Whether the text exceeds a limit in UTF-8 bytes. A UTF-16 unit takes one to three bytes, so most
+ * texts need not be encoded.
+ */
 function isLonger(text: string, bytesMax: number): boolean {
   if (bytesMax === 0 || text.length * 3 <= bytesMax) return false;
   return text.length > bytesMax || utf8(text).length > bytesMax;
@@ -228,7 +231,7 @@ class EntryValidator {
   readonly limits: Limits;
   readonly oldest: bigint;
   readonly newest: bigint;
-  /** Two lanes each: oldest, newest. */
+  /** The `oldest` and `newest` timestamps, each as two 32-bit halves. */
   readonly #bounds: Uint32Array;
 
   constructor(limits: Limits, now: bigint) {
@@ -269,7 +272,9 @@ class EntryValidator {
   }
 }
 
-/** Two's complement: the high lane is signed, the low one is not. */
+/**
+ * Compares two timestamps by their halves. The high half is signed and the low half is unsigned.
+ */
 function isBefore(a: Uint32Array, rowA: number, b: Uint32Array, rowB: number): boolean {
   const highA = a[2 * rowA + 1]! | 0;
   const highB = b[2 * rowB + 1]! | 0;
@@ -281,7 +286,7 @@ export function selectRows(block: Block, rows: readonly number[]): Block {
   return compactSymbols(pickRows(block, Uint32Array.from(rows)));
 }
 
-/** What was cut off lines. */
+/** The number of truncated lines, and the bytes removed from them. */
 export interface Truncated {
   readonly lines: number;
   readonly bytes: number;
@@ -328,21 +333,22 @@ function incrementDuplicateTimestamps(block: Block): void {
 // Combines the errors of a push into one message, counting identical ones.
 
 /** The maximum number of distinct messages in a response. */
-const TEXTS_MAX = 100;
+const MESSAGES_MAX = 100;
 /** The maximum length of one message, which may quote a stream with very many labels. */
-const TEXT_MAX = 16_384;
+const MESSAGE_LENGTH_MAX = 16_384;
 
 class GroupedErrors {
-  /** In order of first occurrence. */
+  /** The count of each distinct message, in order of first occurrence. */
   readonly #counts = new Map<string, number>();
   #count = 0;
 
   add(message: string, count = 1): void {
-    const text = message.length > TEXT_MAX ? `${message.slice(0, TEXT_MAX)}…` : message;
+    const text =
+      message.length > MESSAGE_LENGTH_MAX ? `${message.slice(0, MESSAGE_LENGTH_MAX)}…` : message;
     this.#count += count;
     const previous = this.#counts.get(text);
     if (previous !== undefined) this.#counts.set(text, previous + count);
-    else if (this.#counts.size < TEXTS_MAX) this.#counts.set(text, count);
+    else if (this.#counts.size < MESSAGES_MAX) this.#counts.set(text, count);
   }
 
   /** Returns undefined if there are no errors. */

@@ -56,15 +56,15 @@ function createJsonBody(lines: number): PushBody {
 
 test("decoding a long stream yields regularly, for JSON and both OTLP formats", async () => {
   const record = otlpRecord(new Uint8Array(0)).subarray(4);
-  const sends: ((to: Distributor) => Promise<unknown>)[] = [
-    (to) => to.push(SINGLE_TENANT, createJsonBody(LINES)),
-    (to) =>
-      to.pushOtlp(
+  const sends: ((target: Distributor) => Promise<unknown>)[] = [
+    (target) => target.push(SINGLE_TENANT, createJsonBody(LINES)),
+    (target) =>
+      target.pushOtlp(
         SINGLE_TENANT,
         createBody(utf8(records(Array(LINES).fill("{}").join())), "application/json"),
       ),
-    (to) =>
-      to.pushOtlp(
+    (target) =>
+      target.pushOtlp(
         SINGLE_TENANT,
         createBody(nested([1, 2], repeatBytes(LINES, record)), "application/x-protobuf"),
       ),

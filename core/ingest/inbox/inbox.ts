@@ -36,18 +36,21 @@ export class Inbox implements Pusher {
   }
 }
 
-/** Holds a delete request back while a push that its tenant made before it is not yet in a chunk. */
+/**
+ * Creates a barrier that delays each delete request until all of its tenant's earlier pushes have
+ * become chunks. Otherwise the deletion would miss their lines.
+ */
 export function inboxBarrier(objects: ObjectStore, logger: Logger): FlushBarrier {
   return async (requests) => {
     const ready: DeleteRequest[] = [];
     for (const [tenant, tenantRequests] of groupBy(requests, (request) => request.tenant)) {
       const oldest = await oldestPush(objects, `${PUSHES}${tenant}/`);
-      const stored = tenantRequests.filter(
+      const unblocked = tenantRequests.filter(
         ({ createdMs }) => oldest === undefined || createdMs < oldest.atMs,
       );
-      if (stored.length < tenantRequests.length)
+      if (unblocked.length < tenantRequests.length)
         logger.log("warn", "delete requests wait for an earlier push", { key: oldest?.key });
-      ready.push(...stored);
+      ready.push(...unblocked);
     }
     return ready;
   };

@@ -1,9 +1,12 @@
 /**
- * A push as an object of the bucket, where it waits to become chunks:
+ * The storage format of a pending push, which is kept in the bucket until it is converted to
+ * chunks. The key has the tenant, the time in milliseconds and a random suffix:
  *
  *     lokits/pushes/team-a/1795418191500-5f3a9c0e77d1b2c4
  *
- *     magic "LKP1" | CRC-32C of all after it | the streams as logproto.PushRequest, a snappy block
+ * The content is:
+ *
+ *     magic "LKP1" | CRC-32C of the payload | payload: snappy-compressed logproto.PushRequest
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -18,28 +21,28 @@ import { encodePush } from "../codec/encode-proto.ts";
 export const PUSHES = "lokits/pushes/";
 export const DAMAGED_PUSHES = "lokits/damaged-pushes/";
 
-/** `LKP1` */
+/** The ASCII bytes "LKP1". */
 const MAGIC = 0x4c4b5031;
-const HEAD_SIZE = 8;
+const HEADER_SIZE = 8;
 /** Larger than any valid push. */
 const DECOMPRESSED_BYTES_MAX = 256 << 20;
 
 export function encodePushObject(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const compressed = snappyEncodeBlock(encodePush(streams));
-  const out = new ByteWriter(HEAD_SIZE + compressed.length);
+  const out = new ByteWriter(HEADER_SIZE + compressed.length);
   out.u32(MAGIC);
   out.u32(crc32c(compressed));
   out.raw(compressed);
   return out.take();
 }
 
-/** Throws Corrupt. */
+/** Decodes a pending push. Throws Corrupt if its header or checksum is invalid. */
 export function decodePushObject(bytes: Uint8Array): PushStream[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (bytes.length < HEAD_SIZE || view.getUint32(0) !== MAGIC) {
+  if (bytes.length < HEADER_SIZE || view.getUint32(0) !== MAGIC) {
     throw new Corrupt("invalid header of a pending push");
   }
-  const compressed = bytes.subarray(HEAD_SIZE);
+  const compressed = bytes.subarray(HEADER_SIZE);
   if (view.getUint32(4) !== crc32c(compressed)) throw new Corrupt("checksum mismatch");
   return decodeProto(snappyDecodeBlock(compressed, DECOMPRESSED_BYTES_MAX)).map(
     ({ labelText, rows }) => {
@@ -55,8 +58,8 @@ export function isLaterPushVersion(bytes: Uint8Array): boolean {
 
 /** Returns undefined if the key is not that of a push object. */
 export function parsePushTenant(key: string): Tenant | undefined {
-  const [name, stamp, ...more] = key.slice(PUSHES.length).split("/");
-  return name === undefined || stamp === undefined || more.length > 0
+  const [name, stamp, ...extraSegments] = key.slice(PUSHES.length).split("/");
+  return name === undefined || stamp === undefined || extraSegments.length > 0
     ? undefined
     : storedTenant(name);
 }

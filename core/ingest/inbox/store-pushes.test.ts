@@ -90,7 +90,7 @@ class Harness {
   }
 }
 
-/** Lines a minute apart, the first so many minutes ago. */
+/** Creates a stream whose lines are one minute apart, starting `minutesAgo` before now. */
 function createStream(app: string, minutesAgo: number, ...lines: readonly string[]): PushStream {
   const labels = createLabels({ app });
   const ends = new Uint32Array(lines.length);
@@ -113,7 +113,7 @@ test("stored pushes of several tenants are queryable and leave the inbox", async
     createStream("db", 3, "three"),
   ]);
   await harness.inbox.push(B, [createStream("web", 8, "other")]);
-  // Older than what came before it.
+  // This line is older than those already pushed to its stream.
   await harness.inbox.push(A, [createStream("web", 50, "late")]);
   assert.deepEqual(await harness.lines(A), []);
   assert.deepEqual(await harness.store(), { pushes: 3, lines: 5, damaged: 0 });

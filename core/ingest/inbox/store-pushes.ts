@@ -1,7 +1,7 @@
 /**
- * Turns the bucket's pending pushes into chunks, oldest first, in small batches. A push is deleted
- * once its lines are indexed. After an earlier crash it is stored again, and queries deduplicate
- * it.
+ * Converts the pending pushes in the bucket (see inbox.ts) into chunks, oldest first, in small
+ * batches. A push is deleted once its lines are indexed. If the process crashes before that, the
+ * next run stores the push again, and queries deduplicate its lines.
  */
 
 import { bytesEqual } from "../../lib/bytes/equal.ts";
@@ -40,7 +40,10 @@ export interface StorePushesOptions {
   readonly budget?: {
     readonly pushes: number;
     readonly bytes: number;
-    /** Never exceeded. A stream counts once in each batch, where it costs a chunk. */
+    /**
+     * A hard limit on the streams written. A stream counts once per batch, since each batch writes
+     * a chunk for it.
+     */
     readonly streams: number;
   };
 }
@@ -71,7 +74,7 @@ const LIMITS: LimitsProvider = { of: () => NO_LIMITS };
 
 export async function storePushes(options: StorePushesOptions): Promise<StoredPushes> {
   const { objects, budget = { pushes: Infinity, bytes: Infinity, streams: Infinity } } = options;
-  const sum = { pushes: 0, lines: 0, damaged: 0 };
+  const totals = { pushes: 0, lines: 0, damaged: 0 };
   let batch: string[] = [];
   let bytes = 0;
   let storedBytes = 0;
@@ -79,20 +82,20 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
   const store = async () => {
     const stored = await storeBatch(batch, streamsLeft, options);
     streamsLeft -= stored.streams;
-    for (const name of Object.keys(sum) as (keyof StoredPushes)[]) sum[name] += stored[name];
+    for (const name of Object.keys(totals) as (keyof StoredPushes)[]) totals[name] += stored[name];
     if (stored.pushes > 0) storedBytes += bytes;
     batch = [];
     bytes = 0;
   };
   for await (const { key, size } of objects.list(PUSHES)) {
-    if (sum.pushes >= budget.pushes || storedBytes >= budget.bytes || streamsLeft <= 0) break;
+    if (totals.pushes >= budget.pushes || storedBytes >= budget.bytes || streamsLeft <= 0) break;
     if (parsePushTenant(key) === undefined) continue;
     batch.push(key);
     bytes += size;
     if (bytes >= BATCH_BYTES || batch.length >= BATCH_PUSHES) await store();
   }
   if (batch.length > 0) await store();
-  return sum;
+  return totals;
 }
 
 async function storeBatch(
@@ -108,7 +111,7 @@ async function storeBatch(
   const ingestedKeys: string[] = [];
   let lines = 0;
   let damaged = 0;
-  const seen = new Set<string>();
+  const streamIds = new Set<string>();
   let remainder: { key: string; streams: PushStream[] } | undefined;
   for (const key of keys) {
     const bytes = await objects.get(key);
@@ -120,11 +123,11 @@ async function storeBatch(
       const deferred: PushStream[] = [];
       for (const stream of decodePushObject(bytes)) {
         const id = `${tenant}/${stream.labelText}`;
-        if (seen.size < streamsMax) seen.add(id);
-        (seen.has(id) ? streams : deferred).push(stream);
+        if (streamIds.size < streamsMax) streamIds.add(id);
+        (streamIds.has(id) ? streams : deferred).push(stream);
       }
       await ingester.push(tenant, streams);
-      lines += streams.reduce((sum, { rows }) => sum + rows.rows, 0);
+      lines += streams.reduce((totals, { rows }) => totals + rows.rows, 0);
       if (deferred.length > 0) {
         remainder = { key, streams: deferred };
         break;
@@ -144,9 +147,10 @@ async function storeBatch(
   }
   await ingester.createFlusher(sink).sweep({ force: true });
   for (const key of ingestedKeys) await objects.delete(key);
-  // One push may have more streams than any run can store. It keeps its key, so delete requests still wait for it.
+  // A push may have more streams than the budget allows. The rest are written back under the same
+  // key, so that delete requests still wait for them.
   if (remainder) await objects.put(remainder.key, encodePushObject(remainder.streams));
-  return { pushes: ingestedKeys.length, lines, damaged, streams: seen.size };
+  return { pushes: ingestedKeys.length, lines, damaged, streams: streamIds.size };
 }
 
 /**

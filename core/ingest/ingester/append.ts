@@ -1,7 +1,9 @@
 /**
- * Appends the rows of a push to a stream, one after the other: drops a repeat of the last entry, refuses
- * what is over the rate or too old, and puts the rest into the open chunk. Accepted late lines go into a
- * chunk for their day: in the open one they would add it to the index of every day in between.
+ * Appends the rows of a push to an in-memory stream. Duplicates of the previous entry are dropped,
+ * rows that are rate-limited or too old are rejected, and the rest go into the open chunk.
+ *
+ * If late lines are accepted, they go into a separate chunk for their day. Adding them to the open
+ * chunk would put that chunk into the index of every day in between.
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -28,10 +30,10 @@ import type { MemChunk, Stream } from "./stream.ts";
 
 export interface AppendContext {
   readonly nowMs: number;
-  /** Entries further behind the newest than this are late, nanoseconds. */
+  /** An entry is late if it is more than this many nanoseconds older than the stream's newest. */
   readonly window: bigint;
   readonly acceptsLate: boolean;
-  /** `unordered_writes: false`: no entry may be older than the newest. */
+  /** True under `unordered_writes: false`, where no entry may be older than the stream's newest. */
   readonly ordered: boolean;
   /** Bytes per second and burst bytes; undefined means no limit. */
   readonly rate: { readonly rate: number; readonly burst: number } | undefined;
@@ -55,6 +57,7 @@ export interface AppendResult {
   readonly rejected: number;
   /** Rejected lines and bytes by reason. */
   readonly discarded: ReadonlyMap<RejectionReason, Discarded>;
+  /** The first rejections, which the error message lists individually. */
   readonly listed: readonly RejectedEntry[];
   readonly lastRejection: RejectedEntry | undefined;
   /** Compressed bytes of the chunks that this append filled. */
@@ -83,9 +86,9 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   const reject = (row: number, reason: RejectionReason, text: string) => {
     const rejection = { time: rows.times[row]!, reason, text };
     discarded ??= new Map();
-    const before = discarded.get(reason) ?? { lines: 0, bytes: 0 };
-    const bytes = before.bytes + rows.ends[row]! - rows.starts[row]!;
-    discarded.set(reason, { lines: before.lines + 1, bytes });
+    const previous = discarded.get(reason) ?? { lines: 0, bytes: 0 };
+    const bytes = previous.bytes + rows.ends[row]! - rows.starts[row]!;
+    discarded.set(reason, { lines: previous.lines + 1, bytes });
     rejected++;
     if (listed.length < context.listedErrorsMax) listed.push(rejection);
     lastRejection = rejection;
@@ -116,7 +119,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
       }
     } else if (context.rate !== undefined) {
       const size = ends[row]! - starts[row]!;
-      if (!takeRate(stream, size, context)) {
+      if (!takeRateTokens(stream, size, context)) {
         const text = streamRateExceeded(context.rate.rate, stream.labelText, size);
         reject(row, "per_stream_rate_limit", text);
         continue;
@@ -125,7 +128,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     const isNewest =
       !hasHighest || high > highestHigh || (high === highestHigh && low > highestLow);
     let lateDay: number | undefined;
-    // Fast path: what is newer than everything is not too old.
+    // The newest entry cannot be too old, so it skips this check.
     if (!isNewest) {
       const oldest = joinHalves(highestHigh, highestLow) - (context.ordered ? 0n : window);
       if (times[row]! < oldest) {
@@ -187,13 +190,13 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
 }
 
 /**
- * Ten minutes, in the high half of a timestamp. A smaller jump skips the check of the chunk's time
- * span.
+ * About ten minutes, in units of a timestamp's high half (2^32 ns). The chunk's time span is
+ * checked only after a larger jump.
  */
 const TIME_JUMP_HIGH = 140;
 /**
- * A chunk is indexed in every day that it spans. One line from an unset clock would otherwise put
- * it into twenty thousand tables.
+ * The maximum time span of a chunk. A chunk is indexed in every day that it spans, so one line
+ * dated 1970 would otherwise put it into twenty thousand tables.
  */
 const CHUNK_NS_MAX = 7n * 86_400n * 1_000_000_000n;
 
@@ -222,15 +225,15 @@ function joinHalves(high: number, low: number): bigint {
 export function isDuplicateRow(
   rows: Block,
   lines: TimedLines,
-  before: number,
+  previous: number,
   row: number,
 ): boolean {
-  // Fast path: most rows are a nanosecond apart at least.
-  if (lines.lanes[2 * row] !== lines.lanes[2 * before]) return false;
-  if (!sameTimeAndLine(lines, before, row)) return false;
+  // Fast path: most rows already differ in the low half of their timestamps.
+  if (lines.lanes[2 * row] !== lines.lanes[2 * previous]) return false;
+  if (!sameTimeAndLine(lines, previous, row)) return false;
   const { metadata } = rows;
   return (
-    metadata === undefined || samePairs(getRowPairs(metadata, before), getRowPairs(metadata, row))
+    metadata === undefined || samePairs(getRowPairs(metadata, previous), getRowPairs(metadata, row))
   );
 }
 
@@ -243,11 +246,12 @@ export function rateLimitWholePush(
   context: RateContext,
 ): PushRateDecision {
   const size = lineBytes(rows);
-  if (context.rate === undefined || takeRate(stream, size, context)) return { rejected: undefined };
+  if (context.rate === undefined || takeRateTokens(stream, size, context))
+    return { rejected: undefined };
   return { rejected: streamRateExceeded(context.rate.rate, stream.labelText, size) };
 }
 
-function takeRate(stream: Stream, size: number, { rate, nowMs }: RateContext): boolean {
+function takeRateTokens(stream: Stream, size: number, { rate, nowMs }: RateContext): boolean {
   stream.bucket ??= new TokenBucket(rate!.burst, nowMs);
   return stream.bucket.take(size, rate!, nowMs);
 }

@@ -1,6 +1,7 @@
 /**
- * Bounds the WAL replay: writes all unindexed chunks to a checkpoint, then removes the older
- * segments. A crash in between leaves both, and replay deduplicates by the streams' counters.
+ * Writes WAL checkpoints, which keep replays short: all chunks that are not yet indexed are saved,
+ * and the older WAL segments are removed. A crash in between leaves both, and replay skips the
+ * duplicates by their streams' entry counters.
  */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -14,8 +15,8 @@ import type { Instance } from "./instance.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * Pushes enter memory before the WAL, so memory covers every segment up to the one that is closed
- * here.
+ * Closes the current WAL segment and replaces it and all earlier ones with a checkpoint. This is
+ * safe because a push is added to memory before it is written to the WAL.
  */
 export async function checkpoint(
   instances: Iterable<Instance>,
@@ -23,10 +24,10 @@ export async function checkpoint(
   disk: WalDisk,
   clock: Clock,
 ): Promise<void> {
-  const through = await wal.roll();
-  if (through < 0) return;
-  await writeCheckpoint(disk, through, iterateSeries(instances, clock));
-  await wal.truncate(through);
+  const lastSegment = await wal.roll();
+  if (lastSegment < 0) return;
+  await writeCheckpoint(disk, lastSegment, iterateSeries(instances, clock));
+  await wal.truncate(lastSegment);
 }
 
 async function* iterateSeries(
@@ -44,7 +45,10 @@ async function* iterateSeries(
   }
 }
 
-/** Streams without a chunk to keep are written too: records that follow refer to them. */
+/**
+ * Builds a stream's checkpoint record. Streams without chunks get one too, because later WAL
+ * records refer to them.
+ */
 function seriesRecord({ tenant }: Instance, stream: Stream): CheckpointSeries {
   const { fingerprint, labels, lastTime, lastLine, entryCount, highestTime } = stream;
   const chunks = stream.chunks
@@ -55,7 +59,8 @@ function seriesRecord({ tenant }: Instance, stream: Stream): CheckpointSeries {
         from,
         to,
         lastUpdated: msToNs(lastUpdatedMs),
-        // The format cannot mark a late chunk, and after a replay it must not take current lines.
+        // The format cannot mark a chunk as holding late lines. Saving it as closed keeps current
+        // lines out of it after a replay.
         closed: closed || lateDay !== undefined,
         synced: false,
         ...builder.toCheckpoint(),

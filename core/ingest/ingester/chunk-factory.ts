@@ -8,7 +8,7 @@ import { ChunkBuilder, type ChunkOptions } from "../../storage/chunk/builder.ts"
 import type { WrittenFormat } from "../../storage/chunk/layout.ts";
 import type { IngesterSettings } from "./settings.ts";
 
-/** Takes the timestamp of the chunk's first line. */
+/** Creates an empty chunk, given the timestamp of its first line. */
 export type ChunkFactory = (time: bigint) => ChunkBuilder;
 
 interface ChunkFactoryDeps {

@@ -1,4 +1,6 @@
-/** Full chunks do not wait for the next check when they take much memory. */
+/**
+ * Tests that full chunks are flushed before the next periodic check when they use too much memory.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
@@ -13,7 +15,7 @@ import { Ingester } from "./ingester.ts";
 import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 
-const LINE = 1000;
+const LINE_BYTES = 1000;
 
 test("full chunks are flushed early at the memory threshold, or at a lower one after a delay", async () => {
   const clock = new SimClock();
@@ -27,10 +29,10 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
     settings: {
       ...DEFAULT_INGESTER,
       chunkEncoding: "none",
-      chunkBlockSize: 4 * LINE,
-      chunkTargetSize: 20 * LINE,
-      fullChunksBytes: 100 * LINE,
-      indexUploadBytes: 50 * LINE,
+      chunkBlockSize: 4 * LINE_BYTES,
+      chunkTargetSize: 20 * LINE_BYTES,
+      fullChunksBytes: 100 * LINE_BYTES,
+      indexUploadBytes: 50 * LINE_BYTES,
     },
     schema: SIM_SCHEMA,
     limits: { of: () => DEFAULT_LIMITS },
@@ -43,10 +45,16 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
   await lifecycle.start();
   const labels = createLabels({ app: "x" });
   const chunks = () => [...ingester.instance(SINGLE_TENANT).streams()][0]!.chunks.length;
-  const push = async (from: number) => {
-    const text = new Uint8Array(LINE).fill(65);
-    const times = BigInt64Array.of(clock.now() + BigInt(from));
-    const rows = { rows: 1, times, text, starts: Uint32Array.of(0), ends: Uint32Array.of(LINE) };
+  const push = async (offsetNs: number) => {
+    const text = new Uint8Array(LINE_BYTES).fill(65);
+    const times = BigInt64Array.of(clock.now() + BigInt(offsetNs));
+    const rows = {
+      rows: 1,
+      times,
+      text,
+      starts: Uint32Array.of(0),
+      ends: Uint32Array.of(LINE_BYTES),
+    };
     await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
   };
 
@@ -54,7 +62,7 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
   await clock.advance(1);
   assert.deepEqual([stored, uploads], [0, 0]);
   for (let row = 90; row < 130; row++) await push(row);
-  // Advances only enough for the sweep's yields.
+  // One millisecond lets a started flush finish, without reaching the periodic check.
   await clock.advance(1);
   assert.ok(stored >= 5, `${stored} chunks are stored`);
   assert.ok(uploads > 0);

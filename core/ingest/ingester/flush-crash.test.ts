@@ -41,7 +41,7 @@ async function assertLines(
 test("a crash at any put of a flush loses and duplicates no line", async () => {
   for (const path of ["fake/*", "index/*"]) {
     for (let nth = 1; nth <= (path === "fake/*" ? STREAMS : 4); nth++) {
-      // The object may have arrived, or not.
+      // The crash happens either before (0) or after (1) the object is stored.
       for (const part of [0, 1]) {
         const { machine, lines } = await setup();
         machine.objects.faults.add({ op: "put", path, nth, part, stop: true });
@@ -62,7 +62,7 @@ test("a crash at any checkpoint step keeps the lines acknowledged during the flu
       machine.disk.faults.add({ op, nth, stop: true });
       const flushed = flushUntilKilled(machine);
       // The push may fail, but must survive if it is acknowledged.
-      const late = await machine.push({ app: "a", stream: "0" }, [[99, "late"]]).then(
+      const isAcknowledged = await machine.push({ app: "a", stream: "0" }, [[99, "late"]]).then(
         () => true,
         () => false,
       );
@@ -70,7 +70,7 @@ test("a crash at any checkpoint step keeps the lines acknowledged during the flu
       machine.disk.faults.clear();
       await machine.crash("process");
       const found = await machine.lines('{app="a"}');
-      const want = late || found.includes("late") ? [...lines, "late"].sort() : lines;
+      const want = isAcknowledged || found.includes("late") ? [...lines, "late"].sort() : lines;
       await assertLines(machine, want, `${op} ${nth}`);
     }
   }

@@ -1,4 +1,7 @@
-/** The flush policy: selects full, idle and old chunks, least recently updated first. */
+/**
+ * Decides which chunks to flush and when: it selects full, idle and old chunks, groups their
+ * streams into batches, and triggers early flushes under memory pressure.
+ */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { NS_PER_MS } from "../../model/time.ts";
@@ -14,6 +17,7 @@ export interface FlushPolicyDeps {
   readonly clock: Clock;
 }
 
+/** A stream selected for flushing, and the tenant instance that holds it. */
 export interface DueStream {
   readonly instance: Instance;
   readonly stream: Stream;
@@ -44,7 +48,7 @@ export async function findStreamsToFlush(
   for (const instance of instances) {
     for (const stream of instance.streams()) {
       if (stream.chunks.length === 0) empty({ instance, stream });
-      const chunk = stream.chunks.find((one) => flushReason(deps, one, force));
+      const chunk = stream.chunks.find((candidate) => flushReason(deps, candidate, force));
       if (chunk !== undefined) due.push({ instance, stream, sinceMs: chunk.lastUpdatedMs });
       await pacer.step();
     }
@@ -94,7 +98,10 @@ function unstoredSize({ builder, flushedMs }: MemChunk): number {
 // memory limit. Sustained load is flushed in smaller batches, since queries must scan a batch until
 // it is indexed.
 
-/** This share of the limit triggers a flush once the first chunk has waited this long. */
+/**
+ * A flush also starts at this fraction of the limit, once the oldest full chunk has waited
+ * `SUSTAINED_MS`.
+ */
 const SUSTAINED_SHARE = 1 / 4;
 const SUSTAINED_MS = 2000;
 

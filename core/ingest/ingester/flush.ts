@@ -34,6 +34,7 @@ import type { MemChunk } from "./stream.ts";
 
 /** The limit on compressed bytes being flushed at once. Each such chunk is in memory twice. */
 const FLUSHING_BYTES = 8 << 20;
+/** The flusher yields to the event loop before it encodes a chunk of at least this size. */
 const YIELD_BYTES = 256 << 10;
 
 export interface FlushOptions {
@@ -45,7 +46,7 @@ export interface FlushOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Both numbers count streams. */
+/** The number of streams processed so far, and the number that the sweep selected. */
 export interface FlushProgress {
   readonly stored: number;
   readonly due: number;
@@ -75,7 +76,7 @@ export class Flusher {
   #sweeping: Promise<unknown> = Promise.resolve();
   #progress = { stored: 0, due: 0 };
   /** The queued manual flush, if any. */
-  #flush: Promise<void> | undefined;
+  #queuedFlush: Promise<void> | undefined;
 
   constructor(deps: FlusherDeps) {
     this.#deps = deps;
@@ -89,8 +90,9 @@ export class Flusher {
   }
 
   /**
-   * Flushes what is due, or everything, and drops what the store has. One sweep at a time. A chunk that
-   * cannot be stored stays where it is for the next sweep; a forced sweep then throws.
+   * Flushes the chunks that are due, or all chunks with `force`, and releases the indexed ones.
+   * Sweeps run one at a time. A chunk that fails to upload stays in memory for the next sweep, and
+   * a forced sweep also throws the error.
    */
   sweep(options: FlushOptions = {}): Promise<void> {
     const sweep = this.#sweeping.then(() => this.#sweep(options));
@@ -100,11 +102,11 @@ export class Flusher {
 
   /** Queues a flush of everything. Calls made before it starts share it. */
   flush(): Promise<void> {
-    this.#flush ??= this.#sweeping.then(() => {
-      this.#flush = undefined;
+    this.#queuedFlush ??= this.#sweeping.then(() => {
+      this.#queuedFlush = undefined;
       return this.sweep({ force: true });
     });
-    return this.#flush;
+    return this.#queuedFlush;
   }
 
   /** Uploads the index of the flushed chunks now. Returns whether there were any. */
@@ -134,10 +136,10 @@ export class Flusher {
       failures.push(...(await this.#flushAll(batch, { force, signal, pacer })));
       if (this.#indexIsLarge()) await upload();
     }
-    const onTime = force || this.#indexIsOld();
-    if (onTime) await upload();
+    const isUploadDue = force || this.#indexIsOld();
+    if (isUploadDue) await upload();
     else await this.#retained.release({ pacer, empty });
-    if (onTime && uploaded) await onIndexed?.();
+    if (isUploadDue && uploaded) await onIndexed?.();
     if (failures.length === 0) return;
     const [first] = failures;
     logger.log("error", "failed to flush", { err: String(first), failures: failures.length });
@@ -211,7 +213,7 @@ export class Flusher {
     return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushBatchStreams;
   }
 
-  /** Whether there was anything to upload. */
+  /** Uploads the index of the flushed chunks, and returns whether there were any. */
   async #uploadIndex(): Promise<boolean> {
     if (this.#unindexed.length === 0) return false;
     await this.#deps.sink.uploadIndex();
@@ -256,13 +258,20 @@ async function putChunk(
   const { builder } = chunk;
   const startMs = clock.ticksMs();
   const pacer = new Pacer(clock, undefined, "ingest");
-  const inner = await builder.close(() => pacer.step());
+  const chunkBytes = await builder.close(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();
   const fromMs = nsToMs(minTime);
   const throughMs = nsToMsCeil(maxTime);
-  const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });
-  release(inner);
+  const object = encodeObject({
+    tenant,
+    fingerprint,
+    fromMs,
+    throughMs,
+    labels,
+    chunk: chunkBytes,
+  });
+  release(chunkBytes);
   const ref: ChunkRef = {
     fromMs,
     throughMs,
@@ -307,12 +316,12 @@ class RetainedChunks {
   async release({ pacer, empty }: ReleaseOptions): Promise<void> {
     const { settings, clock } = this.#deps;
     const nowMs = clock.nowMs();
-    const oldest = nowMs - settings.chunkRetainPeriodMs;
-    const seen = nowMs - settings.indexSeenMs;
+    const retainCutoffMs = nowMs - settings.chunkRetainPeriodMs;
+    const visibleCutoffMs = nowMs - settings.indexSeenMs;
     let count = 0;
     for (const retained of this.#chunks) {
       const { stream, chunk, indexedMs } = retained;
-      if (chunk.flushedMs! > oldest || indexedMs > seen) break;
+      if (chunk.flushedMs! > retainCutoffMs || indexedMs > visibleCutoffMs) break;
       count++;
       stream.removeChunk(chunk);
       // New queries cannot find the chunk. Running ones have leased its blocks or own them.

@@ -1,4 +1,7 @@
-/** Tests that a head block's buffer is reused only after the queries that read it have ended. */
+/**
+ * Tests that the pooled buffer of a head block (a chunk's open, uncompressed block) is reused only
+ * after the queries that read it have ended.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -28,6 +31,7 @@ import { IngesterSource } from "./source.ts";
 const LINE_SIZE = 10_000;
 const makeLine = (number: number) => `line ${number} `.padEnd(LINE_SIZE, "x");
 
+/** Zeroes the free buffers of the pool, so that reading a returned buffer gives wrong lines. */
 function overwritePool(): void {
   for (let size = 32 << 10; size < 400_000; size = Math.ceil(1.1 * size))
     for (let count = 0; count < 8; count++) takeBuffer(size).fill(0);
@@ -104,10 +108,10 @@ test("a head that grows for a duplicate line stops using its old buffer", () => 
   const head = new HeadBlock(4, new SymbolTable());
   const rows = rowsToBlock([[1n, "x".repeat(60_000)]]);
   head.append(rows, 0);
-  const loan = new BufferLease();
-  head.block(loan);
+  const lease = new BufferLease();
+  head.block(lease);
   assert.equal(head.append(rows, 0), "duplicate");
-  loan.end();
+  lease.end();
   overwritePool();
   assert.deepEqual(blockToRows(head.block()), blockToRows(rows));
 });

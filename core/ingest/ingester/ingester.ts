@@ -56,7 +56,7 @@ export class Ingester implements Pusher {
   readonly #instances = new InstanceMap();
   readonly #log = new PushLog();
   #wal: WalWriter | undefined;
-  /** Undefined while pushes are accepted. */
+  /** The error message for rejected pushes, or undefined while pushes are accepted. */
   #rejectReason: string | undefined;
   /** Tracks the chunks filled since the last sweep. */
   readonly #earlyFlush: EarlyFlushTrigger;
@@ -76,7 +76,7 @@ export class Ingester implements Pusher {
   }
 
   /** Registers the callback for an early flush of full chunks. It need not flush them all. */
-  whenFull(startFlush: () => void): void {
+  onEarlyFlush(startFlush: () => void): void {
     this.#startFlush = startFlush;
   }
 
@@ -167,7 +167,10 @@ export class Ingester implements Pusher {
     return isStored;
   }
 
-  /** The batch takes its position in the WAL synchronously, and is on disk when this resolves. */
+  /**
+   * Writes a batch to the WAL and passes it to live tails. Its position in the WAL is fixed before
+   * the first await.
+   */
   async #commitBatch(tenant: Tenant, batch: AppendedBatch): Promise<void> {
     const { newSeries, logged, groups, filled } = batch;
     this.#earlyFlush.add(filled);

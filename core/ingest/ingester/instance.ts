@@ -1,4 +1,7 @@
-/** One tenant's in-memory streams and their label index. */
+/**
+ * Holds the ingester's in-memory streams. As in Loki, an "instance" is one tenant's set of streams,
+ * together with their label index.
+ */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -8,7 +11,7 @@ import { LabelIndex } from "./label-index.ts";
 import { Stream } from "./stream.ts";
 
 /** Fingerprints up to this value are reserved for resolving collisions. */
-const MAPPED_MAX = 1n << 20n;
+const RESERVED_FINGERPRINT_MAX = 1n << 20n;
 
 export class Instance {
   readonly tenant: Tenant;
@@ -18,8 +21,9 @@ export class Instance {
   /** Replacement fingerprints of colliding streams, kept for the life of the process. */
   readonly #mapped = new Map<string, bigint>();
   /**
-   * Where the entry counter of a new stream starts: past that of every stream that was here before.
-   * Replay drops groups whose counter it has seen, so a counter must not come twice under one reference.
+   * The initial entry counter for new streams, which is at least that of every removed stream. WAL
+   * replay skips entries whose counter it has already seen, so a recreated stream must not reuse
+   * counter values.
    */
   #counterFloor = 0;
 
@@ -47,7 +51,7 @@ export class Instance {
     const stream = new Stream({
       labels: internLabels(labels),
       labelText,
-      fingerprint: this.#freeFingerprint(labels, labelText),
+      fingerprint: this.#allocateFingerprint(labels, labelText),
     });
     stream.entryCount = this.#counterFloor;
     this.#add(stream);
@@ -60,7 +64,7 @@ export class Instance {
     const existing = this.#byText.get(labelText);
     if (existing !== undefined) return existing;
     if (this.#byFingerprint.has(ref)) return this.create(labels, labelText);
-    if (ref <= MAPPED_MAX) this.#mapped.set(labelText, ref);
+    if (ref <= RESERVED_FINGERPRINT_MAX) this.#mapped.set(labelText, ref);
     const stream = new Stream({ labels: internLabels(labels), labelText, fingerprint: ref });
     this.#add(stream);
     return stream;
@@ -84,11 +88,11 @@ export class Instance {
     this.index.add(stream);
   }
 
-  #freeFingerprint(labels: Labels, labelText: string): bigint {
+  #allocateFingerprint(labels: Labels, labelText: string): bigint {
     const mapped = this.#mapped.get(labelText);
     if (mapped !== undefined) return mapped;
     const hash = fingerprint(labels);
-    if (hash > MAPPED_MAX && !this.#byFingerprint.has(hash)) return hash;
+    if (hash > RESERVED_FINGERPRINT_MAX && !this.#byFingerprint.has(hash)) return hash;
     const used = new Set(this.#mapped.values());
     let next = 1n;
     while (used.has(next)) next++;

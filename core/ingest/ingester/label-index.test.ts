@@ -1,3 +1,6 @@
+/**
+ * Compares the ingester's inverted label index with a linear scan, on random labels and matchers.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -8,7 +11,7 @@ import type { Matcher, MatchOp } from "../../model/matcher.ts";
 import { LabelIndex } from "./label-index.ts";
 
 const VALUE = fc.constantFrom("", "a", "b", "ab", "c");
-const SET = fc.record({ x: VALUE, y: VALUE, z: VALUE });
+const LABEL_SET = fc.record({ x: VALUE, y: VALUE, z: VALUE });
 const MATCHER: fc.Arbitrary<Matcher> = fc.record({
   name: fc.constantFrom("x", "y", "z", "w"),
   op: fc.constantFrom<MatchOp>("=", "!=", "=~", "!~"),
@@ -22,7 +25,7 @@ function keys(items: Iterable<{ readonly labels: Labels }>): string[] {
 test("select() matches a linear scan, also after deletions", () => {
   fc.assert(
     fc.property(
-      fc.array(SET, { maxLength: 60 }),
+      fc.array(LABEL_SET, { maxLength: 60 }),
       fc.array(MATCHER, { maxLength: 4 }),
       fc.nat(10),
       (sets, matchers, deleteCount) => {
@@ -34,16 +37,18 @@ test("select() matches a linear scan, also after deletions", () => {
           index.sortedPostings("x");
         }
         for (const item of items.slice(0, deleteCount)) index.delete(item);
-        const left = items.slice(deleteCount);
+        const remaining = items.slice(deleteCount);
         const compiled = matchers.map(compileMatcher);
-        const expected = left.filter(({ labels }) => matchesAll(compiled, labels));
+        const expected = remaining.filter(({ labels }) => matchesAll(compiled, labels));
         assert.deepEqual(keys(index.select(matchers)), keys(expected));
         for (const name of ["x", "w"]) {
-          const having = [...index.postings(name)].flatMap(([, own]) => [...own]);
-          const all = left.filter(({ labels }) => labels.some(([own]) => own === name));
-          assert.deepEqual(keys(having), keys(all));
-          const ordered = index.sortedPostings(name).map(([value, own]) => [value, keys(own)]);
-          const byValue = [...index.postings(name)].map(([value, own]) => [value, keys(own)]);
+          const indexed = [...index.postings(name)].flatMap(([, entry]) => [...entry]);
+          const scanned = remaining.filter(({ labels }) =>
+            labels.some(([entry]) => entry === name),
+          );
+          assert.deepEqual(keys(indexed), keys(scanned));
+          const ordered = index.sortedPostings(name).map(([value, entry]) => [value, keys(entry)]);
+          const byValue = [...index.postings(name)].map(([value, entry]) => [value, keys(entry)]);
           assert.deepEqual(
             ordered,
             byValue.sort(([a], [b]) => (a! < b! ? -1 : 1)),

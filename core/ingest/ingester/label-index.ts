@@ -104,12 +104,12 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     const values = this.#byName.get(name);
     if (values === undefined) return matchesEmpty;
     if (values.size > candidates / 4) return false;
-    let owners = 0;
+    let itemsWithLabel = 0;
     for (const [value, items] of values) {
       if (!test(value)) return false;
-      owners += countPostings(items);
+      itemsWithLabel += countPostings(items);
     }
-    return matchesEmpty || owners === this.#all.size;
+    return matchesEmpty || itemsWithLabel === this.#all.size;
   }
 
   /** Returns the smallest superset of the result, and the matchers still to test. */
@@ -129,7 +129,10 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     return { items, rest: matchers.filter((matcher) => matcher !== best) };
   }
 
-  /** Where there are fewer values than candidates, each value is tested once. */
+  /**
+   * Speeds up a matcher by testing each label value once, if there are far fewer values than
+   * candidates.
+   */
   #precompute(
     matcher: CompiledMatcher,
     candidates: number,

@@ -32,7 +32,7 @@ export class IngesterLifecycle {
   #loops: Promise<unknown> = Promise.resolve();
   #phase: IngesterPhase = { name: "new" };
   #stopped: Promise<void> | undefined;
-  /** One checkpoint at a time. */
+  /** The end of the promise chain that runs checkpoints one at a time. */
   #checkpointing: Promise<void> = Promise.resolve();
 
   /** Without a disk there is no WAL, and unflushed lines are lost with the process. */
@@ -73,15 +73,17 @@ export class IngesterLifecycle {
     }
     const { signal } = this.#stop;
     // The sweep logs its failures, and the next one retries.
-    this.#ingester.whenFull(() => void this.flusher.sweep({ signal }).catch(() => {}));
+    this.#ingester.onEarlyFlush(() => void this.flusher.sweep({ signal }).catch(() => {}));
     this.#ingester.acceptPushes();
     this.#setReplayed();
     this.#phase = { name: "running" };
     const { flushCheckPeriodMs, wal } = this.#deps.settings;
     this.#loops = Promise.all([
-      this.#every(flushCheckPeriodMs, () => this.flusher.sweep({ signal: this.#stop.signal })),
-      this.#every(wal.checkpointDurationMs, () => this.#checkpoint()),
-      this.#every(DISK_CHECK_MS, async () => this.#diskMonitor?.check()),
+      this.#runPeriodically(flushCheckPeriodMs, () =>
+        this.flusher.sweep({ signal: this.#stop.signal }),
+      ),
+      this.#runPeriodically(wal.checkpointDurationMs, () => this.#checkpoint()),
+      this.#runPeriodically(DISK_CHECK_MS, async () => this.#diskMonitor?.check()),
     ]);
   }
 
@@ -114,14 +116,18 @@ export class IngesterLifecycle {
       await this.flusher.sweep({ signal: this.#stop.signal });
       await this.flusher.uploadIndex();
     }
-    const left = selected.filter(({ chunk }) => !chunk.indexed).length;
-    if (left > 0) throw new Unavailable(`${left} chunks could not be flushed`);
+    const unflushed = selected.filter(({ chunk }) => !chunk.indexed).length;
+    if (unflushed > 0) throw new Unavailable(`${unflushed} chunks could not be flushed`);
     this.#stop.signal.throwIfAborted();
-    // Also with nothing selected: chunks indexed since the last checkpoint are still in the WAL.
+    // A checkpoint is needed even if nothing was selected, because chunks indexed since the last
+    // one are still in the WAL.
     await this.#checkpoint();
   }
 
-  /** Takes no more pushes; with `flush` everything goes to the store first. May be called more than once. */
+  /**
+   * Stops accepting pushes and shuts down. With `flush`, all chunks are stored first. It may be
+   * called more than once.
+   */
   stop(options: { flush: boolean }): Promise<void> {
     this.#stopped ??= this.#shutDown(options);
     return this.#stopped;
@@ -208,7 +214,7 @@ export class IngesterLifecycle {
     meter.observe("loki_ingester_checkpoint_duration_seconds", seconds);
   }
 
-  async #every(ms: number, work: () => Promise<void>): Promise<void> {
+  async #runPeriodically(ms: number, work: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#deps;
     const { signal } = this.#stop;
     while (!signal.aborted) {

@@ -1,4 +1,7 @@
-/** Lines of a stream that lie years apart: each is found after a flush, and the index stays small. */
+/**
+ * Tests streams whose lines are far apart in time: every line must stay queryable, and the index
+ * must stay small.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
@@ -10,9 +13,10 @@ test("lines years apart stay queryable and create few index tables", async () =>
   }).start();
   const startS = nsToMs(START) / 1000;
   const year = 365 * 86_400;
-  // Pushed together and one by one, including a day before 1970.
-  const far = [-startS - 86_400, -startS + 5, -20 * year, -3 * year, 0];
-  const lines = far.map((second): [number, string] => [second, `at ${second}`]);
+  // The offsets are in seconds, and the first lies before 1970. Stream "a" gets the lines in one
+  // push, and stream "b" one by one.
+  const offsets = [-startS - 86_400, -startS + 5, -20 * year, -3 * year, 0];
+  const lines = offsets.map((second): [number, string] => [second, `at ${second}`]);
   await server.push({ app: "a" }, lines);
   for (const line of lines) await server.push({ app: "b" }, [line]);
   await server.push({ app: "c" }, [
@@ -40,11 +44,11 @@ test("lines years apart stay queryable and create few index tables", async () =>
     if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
     else chunks++;
   }
-  // A day between two lines is no reason for another chunk.
+  // Lines that are only a day apart share a chunk.
   assert.deepEqual([tables.size, chunks], [6, 9]);
 });
 
-test("late lines fill chunks of their day, and a repeated push doubles none", async () => {
+test("late lines go into per-day chunks, and a repeated push creates no duplicates", async () => {
   const server = await new InMemoryServer({
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
     ingester: { acceptLateLines: true },

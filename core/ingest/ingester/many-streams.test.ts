@@ -35,7 +35,7 @@ class BusyClock extends SimClock {
     return this.#reads / READS_PER_MS;
   }
 
-  /** Counts from now on. */
+  /** Resets the measurements. */
   begin(): void {
     this.yields = 0;
     this.longestMs = 0;
@@ -124,9 +124,9 @@ test("the least recently updated stream is flushed first", async () => {
 
 test("a slow flush reports its progress and continues", async () => {
   const clock = new SimClock();
-  let open = () => {};
+  let unblock = () => {};
   const blocked = new Promise<void>((resolve) => {
-    open = resolve;
+    unblock = resolve;
   });
   let puts = 0;
   const sink = {
@@ -138,7 +138,7 @@ test("a slow flush reports its progress and continues", async () => {
   const progress = lifecycle.flush(10_000);
   await clock.advance(10_000);
   assert.deepEqual(await progress, { stored: 60, due: 100 });
-  open();
+  unblock();
   const rest = lifecycle.flush(10_000);
   await clock.advance(1);
   assert.equal(await rest, "done");

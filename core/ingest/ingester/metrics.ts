@@ -54,7 +54,7 @@ export function gaugeMemory(meter: Meter, instances: Iterable<Instance>): void {
 }
 
 export function gaugeFlushQueue(meter: Meter, streams: number): void {
-  // The second is the name of Loki 3.x.
+  // Loki 3 renamed this metric, so both names are reported.
   meter.gauge("cortex_ingester_flush_queue_length", streams);
   meter.gauge("loki_ingester_flush_queue_length", streams);
 }
@@ -62,7 +62,7 @@ export function gaugeFlushQueue(meter: Meter, streams: number): void {
 export interface ReplayedWal {
   readonly bytes: number;
   readonly entries: number;
-  /** Groups that the checkpoint had already. */
+  /** The number of entry groups that were skipped because the checkpoint already contained them. */
   readonly known: number;
   readonly corrupt: number;
   readonly tookMs: number;

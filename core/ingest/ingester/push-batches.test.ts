@@ -60,21 +60,24 @@ async function startIngester(disk: SimDisk, limits: Partial<Limits> = {}) {
     clock,
     ingester,
     lifecycle,
-    push: (one: PushStream) => ingester.push(SINGLE_TENANT, [one]),
+    push: (stream: PushStream) => ingester.push(SINGLE_TENANT, [stream]),
   };
 }
 
-/** Each row has a trace id of its own, unless `numberOf` says that it repeats another. */
+/**
+ * Creates a large stream. The callbacks give each row's timestamp, and the number used in its line
+ * and trace ID.
+ */
 function createStream(
-  timeOf = (row: number) => START + BigInt(row),
-  numberOf = (row: number) => row,
+  getTime = (row: number) => START + BigInt(row),
+  getLineNumber = (row: number) => row,
 ) {
   const labels = createLabels({ app: "a" });
   const rows = blockOf(
     Array.from({ length: ROWS }, (_, row) => ({
-      time: timeOf(row),
-      line: `line ${numberOf(row)}`,
-      metadata: [["trace", `t${numberOf(row)}`] as const],
+      time: getTime(row),
+      line: `line ${getLineNumber(row)}`,
+      metadata: [["trace", `t${getLineNumber(row)}`] as const],
     })),
   );
   return { labels, labelText: printLabels(labels), rows };
@@ -88,11 +91,11 @@ function formatEntries(rows: PushStream["rows"]): string[] {
 }
 
 async function readEntries(ingester: Ingester): Promise<string[]> {
-  const held: string[][] = [];
+  const entries: string[][] = [];
   for (const { chunks } of ingester.find(SINGLE_TENANT)?.streams() ?? [])
     for (const { builder } of chunks)
-      for (const handle of builder.handles()) held.push(formatEntries(await handle.read()));
-  return held.flat();
+      for (const handle of builder.handles()) entries.push(formatEntries(await handle.read()));
+  return entries.flat();
 }
 
 test("batches contain every row once, in order, without excess symbols", () => {
@@ -163,7 +166,7 @@ test("the rejections of all batches form one error", async () => {
 
 test("with sharding on, the rate limit accepts all batches or none", async () => {
   const shardStreams = { ...DEFAULT_LIMITS.shardStreams, enabled: true };
-  // The lines have 389 kB.
+  // The lines total 389 kB, which fits only the second burst limit.
   for (const [burst, lines] of [
     [300_000, 0],
     [400_000, ROWS],
@@ -183,8 +186,8 @@ test("with sharding on, the rate limit accepts all batches or none", async () =>
 
 test("a duplicate at a batch boundary is dropped", async () => {
   const { ingester, push } = await startIngester(new SimDisk({ seed: 1 }));
-  const threefold = (row: number) => Math.floor(row / 3);
-  await push(createStream((row) => START + BigInt(threefold(row)), threefold));
+  const getTripletIndex = (row: number) => Math.floor(row / 3);
+  await push(createStream((row) => START + BigInt(getTripletIndex(row)), getTripletIndex));
   const [stream] = ingester.find(SINGLE_TENANT)!.streams();
   assert.equal(stream!.entryCount, Math.ceil(ROWS / 3));
 });

@@ -1,6 +1,6 @@
 /**
- * Appends one push to memory, batch by batch, under its tenant's limits. It collects the WAL
- * records and the rejections.
+ * The ingester's handling of one push: splits it into batches, appends each batch to memory under
+ * the tenant's limits, collects the rejections, and writes the WAL records.
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -50,7 +50,7 @@ export interface AppenderDeps {
 export interface AppendedBatch {
   /** Streams that need a series record. */
   readonly newSeries: ReadonlySet<Stream>;
-  /** The stream of each group. */
+  /** The streams that accepted rows. `logged[i]` is the stream of `groups[i]`. */
   readonly logged: readonly Stream[];
   readonly groups: readonly EntriesToLog[];
   /** Compressed bytes of the chunks that this batch filled. */
@@ -88,7 +88,7 @@ export class PushAppender {
     let filled = 0;
     for (const slice of batch) {
       const { pushed, rows } = slice;
-      const stream = this.#instance.find(pushed.labelText) ?? this.#create(slice);
+      const stream = this.#instance.find(pushed.labelText) ?? this.#createStream(slice);
       if (stream === undefined) continue;
       if (stream.needsSeriesRecord) newSeries.add(stream);
       const appended = this.#append(stream, slice);
@@ -161,7 +161,7 @@ export class PushAppender {
     );
   }
 
-  #create({ pushed, rows }: StreamSlice): Stream | undefined {
+  #createStream({ pushed, rows }: StreamSlice): Stream | undefined {
     const instance = this.#instance;
     const { tenant } = instance;
     const { meter, ring } = this.#deps;
@@ -196,7 +196,10 @@ interface StreamSlice {
   readonly rows: Block;
 }
 
-/** The unit is the work for one short line, about 0.25 µs. Promtail's 1 MB push is one batch. */
+/**
+ * The amount of work per batch. One unit is the work for a short line, about 0.25 µs, so Promtail's
+ * 1 MB push fits in one batch.
+ */
 const BATCH_WEIGHT = 32_768;
 /** This many line bytes cost one unit, as does a metadata pair. */
 const LINE_BYTES = 128;
@@ -205,22 +208,22 @@ const STREAM_WEIGHT = 32;
 /** Yields at least one batch and preserves row order. */
 export function* splitPush(streams: readonly PushStream[]): Generator<StreamSlice[]> {
   let batch: StreamSlice[] = [];
-  let left = BATCH_WEIGHT;
+  let remainingWeight = BATCH_WEIGHT;
   for (const pushed of streams) {
     const { rows } = pushed;
     let first = 0;
     do {
-      if (left <= 0) {
+      if (remainingWeight <= 0) {
         yield batch;
         batch = [];
-        left = BATCH_WEIGHT;
+        remainingWeight = BATCH_WEIGHT;
       }
-      const { end, weight } = findSliceEnd(rows, first, left);
+      const { end, weight } = findSliceEnd(rows, first, remainingWeight);
       batch.push({
         pushed,
         rows: end - first === rows.rows ? rows : createSlice(rows, first, end),
       });
-      left -= STREAM_WEIGHT + weight;
+      remainingWeight -= STREAM_WEIGHT + weight;
       first = end;
     } while (first < rows.rows);
   }
@@ -263,7 +266,7 @@ function createSlice(rows: Block, first: number, end: number): Block {
   return compactSymbols({ ...slice, metadata: { symbols, ...rebased } });
 }
 
-// How many streams a tenant may have in one ingester.
+// The code below computes how many streams a tenant may have in one ingester.
 
 export interface RingSize {
   readonly ingesters: number;
@@ -272,7 +275,10 @@ export interface RingSize {
 
 const STANDALONE: RingSize = { ingesters: 1, replicationFactor: 1 };
 
-/** The smaller of this ingester's own limit and its share of the cluster's; 0 is no limit. */
+/**
+ * Returns the smaller of the per-ingester limit and this ingester's share of the global limit. A
+ * setting of 0 means no limit.
+ */
 function computeStreamLimit(
   { maxStreamsPerUser, maxGlobalStreamsPerUser }: Limits,
   { ingesters, replicationFactor } = STANDALONE,
@@ -292,7 +298,7 @@ const POOLED_WRITERS_MAX = 8;
 export class PushLog {
   readonly #writers: ByteWriter[] = [];
 
-  /** Resolves when the WAL has it. */
+  /** Resolves once the batch has been written to the WAL. */
   async write(
     wal: WalWriter | undefined,
     tenant: Tenant,

@@ -1,12 +1,13 @@
+/** Tests the ingester's readiness check and its minimum wait. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../sim/clock.ts";
 import type { IngesterPhase } from "./lifecycle.ts";
 import { createReadinessCheck } from "./readiness.ts";
 
-function setup(waitMs: number, first: IngesterPhase = { name: "running" }) {
+function setup(waitMs: number, initialPhase: IngesterPhase = { name: "running" }) {
   const clock = new SimClock();
-  const lifecycle = { phase: first };
+  const lifecycle = { phase: initialPhase };
   return {
     clock,
     lifecycle,
@@ -14,7 +15,7 @@ function setup(waitMs: number, first: IngesterPhase = { name: "running" }) {
   };
 }
 
-const WAIT = "Ingester not ready: waiting for 15s after being ready";
+const WAITING_MESSAGE = "Ingester not ready: waiting for 15s after being ready";
 
 test("without a minimum wait, an ingester is ready until it stops", () => {
   const { lifecycle, reason } = setup(0);
@@ -28,9 +29,9 @@ test("the minimum wait starts at the first successful check", async () => {
   assert.equal(reason(), "Ingester not ready: replaying the WAL, 33% of 3 bytes");
   lifecycle.phase = { name: "running" };
   await clock.advance(60_000);
-  assert.equal(reason(), WAIT);
+  assert.equal(reason(), WAITING_MESSAGE);
   await clock.advance(14_999);
-  assert.equal(reason(), WAIT);
+  assert.equal(reason(), WAITING_MESSAGE);
   await clock.advance(1);
   assert.equal(reason(), undefined);
 });

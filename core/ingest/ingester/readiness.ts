@@ -16,14 +16,14 @@ export interface ReadinessDeps {
 /** The check returns why the ingester is not ready, or undefined. */
 export function createReadinessCheck(deps: ReadinessDeps): () => string | undefined {
   const { phase, clock, waitMs, inRing } = deps;
-  let goodSinceMs: number | undefined;
+  let healthySinceMs: number | undefined;
   return () => {
     // Once ready, the ingester ignores the health of the ring.
-    const isReady = goodSinceMs !== undefined && clock.ticksMs() - goodSinceMs >= waitMs;
+    const isReady = healthySinceMs !== undefined && clock.ticksMs() - healthySinceMs >= waitMs;
     const reason = describePhase(phase()) ?? (isReady ? undefined : inRing?.());
     if (reason !== undefined) return `Ingester not ready: ${reason}`;
-    goodSinceMs ??= clock.ticksMs();
-    if (clock.ticksMs() - goodSinceMs >= waitMs) return undefined;
+    healthySinceMs ??= clock.ticksMs();
+    if (clock.ticksMs() - healthySinceMs >= waitMs) return undefined;
     const wait = printGoDuration(BigInt(waitMs) * NS_PER_MS);
     return `Ingester not ready: waiting for ${wait} after being ready`;
   };

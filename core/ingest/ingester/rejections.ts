@@ -11,7 +11,7 @@ export interface RejectedEntry {
   readonly text: string;
 }
 
-/** Only where `unordered_writes` is false. */
+/** This error occurs only when `unordered_writes` is false. */
 export const OUT_OF_ORDER = "entry out of order";
 
 export function tooFarBehind(time: bigint, oldest: bigint): string {
@@ -66,7 +66,10 @@ export function createStreamError(options: {
   return new LimitExceeded("per_stream_rate_limit", text, { status: 429, entries: rejected });
 }
 
-/** Loki reports only the last failed stream. This puts that one first and adds the others. */
+/**
+ * Combines the errors of several streams. The last error comes first, because Loki reports only
+ * that one.
+ */
 export function mergeRejections(errors: readonly BadRequest[]): BadRequest {
   const last = errors.at(-1)!;
   const texts = new Set([last.message, ...errors.map((error) => error.message)]);
@@ -77,7 +80,7 @@ export function mergeRejections(errors: readonly BadRequest[]): BadRequest {
 
 const UNITS = ["B", "KB", "MB", "GB", "TB", "PB", "EB"];
 
-/** The largest unit that divides the size: `5KB`, `1002B`. */
+/** Formats a size in the largest unit that divides it exactly, such as `5KB` or `1002B`. */
 function printByteSize(bytes: number): string {
   let unit = 0;
   while (bytes >= 1024 && bytes % 1024 === 0) {

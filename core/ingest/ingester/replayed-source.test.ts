@@ -1,3 +1,4 @@
+/** Tests that queries wait until the ingester has replayed its WAL. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SINGLE_TENANT } from "../../model/tenant.ts";

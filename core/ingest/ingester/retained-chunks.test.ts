@@ -28,7 +28,7 @@ import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
 
 const random = new Random(14);
-/** Four blocks of three lines, which do not compress. */
+/** Twelve poorly compressible lines, which fill four blocks. */
 const LINES = Array.from({ length: 12 }, (_, at) =>
   Array.from({ length: 1000 }, () => random.int(1e9, 2e9)).reduce((a, b) => a + b, `line ${at} `),
 );
@@ -116,7 +116,8 @@ for (const [query, expected] of [
       override async streams(select: Select) {
         const found = await super.streams(select);
         assert.equal(await sweep(true), 0);
-        // The query has the last block as a head.
+        // The query reads the last block in uncompressed form, so only that block's compressed
+        // buffer is reused.
         assert.equal(overwritePool(), 1);
         return found;
       }

@@ -1,3 +1,4 @@
+/** Tests that the ingester passes accepted rows to an observer such as the pattern detector. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SINGLE_TENANT } from "../../model/tenant.ts";

@@ -11,7 +11,8 @@ import { sliceRows } from "../../storage/chunk/replicas.ts";
 import type { EntriesToLog } from "../../storage/wal/record.ts";
 
 /**
- * `accepted` is undefined if all rows were accepted. The bytes are valid only until the push ends.
+ * Receives pushed rows. `accepted` lists the indexes of the accepted rows, or is undefined if all
+ * were accepted. The bytes are valid only until the push ends.
  */
 export type ObserveRows = (
   tenant: Tenant,
@@ -22,7 +23,7 @@ export type ObserveRows = (
 
 interface ObservedBatch {
   readonly tenant: Tenant;
-  /** The stream of each group. */
+  /** `logged[i]` is the stream that the rows of `groups[i]` belong to. */
   readonly logged: readonly StreamId[];
   readonly groups: readonly Pick<EntriesToLog, "rows" | "selection">[];
 }
@@ -40,11 +41,11 @@ export async function observeAll(
     const count = selection?.length ?? rows.rows;
     for (let first = 0; first < count; first += ROWS_PER_SLICE) {
       const end = Math.min(count, first + ROWS_PER_SLICE);
-      const isAll = selection !== undefined || count <= ROWS_PER_SLICE;
+      const passWholeBlock = selection !== undefined || count <= ROWS_PER_SLICE;
       observe(
         tenant,
         logged[at]!,
-        isAll ? rows : sliceRows(rows, first, end),
+        passWholeBlock ? rows : sliceRows(rows, first, end),
         selection?.subarray(first, end),
       );
       await pacer.step();

@@ -1,10 +1,16 @@
-/** What Loki's `ingester` block sets, in milliseconds and bytes. Defaults are Loki 2.9.1's. */
+/**
+ * The settings of the `ingester` configuration block, in milliseconds and bytes. The defaults match
+ * Loki 2.9.1.
+ */
 import type { EncodingName } from "../../ports/codecs.ts";
 
 export interface IngesterSettings {
   readonly chunkIdlePeriodMs: number;
   readonly maxChunkAgeMs: number;
-  /** Ours: accept lines that are more than half of `maxChunkAgeMs` behind the newest of their stream. */
+  /**
+   * lokits only: whether to accept lines that are more than half of `maxChunkAgeMs` older than the
+   * newest line of their stream.
+   */
   readonly acceptLateLines: boolean;
   readonly chunkTargetSize: number;
   readonly chunkBlockSize: number;

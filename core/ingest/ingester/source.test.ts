@@ -1,4 +1,7 @@
-/** Compares metadata queries over memory with the pushed lines. */
+/**
+ * Tests the ingester's series, label and volume queries against results computed from randomly
+ * pushed lines.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -56,30 +59,30 @@ test("series, labels and volumes cover exactly the streams that overlap the rang
   const property = fc.asyncProperty(
     fc.array(line, { maxLength: 12 }),
     window,
-    async (lines, at) => {
+    async (lines, range) => {
       const source = await createSource(lines);
-      const through = at.from + at.size;
+      const through = range.from + range.size;
       const select = {
         tenant: SINGLE_TENANT,
         matchers: [],
-        from: START + BigInt(at.from) * 1_000_000_000n,
+        from: START + BigInt(range.from) * 1_000_000_000n,
         through: START + BigInt(through) * 1_000_000_000n,
       };
       const names = [...new Set(lines.map(({ app, pod }) => `${app} ${pod}`))];
       // A chunk matches by its bounds, even if no line lies in the range.
       const overlapping = names.filter((name) => {
-        const own = lines.filter(({ app, pod }) => `${app} ${pod}` === name);
-        const seconds = own.map(({ second }) => second);
-        return Math.max(...seconds) >= at.from && Math.min(...seconds) < through;
+        const streamLines = lines.filter(({ app, pod }) => `${app} ${pod}` === name);
+        const seconds = streamLines.map(({ second }) => second);
+        return Math.max(...seconds) >= range.from && Math.min(...seconds) < through;
       });
-      const part = (index: number) =>
+      const expectedValues = (index: number) =>
         [...new Set(overlapping.map((name) => name.split(" ")[index]!))].sort(byBytes);
       const series = (await source.series(select)).map(
         ({ labels }) => `${labelValue(labels, "app")} ${labelValue(labels, "pod")}`,
       );
       assert.deepEqual(series.sort(), overlapping.sort());
-      assert.deepEqual(await source.labelValues(select, "app"), part(0));
-      assert.deepEqual(await source.labelValues(select, "pod"), part(1));
+      assert.deepEqual(await source.labelValues(select, "app"), expectedValues(0));
+      assert.deepEqual(await source.labelValues(select, "pod"), expectedValues(1));
       assert.deepEqual(
         await source.labelNames(select),
         overlapping.length > 0 ? ["app", "pod"] : [],
@@ -90,11 +93,11 @@ test("series, labels and volumes cover exactly the streams that overlap the rang
   await fc.assert(property, { seed: 20231206, numRuns: 200 });
 });
 
-/** The order of UTF-8. */
+/** Compares strings by code point, which equals UTF-8 byte order. */
 function byBytes(a: string, b: string): number {
-  const [own, other] = [[...a], [...b]].map((text) => text.map((char) => char.codePointAt(0)!));
-  for (let index = 0; index < Math.min(own!.length, other!.length); index++) {
-    if (own![index] !== other![index]) return own![index]! - other![index]!;
+  const [left, right] = [[...a], [...b]].map((text) => text.map((char) => char.codePointAt(0)!));
+  for (let index = 0; index < Math.min(left!.length, right!.length); index++) {
+    if (left![index] !== right![index]) return left![index]! - right![index]!;
   }
-  return own!.length - other!.length;
+  return left!.length - right!.length;
 }

@@ -50,16 +50,19 @@ export class IngesterSource implements LogSource {
   }
 
   async labelNames(select: Select): Promise<string[]> {
-    const inner = toInnerRange(select);
+    const innerRange = toInnerRange(select);
     const index = this.#ingester.find(select.tenant)?.index;
     if (index !== undefined && select.matchers.length === 0) {
-      return index.names().filter((name) => areSomeUsed(index.postings(name), select, inner));
+      return index
+        .names()
+        .filter((name) => anyValueOverlaps(index.postings(name), select, innerRange));
     }
     const names = new Set<string>();
     let last: Labels = [];
     for (const stream of this.#matching(select)) {
       // Consecutive streams usually have the same names, which makes further checks unnecessary.
-      if (haveSameNames(last, stream.labels) || !streamOverlaps(stream, select, inner)) continue;
+      if (haveSameNames(last, stream.labels) || !streamOverlaps(stream, select, innerRange))
+        continue;
       last = stream.labels;
       for (const [name] of last) names.add(name);
     }
@@ -67,45 +70,45 @@ export class IngesterSource implements LogSource {
   }
 
   async labelValues(select: Select, name: string): Promise<string[]> {
-    const inner = toInnerRange(select);
+    const innerRange = toInnerRange(select);
     const index = this.#ingester.find(select.tenant)?.index;
     if (index !== undefined && select.matchers.length === 0) {
       const groups = index.sortedPostings(name);
       if (groups.length * STREAMS_PER_VALUE < index.size) {
-        return listValues(groups.filter((group) => isUsed(group, select, inner)));
+        return listValues(groups.filter((group) => valueOverlaps(group, select, innerRange)));
       }
       // Scans in insertion order for memory locality.
-      const unused = new Set<Stream>();
+      const outOfRange = new Set<Stream>();
       for (const stream of index.values())
-        if (!streamOverlaps(stream, select, inner)) unused.add(stream);
-      if (unused.size === 0) return listValues(groups);
-      return listValues(groups.filter(([, streams]) => !isSubset(streams, unused)));
+        if (!streamOverlaps(stream, select, innerRange)) outOfRange.add(stream);
+      if (outOfRange.size === 0) return listValues(groups);
+      return listValues(groups.filter(([, streams]) => !isSubset(streams, outOfRange)));
     }
     const values = new Set<string>();
     for (const stream of this.#matching(select)) {
-      if (streamOverlaps(stream, select, inner)) values.add(labelValue(stream.labels, name));
+      if (streamOverlaps(stream, select, innerRange)) values.add(labelValue(stream.labels, name));
     }
     values.delete("");
     return sortByBytes([...values]);
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const inner = toInnerRange(select);
+    const innerRange = toInnerRange(select);
     const found: StreamId[] = [];
     for (const stream of this.#matching(select)) {
-      if (streamOverlaps(stream, select, inner)) found.push(stream);
+      if (streamOverlaps(stream, select, innerRange)) found.push(stream);
     }
     return found;
   }
 
-  /** Chunks that are in the store's index are counted there. */
+  /** Counts only unflushed chunks, because the store reports the flushed ones. */
   async volume(select: Select): Promise<StreamVolume[]> {
     const volumes: StreamVolume[] = [];
     const { from, through, wholeKb = false } = select;
     const bounds = { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1, wholeKb };
-    const inner = toInnerRange(select);
+    const innerRange = toInnerRange(select);
     for (const stream of this.#matching(select)) {
-      const summary = summaryIfWithin(stream, inner);
+      const summary = summaryIfWithin(stream, innerRange);
       if (summary !== undefined) {
         if (summary.chunks > 0) volumes.push(summary);
         continue;
@@ -120,7 +123,7 @@ export class IngesterSource implements LogSource {
         if (maxTime < from || minTime >= through) continue;
         const isWhole = minTime >= from && maxTime < through;
         const size = builder.uncompressedSize;
-        // Fast path: what lies wholly inside counts as it is.
+        // A chunk that lies entirely within the range needs no estimate.
         const share = isWhole
           ? { entries: builder.rows, bytes: indexedSize(size) }
           : estimateVolume([toIndexEntry(chunk)], bounds);
@@ -138,10 +141,13 @@ export class IngesterSource implements LogSource {
   }
 }
 
-/** The blocks are taken now: entries that arrive while the query runs must not appear out of order. */
+/**
+ * Takes a snapshot of a chunk's blocks, so that entries arriving during the query cannot appear out
+ * of order.
+ */
 function memorySpan({ builder, storedAs }: MemChunk, { loan, stats }: Select): Span {
   const handles = builder.handles(loan);
-  const counted = (handle: BlockHandle): BlockHandle => ({
+  const withStats = (handle: BlockHandle): BlockHandle => ({
     ...handle,
     read: () => {
       if (stats !== undefined) {
@@ -159,7 +165,7 @@ function memorySpan({ builder, storedAs }: MemChunk, { loan, stats }: Select): S
     lineBytes: handles.reduce((sum, { bytes }) => sum + bytes, 0),
     storedAs,
     isFilling: true,
-    open: async () => handles.map(counted),
+    open: async () => handles.map(withStats),
     data: async () => ({ kind: "held", blocks: handles.map(toInMemoryBlock) }),
   };
 }
@@ -179,37 +185,37 @@ function isSubset(streams: Iterable<Stream>, others: ReadonlySet<Stream>): boole
   return true;
 }
 
-function areSomeUsed(
+function anyValueOverlaps(
   values: Iterable<readonly [string, Iterable<Stream>]>,
   select: Select,
-  inner: InnerRange,
+  innerRange: InnerRange,
 ): boolean {
-  for (const value of values) if (isUsed(value, select, inner)) return true;
+  for (const value of values) if (valueOverlaps(value, select, innerRange)) return true;
   return false;
 }
 
 /** Whether any stream with this value overlaps the range. Usually the first does. */
-function isUsed(
+function valueOverlaps(
   [, streams]: readonly [string, Iterable<Stream>],
   select: Select,
-  inner: InnerRange,
+  innerRange: InnerRange,
 ): boolean {
-  for (const stream of streams) if (streamOverlaps(stream, select, inner)) return true;
+  for (const stream of streams) if (streamOverlaps(stream, select, innerRange)) return true;
   return false;
 }
 
-function streamOverlaps(stream: Stream, select: Select, inner: InnerRange): boolean {
+function streamOverlaps(stream: Stream, select: Select, innerRange: InnerRange): boolean {
   // Fast path: the whole stream usually lies within the range.
-  if (summaryIfWithin(stream, inner) !== undefined) return true;
-  for (const chunk of stream.chunks) if (isListed(chunk, select)) return true;
+  if (summaryIfWithin(stream, innerRange) !== undefined) return true;
+  for (const chunk of stream.chunks) if (chunkOverlapsInMs(chunk, select)) return true;
   return false;
 }
 
 /**
- * In whole milliseconds, like the index. Grafana asks for the labels of a line at its timestamp
- * truncated to milliseconds.
+ * Whether a chunk overlaps the range at millisecond precision, like the index. Grafana requests the
+ * labels of a line with its timestamp truncated to milliseconds.
  */
-function isListed({ builder }: MemChunk, { from, through }: Select): boolean {
+function chunkOverlapsInMs({ builder }: MemChunk, { from, through }: Select): boolean {
   if (builder.rows === 0) return false;
   const { minTime, maxTime } = builder.bounds();
   return nsToMsCeil(maxTime) >= nsToMs(from) && nsToMs(minTime) < nsToMsCeil(through);

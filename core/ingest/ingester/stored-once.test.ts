@@ -30,23 +30,23 @@ interface Deps {
 async function boot({ disk, objects, clock }: Deps) {
   const schema = SIM_SCHEMA;
   const limits = { of: () => DEFAULT_LIMITS };
-  const common = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
+  const sharedDeps = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const bucket = new Bucket({
-    ...common,
+    ...sharedDeps,
     objects,
     form: "plain",
     indexPrefix: "index/",
     uploader: `u-${clock.now()}`,
   });
-  const ingester = new Ingester({ ...common, settings: DEFAULT_INGESTER, meter: NOOP_METER });
+  const ingester = new Ingester({ ...sharedDeps, settings: DEFAULT_INGESTER, meter: NOOP_METER });
   const lifecycle = new IngesterLifecycle(ingester, bucket, disk);
   await lifecycle.start();
   return { ingester, lifecycle, sources: [new IngesterSource(ingester), bucket.source] };
 }
 
-type Booted = Awaited<ReturnType<typeof boot>>;
+type Server = Awaited<ReturnType<typeof boot>>;
 
-async function push({ ingester }: Booted, second: number): Promise<void> {
+async function push({ ingester }: Server, second: number): Promise<void> {
   const labels = createLabels({ app: "x" });
   const text = utf8("a line");
   const rows = {
@@ -61,7 +61,7 @@ async function push({ ingester }: Booted, second: number): Promise<void> {
 
 async function countVolume({
   sources,
-}: Booted): Promise<readonly [entries: number, chunks: number]> {
+}: Server): Promise<readonly [entries: number, chunks: number]> {
   let entries = 0;
   let chunks = 0;
   const select = { tenant: SINGLE_TENANT, matchers: [], from: START, through: START + 10n ** 13n };
@@ -74,7 +74,7 @@ async function countVolume({
   return [entries, chunks];
 }
 
-async function assertStableAcrossCrash(run: (deps: Deps) => Promise<Booted>): Promise<void> {
+async function assertStableAcrossCrash(run: (deps: Deps) => Promise<Server>): Promise<void> {
   const deps = {
     disk: new SimDisk({ seed: 1 }),
     objects: new MemoryObjectStore(),
@@ -86,7 +86,7 @@ async function assertStableAcrossCrash(run: (deps: Deps) => Promise<Booted>): Pr
   await deps.clock.advance(1);
   const after = await boot(deps);
   assert.deepEqual(await countVolume(after), expected);
-  // Nor is it stored a second time.
+  // Another flush must not store the chunks a second time.
   await after.lifecycle.flusher.sweep({ force: true });
   assert.deepEqual(await countVolume(after), expected);
 }

@@ -1,4 +1,7 @@
-/** Measures each stream's rate, summed over its shards, between two polls. */
+/**
+ * Measures the ingestion rate of each stream, summed over its shards. Distributors poll these rates
+ * to decide on sharding, and each poll resets the counters.
+ */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -13,7 +16,7 @@ interface RateCounter {
   pushes: number;
 }
 
-/** Bounds the tracked streams, since no distributor may ever poll. */
+/** Limits the tracked streams, in case no distributor ever polls. */
 const STREAMS_MAX = 100_000;
 
 export class StreamRates implements StreamRateSource {
@@ -31,29 +34,29 @@ export class StreamRates implements StreamRateSource {
   add(tenant: Tenant, stream: Stream, bytes: number): void {
     const unsharded = this.#unshardedFingerprint(stream);
     const key = `${unsharded} ${tenant}`;
-    let counted = this.#counters.get(key);
-    if (counted === undefined) {
+    let counter = this.#counters.get(key);
+    if (counter === undefined) {
       if (this.#counters.size >= STREAMS_MAX) return;
-      counted = { tenant, stream: unsharded, shards: new Set(), bytes: 0, pushes: 0 };
-      this.#counters.set(key, counted);
+      counter = { tenant, stream: unsharded, shards: new Set(), bytes: 0, pushes: 0 };
+      this.#counters.set(key, counter);
     }
-    counted.shards.add(stream);
-    counted.bytes += bytes;
-    counted.pushes++;
+    counter.shards.add(stream);
+    counter.bytes += bytes;
+    counter.pushes++;
   }
 
   async streamRates(): Promise<readonly StreamRate[]> {
     const now = this.#clock.ticksMs();
     const seconds = Math.max(0.001, (now - this.#sinceMs) / 1000);
-    const counted = this.#counters;
+    const counters = this.#counters;
     this.#counters = new Map();
     this.#sinceMs = now;
-    return Array.from(counted.values(), ({ tenant, stream, shards, bytes, pushes }) => ({
+    return Array.from(counters.values(), ({ tenant, stream, shards, bytes, pushes }) => ({
       tenant,
       stream,
       shards: shards.size,
       bytesPerSecond: bytes / seconds,
-      // Each shard gets a part of one push.
+      // A sharded push was counted once per shard.
       pushesPerSecond: pushes / shards.size / seconds,
     }));
   }

@@ -23,7 +23,7 @@ import { IngesterSource } from "./source.ts";
 const START = 1_700_000_000_000_000_000n;
 
 /** A range that covers every pushed line. */
-const WIDE = [START - 1_000_000_000n, START + 1_000_000_000n] as const;
+const FULL_RANGE = [START - 1_000_000_000n, START + 1_000_000_000n] as const;
 
 /** Timestamps next to millisecond boundaries, where rounding matters. */
 const time = fc
@@ -100,11 +100,11 @@ test("a warm cache matches a fresh ingester after each push, flush and release",
     ...[time, time],
     async (steps, from, through) => {
       const warm = await boot();
-      for (const [at, each] of steps.entries()) {
-        await applyStep(warm, each);
+      for (const [at, item] of steps.entries()) {
+        await applyStep(warm, item);
         const fresh = await boot();
-        for (const before of steps.slice(0, at + 1)) await applyStep(fresh, before);
-        for (const [start, end] of [[from, through] as const, WIDE]) {
+        for (const earlierStep of steps.slice(0, at + 1)) await applyStep(fresh, earlierStep);
+        for (const [start, end] of [[from, through] as const, FULL_RANGE]) {
           assert.deepEqual(
             await queryMetadata(warm, start, end),
             await queryMetadata(fresh, start, end),
@@ -116,28 +116,31 @@ test("a warm cache matches a fresh ingester after each push, flush and release",
   await fc.assert(property, { seed: 20231207, numRuns: 150 });
 });
 
-test("volumes count by the nanosecond, and labels by the millisecond", async () => {
+test("volume queries apply the range in nanoseconds, and label queries in milliseconds", async () => {
   const property = fc.asyncProperty(
     fc.array(line, { minLength: 1, maxLength: 4 }),
     ...[time, time],
     async (lines, from, through) => {
       const server = await boot();
-      for (const each of lines) await applyStep(server, each);
-      const alive = ["a", "b"].filter((app) => {
-        const times = lines.filter((each) => each.app === app).map((each) => each.time);
+      for (const item of lines) await applyStep(server, item);
+      const overlappingInNs = ["a", "b"].filter((app) => {
+        const times = lines.filter((item) => item.app === app).map((item) => item.time);
         // A chunk matches by its bounds, even if no line lies in the range.
-        return times.some((own) => own >= from) && times.some((own) => own < through);
-      });
-      const listed = ["a", "b"].filter((app) => {
-        const times = lines.filter((each) => each.app === app).map((each) => each.time);
         return (
-          times.some((own) => nsToMsCeil(own) >= nsToMs(from)) &&
-          times.some((own) => nsToMs(own) <= nsToMs(through - 1n))
+          times.some((timestamp) => timestamp >= from) &&
+          times.some((timestamp) => timestamp < through)
+        );
+      });
+      const overlappingInMs = ["a", "b"].filter((app) => {
+        const times = lines.filter((item) => item.app === app).map((item) => item.time);
+        return (
+          times.some((timestamp) => nsToMsCeil(timestamp) >= nsToMs(from)) &&
+          times.some((timestamp) => nsToMs(timestamp) <= nsToMs(through - 1n))
         );
       });
       const { values, volumes } = await queryMetadata(server, from, through);
-      assert.deepEqual(values, listed);
-      assert.equal(volumes.length, alive.length);
+      assert.deepEqual(values, overlappingInMs);
+      assert.equal(volumes.length, overlappingInNs.length);
     },
   );
   await fc.assert(property, { seed: 20231208, numRuns: 300 });

@@ -16,7 +16,10 @@ import {
   samePairs,
 } from "../../storage/chunk/deduplicate.ts";
 
-/** The volume covers only unflushed chunks; the store counts the others. */
+/**
+ * A stream's cached size and time range. The size covers only unflushed chunks, because the store
+ * counts the others.
+ */
 export interface StreamSummary extends StreamVolume {
   /**
    * The bounds of all chunks, rounded outward. They are infinite without rows, so no range contains
@@ -32,7 +35,7 @@ export class Stream implements StreamId {
   readonly labels: Labels;
   readonly labelText: string;
   readonly fingerprint: bigint;
-  known = 0;
+  cachedNumber = 0;
   readonly chunks: MemChunk[] = [];
   /** The latest chunk for late lines of each day. These are also in `chunks`. */
   lateChunks: Map<number, MemChunk> | undefined;
@@ -57,7 +60,7 @@ export class Stream implements StreamId {
    * logged too, since it may be acknowledged while the first write fails.
    */
   unloggedCounter: number | undefined;
-  /** Created by the first rate-limited push. */
+  /** The stream's rate limiter, created by the first push to which a limit applies. */
   bucket: TokenBucket | undefined;
 
   constructor(id: { labels: Labels; labelText: string; fingerprint: bigint }) {
@@ -70,7 +73,8 @@ export class Stream implements StreamId {
   keepLast({ times, text, starts, ends, metadata }: Block, row: number): void {
     this.lastTime = times[row]!;
     this.lastLine = text.slice(starts[row]!, ends[row]!);
-    this.#lastPairs = metadata === undefined ? NONE : pairsToStrings(getRowPairs(metadata, row));
+    this.#lastPairs =
+      metadata === undefined ? NO_PAIRS : pairsToStrings(getRowPairs(metadata, row));
   }
 
   removeChunk(chunk: MemChunk): void {
@@ -102,18 +106,20 @@ export class Stream implements StreamId {
 
 const START = Uint32Array.of(0);
 
-const NONE: readonly string[] = [];
+const NO_PAIRS: readonly string[] = [];
 
 /** An in-memory chunk and its flush state. */
 export interface MemChunk {
   readonly builder: ChunkBuilder;
   /** Set if the chunk takes only late lines of this day, counted from the Unix epoch. */
   lateDay?: number;
-  /** When the last entry came, Unix milliseconds. */
+  /** When the last entry was appended, in Unix milliseconds. */
   lastUpdatedMs: number;
-  /** No entry is added any more. */
+  /** Whether the chunk has stopped accepting entries. */
   closed: boolean;
-  /** The object is in the store; its index entry may not be yet. */
+  /**
+   * When the chunk was uploaded, or undefined until then. Its index entry may be uploaded later.
+   */
   flushedMs: number | undefined;
   storedAs?: ChunkRef;
   /** Whether an uploaded index file lists the chunk. Only then may it leave memory and the WAL. */

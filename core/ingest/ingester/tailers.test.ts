@@ -1,3 +1,4 @@
+/** Tests the buffering of lines for live tail subscribers that read too slowly. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -27,13 +28,16 @@ test("a tailer delivers every line, lists it as dropped, or counts it", () => {
 test("a slow tailer's buffer is bounded even if lines are empty", () => {
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
-  const waiting = (rows: Block, pushes: number) => {
+  const countBufferedPushes = (rows: Block, pushes: number) => {
     const tailers = new Tailers();
     const tailer = tailers.follow(SINGLE_TENANT, []);
     for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
     return tailer.take().rows.length;
   };
   const empty = rowsToBlock(Array.from({ length: 100_000 }, (_, at) => [BigInt(at), ""]));
-  assert.equal(waiting(empty, 7), 5);
-  assert.equal(waiting(rowsToBlock([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20), 7);
+  assert.equal(countBufferedPushes(empty, 7), 5);
+  assert.equal(
+    countBufferedPushes(rowsToBlock([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20),
+    7,
+  );
 });

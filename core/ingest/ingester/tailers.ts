@@ -1,5 +1,6 @@
 /**
- * Live tail subscribers. Pushes never wait: a slow subscriber loses lines and gets a list of them.
+ * Delivers pushed lines to live tail subscribers. Pushes never wait: if a subscriber is too slow,
+ * its lines are dropped and reported to it as dropped entries.
  */
 
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
@@ -35,7 +36,7 @@ export class Tailers {
     let copy: Block | undefined;
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
-      // Rows keep the order they came in, which tail shows.
+      // The copy keeps the arrival order, which is the order that a tail shows.
       copy ??= copyRows(rows, accepted);
       tailer.add({ stream, block: copy }, estimateMemory(copy));
     }

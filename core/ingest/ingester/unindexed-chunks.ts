@@ -1,4 +1,7 @@
-/** The chunks in memory that no index file names yet. The compactor cannot delete lines from them. */
+/**
+ * Lists the in-memory chunks that are not yet in an uploaded index file. The compactor cannot
+ * delete lines from such chunks.
+ */
 import type { Tenant } from "../../model/tenant.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";

@@ -29,27 +29,27 @@ async function advance({ clock }: Machine, ms: number): Promise<void> {
 type Lines = ReturnType<typeof createNumberedLines>;
 
 /** Pushes until a push fails, and returns the acknowledged lines. */
-async function fill(machine: Machine, from = 0): Promise<{ lines: Lines; next: number }> {
+async function fillDisk(machine: Machine, from = 0): Promise<{ lines: Lines; next: number }> {
   const lines: Lines = [];
   for (let next = from; ; next += LINES_PER_PUSH) {
-    const more = createNumberedLines(next, next + LINES_PER_PUSH);
+    const batch = createNumberedLines(next, next + LINES_PER_PUSH);
     try {
-      await machine.push({ app: "a" }, more);
+      await machine.push({ app: "a" }, batch);
     } catch (error) {
       assert.ok(error instanceof Unavailable);
       return { lines, next };
     }
-    lines.push(...more);
-    assert.ok(lines.length < 20_000, "the disk does not fill");
+    lines.push(...batch);
+    assert.ok(lines.length < 20_000, "the disk never became full");
   }
 }
 
 test("a full disk triggers a flush that empties the WAL, and pushes succeed again", async () => {
   const machine = await boot(0);
-  const { lines, next } = await fill(machine);
+  const { lines, next } = await fillDisk(machine);
   // The recovery needs no further push.
   await advance(machine, 1000);
-  assert.ok((await measureWalSize(machine.disk)) < CAPACITY / 4, "the log is still there");
+  assert.ok((await measureWalSize(machine.disk)) < CAPACITY / 4, "the WAL was not emptied");
   const retried = createNumberedLines(next, next + LINES_PER_PUSH);
   await machine.push({ app: "a" }, retried);
   const all = getSortedLines([...lines, ...retried]);
@@ -82,7 +82,7 @@ test("a crash while freeing space loses and duplicates no acknowledged line", as
     for (const op of ["remove", "append", "write", "sync", "rename", "list"]) {
       for (let nth = 1; nth <= 4; nth++) {
         const machine = await boot(0);
-        const { lines, next } = await fill(machine);
+        const { lines, next } = await fillDisk(machine);
         machine.disk.faults.add({ op, nth, stop: true });
         await advance(machine, 1000);
         machine.disk.faults.clear();

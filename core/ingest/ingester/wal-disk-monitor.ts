@@ -18,7 +18,10 @@ export const DISK_CHECK_MS = 5000;
 const RETRY_DELAY_MS = 10_000;
 
 export interface WalDiskMonitorDeps {
-  /** `ingester.wal.disk_full_threshold` */
+  /**
+   * The disk usage ratio that triggers a flush (`ingester.wal.disk_full_threshold`). 0 disables the
+   * check.
+   */
   readonly threshold: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -53,7 +56,10 @@ export class WalDiskMonitor {
     return this.#attempt ?? Promise.resolve();
   }
 
-  /** Resolves when the attempt is over; never rejects. */
+  /**
+   * Starts an attempt to free space, unless one is running or has just failed. The promise resolves
+   * when the attempt ends, and never rejects.
+   */
   freeSpace(): Promise<void> {
     const { clock, logger } = this.#deps;
     if (this.#attempt === undefined && clock.ticksMs() >= this.#pausedUntilMs) {

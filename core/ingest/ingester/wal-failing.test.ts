@@ -18,9 +18,9 @@ import { Ingester } from "./ingester.ts";
 import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 
-const FULL = { op: "write", error: "ENOSPC", part: 0.5 } as const;
+const DISK_FULL = { op: "write", error: "ENOSPC", part: 0.5 } as const;
 /** Unlike a full disk, an I/O error does not trigger a flush to free space. */
-const BROKEN = { ...FULL, error: "EIO" } as const;
+const IO_ERROR = { ...DISK_FULL, error: "EIO" } as const;
 
 async function startIngester(disk: SimDisk) {
   const ingester = new Ingester({
@@ -81,7 +81,7 @@ async function setup() {
 
 test("a retried line of a new stream survives a crash", async () => {
   const { push, faults, afterCrash } = await setup();
-  faults.add(FULL);
+  faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   faults.clear();
   await push("x", 1, "one");
@@ -91,7 +91,7 @@ test("a retried line of a new stream survives a crash", async () => {
 test("a retried line of an existing stream survives a crash", async () => {
   const { push, faults, afterCrash } = await setup();
   await push("x", 1, "one");
-  faults.add(FULL);
+  faults.add(DISK_FULL);
   await assert.rejects(push("x", 2, "two"), Unavailable);
   faults.clear();
   await push("x", 2, "two");
@@ -100,7 +100,7 @@ test("a retried line of an existing stream survives a crash", async () => {
 
 test("a later line of a stream created by a failed push survives a crash", async () => {
   const { push, faults, afterCrash } = await setup();
-  faults.add(FULL);
+  faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   faults.clear();
   await push("x", 2, "two");
@@ -108,16 +108,18 @@ test("a later line of a stream created by a failed push survives a crash", async
 });
 
 for (let ticks = 0; ticks < 12; ticks++) {
-  test(`a line is not acknowledged on behalf of a push that fails, ${ticks} ticks after it`, async () => {
+  test(`lines pushed ${ticks} microtasks after a failing push are durable if they are acknowledged`, async () => {
     const { push, faults, afterCrash } = await setup();
-    faults.add({ ...FULL, nth: 1 });
+    faults.add({ ...DISK_FULL, nth: 1 });
     const first = push("x", 1, "one");
     for (let tick = 0; tick < ticks; tick++) await Promise.resolve();
     const results = await Promise.allSettled([first, push("x", 1, "one"), push("x", 2, "two")]);
     const lines = await afterCrash();
-    const [one, again, two] = results.map(({ status }) => status === "fulfilled");
-    if (one || again) assert.ok(lines.includes('{app="x"} one'), "one");
-    if (two) assert.ok(lines.includes('{app="x"} two'), "two");
+    const [firstAcked, duplicateAcked, secondAcked] = results.map(
+      ({ status }) => status === "fulfilled",
+    );
+    if (firstAcked || duplicateAcked) assert.ok(lines.includes('{app="x"} one'), "one");
+    if (secondAcked) assert.ok(lines.includes('{app="x"} two'), "two");
   });
 }
 
@@ -125,7 +127,7 @@ test("a tail gets a line exactly once, after the WAL write", async () => {
   const { ingester, push, faults } = await setup();
   const tailer = ingester.tailers.follow(SINGLE_TENANT, []);
   const seen = () => tailer.take().rows.map(({ block }) => fromUtf8(block.text));
-  faults.add(FULL);
+  faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   assert.deepEqual(seen(), []);
   faults.clear();
@@ -138,7 +140,7 @@ test("a tail gets a line exactly once, after the WAL write", async () => {
 test("rejected pushes use no memory while the WAL is failing", async () => {
   const { ingester, push, faults } = await setup();
   await push("x", 1, "one");
-  faults.add(BROKEN);
+  faults.add(IO_ERROR);
   for (let time = 2; time < 20; time++)
     await assert.rejects(push(`x${time % 3}`, time, `line ${time}`), { message: /EIO/ });
   // The first failed push was appended before the failure was known.
@@ -148,7 +150,7 @@ test("rejected pushes use no memory while the WAL is failing", async () => {
 test("probing a failing WAL leaves no files behind", async () => {
   const { disk, push, faults, afterCrash } = await setup();
   await push("x", 1, "one");
-  faults.add(BROKEN);
+  faults.add(IO_ERROR);
   for (let time = 2; time < 20; time++) await assert.rejects(push("x", time, "no"), Unavailable);
   assert.deepEqual((await disk.list("")).sort(), ["00000000"]);
   faults.clear();

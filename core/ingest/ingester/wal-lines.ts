@@ -1,6 +1,6 @@
 /**
- * Extracts the log lines of WAL records, each once, keeping only the labels and a counter per
- * stream.
+ * Extracts the log lines from WAL records without building an ingester. It keeps only each stream's
+ * labels and entry counter, which it uses to skip lines that a checkpoint already contained.
  */
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";

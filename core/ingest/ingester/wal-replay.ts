@@ -26,9 +26,15 @@ const MEMORY_CHECK_BYTES = 8 << 20;
 
 export interface Recovered {
   readonly entries: number;
-  /** Groups that the checkpoint had already. */
+  /**
+   * The number of entry groups (one stream's rows in a WAL record) that the checkpoint already
+   * contained.
+   */
   readonly known: number;
-  /** Groups of streams that had left memory, and so were in the store, when the checkpoint was made. */
+  /**
+   * The number of entry groups whose stream is unknown, because it was flushed and removed before
+   * the checkpoint.
+   */
   readonly unknown: number;
 }
 
@@ -44,13 +50,14 @@ interface RecoveryDeps {
   readonly meter: Meter;
 }
 
+/** Applies WAL records to the ingester's in-memory streams. */
 export class Recovery {
   readonly #deps: RecoveryDeps;
   readonly #refs = new Map<Tenant, Map<bigint, Stream>>();
   readonly #seenSeries = new Set<Stream>();
   #entries = 0;
-  #known = 0;
-  #unknown = 0;
+  #duplicateGroups = 0;
+  #orphanedGroups = 0;
   #bytesSinceCheck = 0;
 
   constructor(deps: RecoveryDeps) {
@@ -61,26 +68,26 @@ export class Recovery {
   visit(record: WalRecord): void | Promise<void> {
     switch (record.kind) {
       case "checkpoint":
-        this.#checkpoint(record);
+        this.#replayCheckpoint(record);
         break;
       case "series":
-        this.#series(record);
+        this.#replaySeries(record);
         break;
       case "entries":
-        this.#append(record);
+        this.#replayEntries(record);
         break;
     }
     if (this.#bytesSinceCheck > MEMORY_CHECK_BYTES) return this.#flushIfNearCeiling();
   }
 
   done(): Recovered {
-    return { entries: this.#entries, known: this.#known, unknown: this.#unknown };
+    return { entries: this.#entries, known: this.#duplicateGroups, unknown: this.#orphanedGroups };
   }
 
-  #checkpoint(record: CheckpointSeries): void {
-    const stream = this.#restore(record.tenant, record.labels, record.fingerprint);
+  #replayCheckpoint(record: CheckpointSeries): void {
+    const stream = this.#restoreStream(record.tenant, record.labels, record.fingerprint);
     for (const chunk of record.chunks) {
-      const restored = this.#chunk(chunk);
+      const restored = this.#restoreChunk(chunk);
       stream.chunks.push(restored);
       this.#entries += restored.builder.rows;
       this.#bytesSinceCheck += chunk.data.length + chunk.head.length;
@@ -93,7 +100,7 @@ export class Recovery {
     this.#deps.instances.getOrCreate(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
   }
 
-  #chunk({ data, head, lastUpdated, closed }: CheckpointChunk): MemChunk {
+  #restoreChunk({ data, head, lastUpdated, closed }: CheckpointChunk): MemChunk {
     const { settings, codecs } = this.#deps;
     const builder = ChunkBuilder.fromCheckpoint(
       { data, head },
@@ -113,9 +120,9 @@ export class Recovery {
     };
   }
 
-  #series({ tenant, series }: SeriesRecord): void {
+  #replaySeries({ tenant, series }: SeriesRecord): void {
     for (const { ref, labels } of series) {
-      const stream = this.#restore(tenant, labels, ref);
+      const stream = this.#restoreStream(tenant, labels, ref);
       // A second series record means that the stream was removed and recreated. Loki then restarts
       // its counter, so the following entries are new. (lokits keeps counting; see Instance.)
       if (this.#seenSeries.has(stream)) stream.entryCount = 0;
@@ -123,15 +130,15 @@ export class Recovery {
     }
   }
 
-  #append({ tenant, groups }: EntriesRecord): void {
+  #replayEntries({ tenant, groups }: EntriesRecord): void {
     const instance = this.#deps.instances.getOrCreate(requireTenant(tenant));
     const refs = this.#refs.get(instance.tenant);
     for (const { ref, counter, rows } of groups) {
       const stream = refs?.get(ref);
       if (stream === undefined) {
-        this.#unknown++;
+        this.#orphanedGroups++;
       } else if (counter > 0 && counter <= stream.entryCount) {
-        this.#known++;
+        this.#duplicateGroups++;
       } else {
         const appended = appendRows(stream, rows, {
           ordered: false,
@@ -151,7 +158,7 @@ export class Recovery {
     }
   }
 
-  #restore(tenantId: string, labels: Stream["labels"], ref: bigint): Stream {
+  #restoreStream(tenantId: string, labels: Stream["labels"], ref: bigint): Stream {
     if (labels.length === 0) throw new Corrupt(`stream ${ref} of tenant ${tenantId} has no labels`);
     const instance = this.#deps.instances.getOrCreate(requireTenant(tenantId));
     const stream = instance.restore(labels, ref);
@@ -189,7 +196,10 @@ export class Recovery {
   }
 }
 
-/** A log that Loki left may have a tenant that no folder can be named after: its records are skipped. */
+/**
+ * Throws Corrupt if the tenant ID is not usable as a directory name, so that the record is skipped.
+ * A WAL written by Loki may contain such IDs.
+ */
 function requireTenant(id: string): Tenant {
   const tenant = storedTenant(id);
   if (tenant === undefined) throw new Corrupt(`tenant ID ${JSON.stringify(id)} cannot be stored`);

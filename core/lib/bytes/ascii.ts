@@ -1,11 +1,10 @@
 /** Classifies ASCII bytes. */
 
-/** `0` to `9`. */
 export function isDigit(byte: number): boolean {
   return byte >= 0x30 && byte <= 0x39;
 }
 
-/** `a` to `z`, in either case. */
+/** Whether the byte is an upper-case or lower-case ASCII letter. */
 export function isLetter(byte: number): boolean {
   const lower = byte | 0x20;
   return lower >= 0x61 && lower <= 0x7a;

@@ -1,3 +1,7 @@
+/**
+ * Tests the reuse and size limits of pooled buffers, and the leases with which readers delay their
+ * reuse.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -11,7 +15,10 @@ import {
 import { bytesEqual } from "./equal.ts";
 
 const SIZE = 300_000;
-/** Enough returns to end the raised pool limit that follows a lease. */
+/**
+ * The pool's limit is raised after a lease ends. This many returned buffers restore the normal
+ * limit.
+ */
 const MANY_RETURNS = 2000;
 
 function takeAndReturn(times: number): void {
@@ -32,11 +39,11 @@ test("a foreign buffer is never pooled, and the pool is bounded", () => {
   takeAndReturn(MANY_RETURNS);
   const foreign = new Uint8Array(SIZE + 27_680);
   returnBuffer(foreign);
-  const many = new Set(Array.from({ length: 100 }, () => takeBuffer(SIZE).buffer));
-  assert.ok(!many.has(foreign.buffer));
-  for (const buffer of many) returnBuffer(new Uint8Array(buffer));
+  const allocated = new Set(Array.from({ length: 100 }, () => takeBuffer(SIZE).buffer));
+  assert.ok(!allocated.has(foreign.buffer));
+  for (const buffer of allocated) returnBuffer(new Uint8Array(buffer));
   const kept = Array.from({ length: 100 }, () => takeBuffer(SIZE)).filter(({ buffer }) =>
-    many.has(buffer),
+    allocated.has(buffer),
   );
   assert.ok(kept.length > 0 && kept.length * SIZE <= 6 << 20, `${kept.length} were kept`);
 });
@@ -68,12 +75,12 @@ test("a leased buffer is reused after its owner and all leases release it, in an
       const first = new BufferLease();
       const second = new BufferLease();
       assert.ok(first.add(bytes) && first.add(bytes.subarray(5)) && second.add(bytes));
-      const ends = [() => returnBuffer(bytes), () => first.end(), () => second.end()];
-      const isBack = order.map((at) => {
-        ends[at]!();
+      const releases = [() => returnBuffer(bytes), () => first.end(), () => second.end()];
+      const isReused = order.map((at) => {
+        releases[at]!();
         return takeBuffer(SIZE).buffer === bytes.buffer;
       });
-      assert.deepEqual(isBack, [false, false, true]);
+      assert.deepEqual(isReused, [false, false, true]);
     }),
   );
 });

@@ -1,6 +1,9 @@
 /**
- * A buffer pool for the copies made of every pushed byte. New memory must be zeroed and paged in,
- * and it counts towards the next garbage collection even if it is released at once.
+ * A pool for the large buffers that pushed data is copied into. Allocating is costly: new memory
+ * must be zeroed and paged in, and it brings the next garbage collection closer.
+ *
+ * Each buffer has one owner, who returns it to the pool. A query that reads a buffer takes a lease
+ * on it, which delays reuse until the lease ends.
  */
 import type { ReadLease } from "../../model/read-lease.ts";
 import { toSharedMemory } from "./copy.ts";
@@ -13,8 +16,8 @@ const SHARED_SIZE_MIN = 8 << 10;
 const SIZE_MAX = 2 << 20;
 const POOL_BYTES_MAX = 6 << 20;
 /**
- * The pool limit after a lease, which returns many buffers at once; the next lease needs as many
- * again.
+ * The higher limit that applies after a lease ends. A lease frees many buffers at once, and the
+ * next one will need as many.
  */
 const POOL_BYTES_MAX_AFTER_LEASE = 32 << 20;
 /** After this many returns without a lease, the normal limit applies again. */
@@ -82,8 +85,9 @@ export function releaseIdleBuffers(): void {
 }
 
 /**
- * Its creator must end it. Without leases, every head and block seen by a query becomes garbage
- * that only a full collection frees, and a busy server would run one every few seconds.
+ * Keeps pooled buffers from being reused while a query reads them. The creator must call `end`.
+ * Without leases, every buffer seen by a query would be left to a full garbage collection, which a
+ * busy server would run every few seconds.
  */
 export class BufferLease implements ReadLease {
   #buffers: ArrayBufferLike[] | undefined = [];
@@ -97,8 +101,8 @@ export class BufferLease implements ReadLease {
   }
 
   /**
-   * A cancelled task may still read reused buffers on its thread, but its result and errors are
-   * discarded.
+   * Releases the buffers. A cancelled worker task may still be reading them, which is harmless
+   * because its result and errors are discarded.
    */
   end(): void {
     for (const buffer of this.#buffers ?? []) {

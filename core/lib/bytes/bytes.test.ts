@@ -1,6 +1,6 @@
 /**
- * Tests varints, checksums and hashes against vectors from Loki's chunks and the algorithms'
- * documentation.
+ * Tests the basic byte utilities: varints, the cursor, checksums, hashes, searching and text
+ * conversions.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ import { compareText, fromBase64, fromHex, toBase64, toHex, utf8 } from "./text.
 import { ByteWriter } from "./writer.ts";
 import { xxhash64 } from "./xxhash64.ts";
 
-const EDGES = [
+const EDGE_VALUES = [
   0n,
   1n,
   -1n,
@@ -25,7 +25,7 @@ const EDGES = [
   -(2n ** 63n),
 ];
 
-test("uvarint64 has seven bits a byte at every size, and bits beyond 64 are dropped", () => {
+test("uvarint64 encodes seven bits per byte, and decoding drops bits beyond 64", () => {
   for (let bits = 0n; bits <= 64n; bits++)
     for (const value of [2n ** bits - 1n, 0xa5c3_96e1_7b2d_48f7n >> bits]) {
       const expected: number[] = [];
@@ -42,25 +42,25 @@ test("uvarint64 has seven bits a byte at every size, and bits beyond 64 are drop
   assert.equal(new ByteCursor(full.with(9, 0x7f)).uvarint64(), 2n ** 64n - 1n);
 });
 
-test("varint64 round-trips by BigInt and by lanes", () => {
-  const column = BigInt64Array.from(EDGES);
+test("varint64 round-trips both as a BigInt and as 32-bit halves", () => {
+  const column = BigInt64Array.from(EDGE_VALUES);
   const lanes = new Uint32Array(column.buffer);
-  const wide = new ByteWriter(1);
-  const narrow = new ByteWriter(1);
-  EDGES.forEach((value, row) => {
-    wide.varint64(value);
-    narrow.varint64From(lanes, row);
+  const bigintWriter = new ByteWriter(1);
+  const lanesWriter = new ByteWriter(1);
+  EDGE_VALUES.forEach((value, row) => {
+    bigintWriter.varint64(value);
+    lanesWriter.varint64From(lanes, row);
   });
-  assert.equal(toHex(wide.take()), toHex(narrow.take()));
+  assert.equal(toHex(bigintWriter.take()), toHex(lanesWriter.take()));
 
-  const big = new ByteCursor(wide.take());
-  const small = new ByteCursor(wide.take());
-  const read = new BigInt64Array(EDGES.length);
-  EDGES.forEach((value, row) => {
-    assert.equal(big.varint64(), value);
-    small.varint64Into(new Uint32Array(read.buffer), row);
+  const bigintCursor = new ByteCursor(bigintWriter.take());
+  const lanesCursor = new ByteCursor(bigintWriter.take());
+  const read = new BigInt64Array(EDGE_VALUES.length);
+  EDGE_VALUES.forEach((value, row) => {
+    assert.equal(bigintCursor.varint64(), value);
+    lanesCursor.varint64Into(new Uint32Array(read.buffer), row);
   });
-  assert.deepEqual([...read], EDGES);
+  assert.deepEqual([...read], EDGE_VALUES);
 });
 
 test("uvarint round-trips up to 2^53 and rejects larger values", () => {
@@ -79,7 +79,7 @@ test("a cursor never reads past its end", () => {
   assert.throws(() => new ByteCursor(new Uint8Array(8), 0, 4).u64(), Corrupt);
 });
 
-test("crc32c() gives the check value, whole or in parts", () => {
+test("crc32c() matches the standard check value and can be computed incrementally", () => {
   const digits = utf8("123456789");
   assert.equal(crc32c(digits), 0xe3069283);
   const long = Uint8Array.from({ length: 1000 }, (_, index) => index * 7);

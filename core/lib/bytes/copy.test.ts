@@ -1,9 +1,13 @@
+/** Tests the helpers that copy bytes and truncate typed arrays. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";
 import { copyBytes, toDataView, truncateArray } from "./copy.ts";
 
-/** Read as doubles, these form NaNs with payloads, infinities, both zeros and subnormals. */
+/**
+ * `copyBytes` copies through doubles. These bytes combine into the risky ones: NaNs with payloads,
+ * infinities, both zeros and subnormals.
+ */
 const BYTES = [0, 0, 0, 0, 0, 1, 0x80, 0x7f, 0xff, 0xff, 0xf0, 0xf4, 0xf8, 0x61];
 
 test("copyBytes() preserves every bit and stays in range, also after JIT compilation", () => {

@@ -1,6 +1,7 @@
 /**
- * Copies bytes between buffers. A subarray and `set` take 0.25 µs at any length and create garbage;
- * a typical line is copied word by word in a third of that time.
+ * Helpers that copy, truncate and grow typed arrays. `copyBytes` exists because `subarray` plus
+ * `set` costs 0.25 µs and creates garbage, while a typical line is copied word by word in a third
+ * of that time.
  */
 
 /** Above this size the runtime's native copy is faster. */
@@ -31,12 +32,13 @@ export function copyBytes(
     return;
   }
   if (size < 8) {
-    for (let done = 0; done < size; done++)
-      target.setUint8(at + done, source.getUint8(start + done));
+    for (let offset = 0; offset < size; offset++)
+      target.setUint8(at + offset, source.getUint8(start + offset));
     return;
   }
-  for (let done = 0; done < size - 8; done += 8) copyEight(source, start + done, target, at + done);
-  // The last eight may overlap those before.
+  for (let offset = 0; offset < size - 8; offset += 8)
+    copyEight(source, start + offset, target, at + offset);
+  // The last eight bytes may overlap bytes that were already copied.
   copyEight(source, end - 8, target, at + size - 8);
 }
 
@@ -64,15 +66,15 @@ export function toSharedMemory(bytes: Uint8Array): Uint8Array {
 }
 
 /** Up to this many elements, copying is faster than materializing a buffer for a view. */
-const COPIED_MAX = 256;
+const TRUNCATE_COPY_MAX = 256;
 
 /**
  * Returns a prefix of an array that the caller no longer needs. The first view of a typed array
  * materializes its ArrayBuffer, and each of those adds to garbage collection pauses.
  */
-export function truncateArray<T extends Uint32Array | Float64Array>(all: T, count: number): T {
-  if (count === all.length) return all;
-  return (count <= COPIED_MAX ? all.slice(0, count) : all.subarray(0, count)) as T;
+export function truncateArray<T extends Uint32Array | Float64Array>(array: T, count: number): T {
+  if (count === array.length) return array;
+  return (count <= TRUNCATE_COPY_MAX ? array.slice(0, count) : array.subarray(0, count)) as T;
 }
 
 type NumberArray = Uint8Array | Int32Array | Uint32Array | Float64Array;

@@ -12,7 +12,10 @@ const TABLES = makeTables(16);
 
 /** Below this, copying into the kernel costs more than the kernel saves. */
 const KERNEL_SIZE_MIN = 256;
-/** From this size on bytes are folded first (scripts/generate/wasm/crc32c-fold.ts). */
+/**
+ * Inputs of at least this size use the kernel's faster folding algorithm (see
+ * scripts/generate/wasm/crc32c-fold.ts).
+ */
 const FOLD_SIZE_MIN = 3 * FOLD_REACH;
 
 /** Returns the CRC-32C of bytes[start, end). `seed` is the CRC of the preceding data, or 0. */
@@ -23,9 +26,9 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
   let crc = seed;
   for (let at = start; at < end; at += WINDOW_SIZE) {
     const piece = bytes.subarray(at, Math.min(end, at + WINDOW_SIZE));
-    kernel.memory.set(piece, WINDOW);
-    const sum = piece.length < FOLD_SIZE_MIN ? kernel.crc32c : kernel.fold;
-    crc = sum(WINDOW, WINDOW + piece.length, crc);
+    kernel.memory.set(piece, WINDOW_OFFSET);
+    const checksum = piece.length < FOLD_SIZE_MIN ? kernel.crc32c : kernel.fold;
+    crc = checksum(WINDOW_OFFSET, WINDOW_OFFSET + piece.length, crc);
   }
   return crc >>> 0;
 }
@@ -76,19 +79,22 @@ interface CrcKernel {
   readonly fold: CrcKernel["crc32c"];
 }
 
-/** The input offset, after the zero padding that folding reads. */
-const WINDOW = CRC32C_TABLES_SIZE + 64 * Math.ceil(FOLD_REACH / 64);
-const WINDOW_SIZE = 65_536 - WINDOW;
+/**
+ * The offset in the kernel's memory to which input is copied. It follows the tables and the zero
+ * padding that folding reads.
+ */
+const WINDOW_OFFSET = CRC32C_TABLES_SIZE + 64 * Math.ceil(FOLD_REACH / 64);
+const WINDOW_SIZE = 65_536 - WINDOW_OFFSET;
 
 /** Undefined before the first use, null where there is no WebAssembly. */
 let kernel: CrcKernel | null | undefined;
 
 function startCrc(): CrcKernel | undefined {
-  const started = startKernel(CRC32C_WASM);
-  if (started === undefined) return undefined;
-  const memory = new Uint8Array((started["memory"] as WebAssembly.Memory).buffer);
+  const wasmExports = startKernel(CRC32C_WASM);
+  if (wasmExports === undefined) return undefined;
+  const memory = new Uint8Array((wasmExports["memory"] as WebAssembly.Memory).buffer);
   installCrc32cTables(memory);
-  return { ...(started as Omit<CrcKernel, "memory">), memory };
+  return { ...(wasmExports as Omit<CrcKernel, "memory">), memory };
 }
 
 type Table = Int32Array;

@@ -25,6 +25,7 @@ export class ByteCursor {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
+  /** The number of unread bytes. */
   get left(): number {
     return this.end - this.at;
   }
@@ -34,13 +35,13 @@ export class ByteCursor {
     return this.bytes[this.at++]!;
   }
 
-  /** Big-endian. */
+  /** Reads a big-endian unsigned 32-bit integer. */
   u32(): number {
     const at = this.#skip(4);
     return this.#view.getUint32(at);
   }
 
-  /** Little-endian. */
+  /** Reads a little-endian unsigned 32-bit integer. */
   u32le(): number {
     const at = this.#skip(4);
     return this.#view.getUint32(at, true);
@@ -51,19 +52,19 @@ export class ByteCursor {
     return this.#view.getUint16(at);
   }
 
-  /** Big-endian, as an unsigned 64-bit value. */
+  /** Reads a big-endian unsigned 64-bit integer. */
   u64(): bigint {
     const at = this.#skip(8);
     return this.#view.getBigUint64(at);
   }
 
-  /** Big-endian, as a signed 64-bit value. */
+  /** Reads a big-endian signed 64-bit integer. */
   i64(): bigint {
     const at = this.#skip(8);
     return this.#view.getBigInt64(at);
   }
 
-  /** A big-endian 64-bit length or offset; Corrupt when no buffer could be so long. */
+  /** Reads a big-endian 64-bit length or offset. Throws Corrupt if it is not a safe integer. */
   size64(): number {
     const value = this.u64();
     if (value > BigInt(Number.MAX_SAFE_INTEGER))
@@ -71,7 +72,7 @@ export class ByteCursor {
     return Number(value);
   }
 
-  /** LEB128, for counts and lengths: Corrupt past 2^53. */
+  /** Reads an unsigned LEB128 varint. Throws Corrupt if it is 2^53 or more. */
   uvarint(): number {
     // Fast path: one byte or two.
     if (this.at + 1 < this.end) {
@@ -96,7 +97,7 @@ export class ByteCursor {
     throw new Corrupt(`varint longer than 10 bytes at ${this.at}`);
   }
 
-  /** LEB128 of 64 bits, unsigned. */
+  /** Reads an unsigned 64-bit LEB128 varint. */
   uvarint64(): bigint {
     // Accumulate five bytes at a time in a number, because each BigInt is an allocation.
     let low = 0;
@@ -111,7 +112,7 @@ export class ByteCursor {
     throw new Corrupt(`varint longer than 10 bytes at ${this.at}`);
   }
 
-  /** Zigzag LEB128 of 64 bits, signed. */
+  /** Reads a signed, zigzag-encoded 64-bit varint. */
   varint64(): bigint {
     this.varint64Into(SCRATCH_LANES, 0);
     return SCRATCH[0]!;

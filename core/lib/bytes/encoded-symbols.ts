@@ -1,4 +1,7 @@
-/** Encodes each symbol once, for formats such as protobuf that repeat the metadata in every row. */
+/**
+ * Caches the encoded form of a block's metadata strings (symbols), for formats such as protobuf
+ * that repeat them in every row.
+ */
 import { ByteWriter } from "./writer.ts";
 
 export class EncodedSymbols {
@@ -15,13 +18,13 @@ export class EncodedSymbols {
     this.#encoded.string("");
   }
 
-  /** Bytes that `write` writes; 1 for "". */
+  /** Returns the encoded size of a symbol, including its length prefix. */
   sizeOf(symbol: number): number {
     const at = this.#ensureEncoded(symbol);
     return this.#bounds[at + 1]! - this.#bounds[at]!;
   }
 
-  /** A uvarint length and the text as UTF-8. */
+  /** Writes a symbol as a uvarint length followed by UTF-8. */
   write(out: ByteWriter, symbol: number): void {
     const at = this.#ensureEncoded(symbol);
     out.append(this.#encoded, this.#bounds[at], this.#bounds[at + 1]);

@@ -1,6 +1,6 @@
 /**
- * String.indexOf is the oracle. Worst-case inputs test linearity: a quadratic search would not
- * finish.
+ * Tests the linear-time byte search against String.indexOf, and on worst-case inputs where a
+ * quadratic search would not finish.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { findLinear } from "./linear-search.ts";
 import { portableSearch } from "./search.ts";
 
-const latin = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
+const toBytes = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const letters = (maxLength: number) =>
   fc.string({ unit: fc.constantFrom("a", "b", "A"), maxLength });
 
@@ -18,11 +18,11 @@ test("findLinear() matches String.indexOf within its range", () => {
     letters(6),
     fc.nat(5),
     fc.nat(5),
-    (text, part, from, cut) => {
+    (text, pattern, from, cut) => {
       const end = Math.max(from, text.length - cut);
-      const found = text.slice(0, end).indexOf(part, from);
-      const expected = part === "" ? from : found;
-      assert.equal(findLinear(latin(text), latin(part), { from, end }), expected);
+      const found = text.slice(0, end).indexOf(pattern, from);
+      const expected = pattern === "" ? from : found;
+      assert.equal(findLinear(toBytes(text), toBytes(pattern), { from, end }), expected);
     },
   );
   fc.assert(property, { seed: 31, numRuns: 3000 });
@@ -32,18 +32,18 @@ test("findLinear() compares bytes through the fold table", () => {
   const fold = Uint8Array.from({ length: 256 }, (_, byte) =>
     byte >= 0x41 && byte <= 0x5a ? byte + 32 : byte,
   );
-  const property = fc.property(letters(40), letters(4), (text, part) => {
-    const expected = text.toLowerCase().indexOf(part.toLowerCase());
-    const needle = latin(part.toLowerCase());
-    assert.equal(findLinear(latin(text), needle, { from: 0, end: text.length, fold }), expected);
+  const property = fc.property(letters(40), letters(4), (text, pattern) => {
+    const expected = text.toLowerCase().indexOf(pattern.toLowerCase());
+    const needle = toBytes(pattern.toLowerCase());
+    assert.equal(findLinear(toBytes(text), needle, { from: 0, end: text.length, fold }), expected);
   });
   fc.assert(property, { seed: 32, numRuns: 1000 });
 });
 
 test("portableSearch is linear for needles of equal letters", () => {
-  const text = latin("a".repeat(400_000));
+  const text = toBytes("a".repeat(400_000));
   for (const position of [0, 50_000, 99_999]) {
-    const needle = latin("a".repeat(100_000));
+    const needle = toBytes("a".repeat(100_000));
     needle[position] = 0x62;
     // A naive search would take up to thirty billion steps in each of twenty rounds.
     for (let round = 0; round < 20; round++) {

@@ -1,3 +1,4 @@
+/** Tests MD5 against the RFC's vectors and the runtime's implementation. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
@@ -20,7 +21,7 @@ test("md5() gives the digests of RFC 1321", () => {
   for (const [text, digest] of Object.entries(cases)) assert.equal(toHex(md5(utf8(text))), digest);
 });
 
-test("md5() agrees with the runtime's at every size around its blocks", () => {
+test("md5() matches node:crypto for every input length up to three blocks", () => {
   const random = new Random(1);
   for (let size = 0; size < 200; size++) {
     const bytes = random.bytes(size);

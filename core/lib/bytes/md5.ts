@@ -12,13 +12,13 @@ const BLOCK_SIZE = 64;
 export function md5(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const state = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476);
   const words = new Int32Array(16);
-  const whole = bytes.length - (bytes.length % BLOCK_SIZE);
-  for (let at = 0; at < whole; at += BLOCK_SIZE) addBlock(state, words, bytes, at);
+  const fullBlocksEnd = bytes.length - (bytes.length % BLOCK_SIZE);
+  for (let at = 0; at < fullBlocksEnd; at += BLOCK_SIZE) addBlock(state, words, bytes, at);
 
   // Padding: the remaining bytes, a one bit, zeros and the length in bits fill one or two blocks.
-  const rest = bytes.length - whole;
+  const rest = bytes.length - fullBlocksEnd;
   const tail = new Uint8Array(rest + 9 > BLOCK_SIZE ? 2 * BLOCK_SIZE : BLOCK_SIZE);
-  tail.set(bytes.subarray(whole));
+  tail.set(bytes.subarray(fullBlocksEnd));
   tail[rest] = 0x80;
   const view = new DataView(tail.buffer);
   view.setUint32(tail.length - 8, (bytes.length * 8) >>> 0, true);
@@ -33,7 +33,10 @@ export function md5(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return digest;
 }
 
-/** Sixteen steps a round, in fours: each step renews one of the four words of the state. */
+/**
+ * Mixes one 64-byte block into the state, in four rounds of sixteen steps. Each step updates one of
+ * the four state words.
+ */
 function addBlock(state: Int32Array, words: Int32Array, bytes: Uint8Array, start: number): void {
   for (let index = 0, at = start; index < 16; index++, at += 4) {
     words[index] =

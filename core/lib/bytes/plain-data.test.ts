@@ -1,3 +1,7 @@
+/**
+ * Tests the serialization of plain data, including typed arrays and values that JSON cannot
+ * represent.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Bug, Corrupt } from "../../model/errors.ts";
@@ -31,7 +35,7 @@ test("truncated input throws Corrupt", () => {
     assert.throws(() => decodePlain(bytes.subarray(0, size)), Corrupt, `${size}`);
 });
 
-test("a column cannot be used twice, which would multiply its memory", () => {
+test("input that refers to the same typed array twice throws Corrupt", () => {
   const bytes = encodePlain([new Uint8Array(4), new Uint8Array(0)]);
   bytes[bytes.lastIndexOf("1".charCodeAt(0))] = "0".charCodeAt(0);
   assert.throws(() => decodePlain(bytes), Corrupt);

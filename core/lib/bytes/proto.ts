@@ -17,19 +17,22 @@ export class ProtoReader {
   readonly #cursor: ByteCursor;
   /** Number of the field that `next` found. */
   number = 0;
-  /** Its wire type. */
+  /** The wire type of the current field. */
   wire = 0;
 
   constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
     this.#cursor = new ByteCursor(bytes, start, end);
   }
 
-  /** Offset of the next byte in what the constructor was given. */
+  /** The offset of the next unread byte in the buffer. */
   get at(): number {
     return this.#cursor.at;
   }
 
-  /** Moves to the next field; false at the end. The field must then be read or skipped. */
+  /**
+   * Moves to the next field, or returns false at the end. The caller must then read or skip the
+   * value.
+   */
   next(): boolean {
     if (this.#cursor.left === 0) return false;
     const tag = this.#cursor.uvarint();
@@ -127,7 +130,10 @@ export class ProtoReader {
 
 /** Writes fields in call order. Omitting proto3 default values is up to the caller. */
 export class ProtoWriter {
-  /** Most messages are small, and many are made for each stream of a checkpoint. */
+  /**
+   * The buffer starts small, because most messages are tiny and a checkpoint creates several per
+   * stream.
+   */
   readonly #out = new ByteWriter(64);
 
   uint(field: number, value: number): this {

@@ -1,3 +1,4 @@
+/** Tests the lossless conversion between strings and bytes that may be invalid UTF-8. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rawBytes, rawText } from "./raw-text.ts";

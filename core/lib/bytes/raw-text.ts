@@ -8,6 +8,7 @@ const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 const ENCODER = new TextEncoder();
 const SURROGATE_BASE = 0xdc00;
 
+/** Decodes UTF-8, representing each invalid byte as a lone surrogate. */
 export function rawText(bytes: Uint8Array): string {
   const text = DECODER.decode(bytes);
   return text.includes("\ufffd") ? decodeWithEscapes(bytes) : text;

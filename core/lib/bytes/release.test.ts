@@ -1,3 +1,4 @@
+/** Tests which buffers `release` frees immediately. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { release } from "./release.ts";

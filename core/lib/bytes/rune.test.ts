@@ -1,3 +1,4 @@
+/** Tests the decoding of single UTF-8 code points (runes) against TextDecoder. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeRune, runeSize } from "./rune.ts";

@@ -1,9 +1,12 @@
 /**
- * Decodes UTF-8 rune by rune, for callers that must locate invalid bytes; TextDecoder only replaces
- * them.
+ * Decodes UTF-8 one code point (rune) at a time, for callers that must locate invalid bytes.
+ * TextDecoder only replaces them.
  */
 
-/** Bytes of the rune at `at`, 0 when there is no valid one (RFC 3629: no overlong forms, no surrogates). */
+/**
+ * Returns the byte length of the rune at `at`, or 0 if it is invalid. RFC 3629 forbids overlong
+ * forms and surrogates.
+ */
 export function runeSize(bytes: Uint8Array, at: number, end: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return 1;
@@ -20,7 +23,7 @@ export function runeSize(bytes: Uint8Array, at: number, end: number): number {
   return size;
 }
 
-/** The code point of a rune of two bytes or more, whose size `runeSize` gave. */
+/** Decodes a multi-byte rune. `size` must come from `runeSize`. */
 export function decodeRune(bytes: Uint8Array, at: number, size: number): number {
   const lead = bytes[at]!;
   const second = bytes[at + 1]! & 0x3f;

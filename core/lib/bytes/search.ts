@@ -1,6 +1,6 @@
 /**
- * The portable ByteSearch. A typed array's `indexOf` runs at memory speed, so it scans for the
- * needle's rarest byte and compares around each hit.
+ * A substring search over bytes that works on every runtime. A typed array's `indexOf` is very
+ * fast, so the search scans for the needle's rarest byte and compares the whole needle at each hit.
  */
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { findLinear, WASTED_COMPARISONS_MAX } from "./linear-search.ts";
@@ -32,17 +32,17 @@ function matchedBytes(text: Uint8Array, needle: Uint8Array, at: number): number 
   return index;
 }
 
-/** Bytes from common to rare in log lines; what is not listed counts as rare. */
-const COMMON = 'e0ta1i2o3n5s4r/-6:"7.8l9=dcbhump, fg_yvTkwxSAECIjRqMz{}OPNDLGU[]()';
-const RARITY = Uint8Array.from({ length: 256 }, (_, byte) => {
-  const rank = COMMON.indexOf(String.fromCharCode(byte));
+/** Bytes ordered from most to least frequent in log lines. Unlisted bytes count as the rarest. */
+const BYTES_BY_FREQUENCY = 'e0ta1i2o3n5s4r/-6:"7.8l9=dcbhump, fg_yvTkwxSAECIjRqMz{}OPNDLGU[]()';
+const FREQUENCY_RANK = Uint8Array.from({ length: 256 }, (_, byte) => {
+  const rank = BYTES_BY_FREQUENCY.indexOf(String.fromCharCode(byte));
   return rank < 0 ? 255 : rank;
 });
 
 function findRarestByte(needle: Uint8Array): number {
   let best = 0;
   for (let index = 1; index < needle.length; index++) {
-    if (RARITY[needle[index]!]! > RARITY[needle[best]!]!) best = index;
+    if (FREQUENCY_RANK[needle[index]!]! > FREQUENCY_RANK[needle[best]!]!) best = index;
   }
   return best;
 }

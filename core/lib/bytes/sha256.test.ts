@@ -1,3 +1,4 @@
+/** Tests the synchronous SHA-256 against the standard's vectors and WebCrypto. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sha256 } from "./sha256.ts";
@@ -9,7 +10,7 @@ test("sha256() gives the digests of FIPS 180-4", () => {
   check("abc", "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 });
 
-test("sha256() agrees with WebCrypto at every size around a block", async () => {
+test("sha256() matches WebCrypto for every input length up to 200 bytes", async () => {
   for (let size = 0; size <= 200; size++) {
     const bytes = Uint8Array.from({ length: size }, (_, index) => index * 7 + size);
     const want = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));

@@ -14,14 +14,14 @@ const lastView = new DataView(lastBlocks.buffer);
 
 export function sha256(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   state.set(INITIAL_STATE);
-  const whole = bytes.length - (bytes.length % BLOCK_SIZE);
-  for (let at = 0; at < whole; at += BLOCK_SIZE) addBlock(bytes, at);
+  const fullBlocksEnd = bytes.length - (bytes.length % BLOCK_SIZE);
+  for (let at = 0; at < fullBlocksEnd; at += BLOCK_SIZE) addBlock(bytes, at);
 
-  // The rest, one bit, zeros, and the size in bits: one block or two.
-  const rest = bytes.length - whole;
+  // Padding: the remaining bytes, a one bit, zeros and the length in bits fill one or two blocks.
+  const rest = bytes.length - fullBlocksEnd;
   const size = rest + 9 > BLOCK_SIZE ? 2 * BLOCK_SIZE : BLOCK_SIZE;
   lastBlocks.fill(0);
-  for (let index = 0; index < rest; index++) lastBlocks[index] = bytes[whole + index]!;
+  for (let index = 0; index < rest; index++) lastBlocks[index] = bytes[fullBlocksEnd + index]!;
   lastBlocks[rest] = 0x80;
   lastView.setUint32(size - 8, Math.floor(bytes.length / 2 ** 29));
   lastView.setUint32(size - 4, (bytes.length * 8) >>> 0);
@@ -42,9 +42,9 @@ function addBlock(bytes: Uint8Array, start: number): void {
   for (let index = 16; index < 64; index++) {
     const early = words[index - 15]!;
     const late = words[index - 2]!;
-    const first = rotateRight(early, 7) ^ rotateRight(early, 18) ^ (early >>> 3);
-    const second = rotateRight(late, 17) ^ rotateRight(late, 19) ^ (late >>> 10);
-    words[index] = (words[index - 16]! + first + words[index - 7]! + second) | 0;
+    const sigma0 = rotateRight(early, 7) ^ rotateRight(early, 18) ^ (early >>> 3);
+    const sigma1 = rotateRight(late, 17) ^ rotateRight(late, 19) ^ (late >>> 10);
+    words[index] = (words[index - 16]! + sigma0 + words[index - 7]! + sigma1) | 0;
   }
   let a = state[0]!;
   let b = state[1]!;
@@ -56,10 +56,10 @@ function addBlock(bytes: Uint8Array, start: number): void {
   let h = state[7]!;
   for (let index = 0; index < 64; index++) {
     const choice = (e & f) ^ (~e & g);
-    const high = rotateRight(e, 6) ^ rotateRight(e, 11) ^ rotateRight(e, 25);
-    const sum = (h + high + choice + ROUND_CONSTANTS[index]! + words[index]!) | 0;
+    const bigSigma1 = rotateRight(e, 6) ^ rotateRight(e, 11) ^ rotateRight(e, 25);
+    const sum = (h + bigSigma1 + choice + ROUND_CONSTANTS[index]! + words[index]!) | 0;
     const majority = (a & b) ^ (a & c) ^ (b & c);
-    const low = rotateRight(a, 2) ^ rotateRight(a, 13) ^ rotateRight(a, 22);
+    const bigSigma0 = rotateRight(a, 2) ^ rotateRight(a, 13) ^ rotateRight(a, 22);
     h = g;
     g = f;
     f = e;
@@ -67,7 +67,7 @@ function addBlock(bytes: Uint8Array, start: number): void {
     d = c;
     c = b;
     b = a;
-    a = (sum + low + majority) | 0;
+    a = (sum + bigSigma0 + majority) | 0;
   }
   state[0] = state[0]! + a;
   state[1] = state[1]! + b;
@@ -83,7 +83,10 @@ function rotateRight(word: number, bits: number): number {
   return (word >>> bits) | (word << (32 - bits));
 }
 
-/** The first 32 bits after the point of the square roots of the first 8 primes, and of the cube roots of the first 64. */
+/**
+ * Computes the standard's constants: the first 32 fractional bits of the square roots of the first
+ * 8 primes, and of the cube roots of the first 64 primes.
+ */
 function computeConstants(): readonly [Int32Array, Int32Array] {
   const primes: number[] = [];
   for (let number = 2; primes.length < 64; number++) {

@@ -18,7 +18,8 @@ test("TextCache.read() matches fromUtf8(), also when strings collide in a slot",
     "é",
     "x".repeat(33),
   ];
-  // Same size, same first, middle and last byte: one slot for all of them.
+  // These words share their length and their first, middle and last bytes, so they hash to one
+  // slot.
   for (let index = 0; index < 600; index++) words.push(`a${String(index).padStart(4, "0")}m0000z`);
   for (let round = 0; round < 3; round++) {
     for (const word of words) {

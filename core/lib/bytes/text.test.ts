@@ -1,3 +1,4 @@
+/** Tests the UTF-8 length calculation against TextEncoder. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

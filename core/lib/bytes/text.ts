@@ -12,7 +12,7 @@ export function fromUtf8(bytes: Uint8Array, start = 0, end = bytes.length): stri
   return DECODER.decode(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
 }
 
-/** Bytes of the text in UTF-8. A lone surrogate counts as the replacement it becomes. */
+/** Returns the UTF-8 length of the text. A lone surrogate counts as U+FFFD, which replaces it. */
 export function utf8Size(text: string): number {
   let size = text.length;
   for (let index = 0; index < text.length; index++) {
@@ -58,7 +58,7 @@ export function fromHex(text: string): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** Standard alphabet with padding. */
+/** Encodes bytes as standard, padded base64. */
 export function toBase64(bytes: Uint8Array): string {
   let binary = "";
   for (const byte of bytes) binary += String.fromCharCode(byte);
@@ -74,7 +74,10 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
   }
 }
 
-/** Compares as bytes of UTF-8 do, which is how Loki sorts names: by code point, not by UTF-16 unit. */
+/**
+ * Compares strings in UTF-8 byte order, as Loki does. This is code point order, which differs from
+ * JavaScript's UTF-16 order.
+ */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;
   const size = Math.min(a.length, b.length);
@@ -83,9 +86,9 @@ export function compareText(a: string, b: string): number {
     const y = b.charCodeAt(index);
     if (x !== y) {
       // Surrogates stand for code points above all other units.
-      const surrogates = (x & 0xf800) === 0xd800 ? 1 : 0;
-      const others = (y & 0xf800) === 0xd800 ? 1 : 0;
-      return surrogates !== others ? surrogates - others : x - y;
+      const xIsSurrogate = (x & 0xf800) === 0xd800 ? 1 : 0;
+      const yIsSurrogate = (y & 0xf800) === 0xd800 ? 1 : 0;
+      return xIsSurrogate !== yIsSurrogate ? xIsSurrogate - yIsSurrogate : x - y;
     }
   }
   return a.length - b.length;

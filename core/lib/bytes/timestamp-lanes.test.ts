@@ -1,4 +1,7 @@
-/** Tests that ordering timestamps by their lanes matches BigInt order. */
+/**
+ * Tests that comparing, sorting and searching timestamps by their 32-bit halves (lanes) matches
+ * BigInt order.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -11,7 +14,7 @@ const time = fc.oneof(
 );
 const RUNS = { seed: 7, numRuns: 500 };
 
-test("compareTimes() orders as numbers do", () => {
+test("compareTimes() agrees with BigInt comparison", () => {
   fc.assert(
     fc.property(time, time, (a, b) => {
       const order = compareTimes(toLanes(BigInt64Array.of(a)), 0, toLanes(BigInt64Array.of(b)), 0);

@@ -8,13 +8,16 @@ export function toLanes(times: BigInt64Array): Uint32Array {
   return new Uint32Array(times.buffer, times.byteOffset, 2 * times.length);
 }
 
-/** Negative, zero or positive as time `a` of one column is before, at or after time `b` of another. */
+/**
+ * Compares row `a` of `left` with row `b` of `right`. The result is negative if the former is
+ * earlier, and zero if they are equal.
+ */
 export function compareTimes(left: Uint32Array, a: number, right: Uint32Array, b: number): number {
   const high = (left[2 * a + 1]! | 0) - (right[2 * b + 1]! | 0);
   return high !== 0 ? high : left[2 * a]! - right[2 * b]!;
 }
 
-/** The first of `rows` rows that is not before `time`; `rows` when all are. The column is ascending. */
+/** Returns the first row at or after `time` in an ascending column, or `rows` if there is none. */
 export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): number {
   // A bound, such as an open end, may not fit in 64 bits.
   if (time > TIME_MAX) return rows;
@@ -23,7 +26,10 @@ export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): numb
   return firstRowBeyond(lanes, rows, -1);
 }
 
-/** The first of `rows` ascending rows that is later than row `row` of the same column; `rows` when none is. */
+/**
+ * Returns the first row with a later timestamp than `row` in an ascending column, or `rows` if
+ * there is none.
+ */
 export function firstRowAfter(lanes: Uint32Array, rows: number, row: number): number {
   TARGET[0] = lanes[2 * row]!;
   TARGET[1] = lanes[2 * row + 1]!;

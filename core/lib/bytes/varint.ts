@@ -1,6 +1,6 @@
 /** Writes LEB128 varints without bounds checks. Each writer returns the offset after the value. */
 
-/** `value` is below 2^32. */
+/** Writes an unsigned varint. `value` must be below 2^32. */
 export function writeUvarint(bytes: Uint8Array, at: number, value: number): number {
   while (value >= 0x80) {
     bytes[at++] = value | 0x80;
@@ -32,7 +32,7 @@ export function writeVarint64(
   return at;
 }
 
-/** Bytes that `writeUvarint` takes. */
+/** Returns the number of bytes that `writeUvarint` writes for the value. */
 export function uvarintSize(value: number): number {
   return ((38 - Math.clz32(value | 1)) / 7) | 0;
 }

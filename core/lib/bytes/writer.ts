@@ -27,30 +27,30 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    const at = this.#grow(1);
+    const at = this.#reserve(1);
     this.#bytes[at] = value;
   }
 
   u16(value: number): void {
-    const at = this.#grow(2);
+    const at = this.#reserve(2);
     this.#view.setUint16(at, value);
   }
 
-  /** Big-endian. */
+  /** Writes a big-endian 32-bit integer. */
   u32(value: number): void {
-    const at = this.#grow(4);
+    const at = this.#reserve(4);
     this.#view.setUint32(at, value);
   }
 
-  /** Little-endian. */
+  /** Writes a little-endian 32-bit integer. */
   u32le(value: number): void {
-    const at = this.#grow(4);
+    const at = this.#reserve(4);
     this.#view.setUint32(at, value, true);
   }
 
-  /** Big-endian; a negative value is written in two's complement. */
+  /** Writes a big-endian 64-bit integer, in two's complement if it is negative. */
   u64(value: bigint): void {
-    const at = this.#grow(8);
+    const at = this.#reserve(8);
     this.#view.setBigUint64(at, BigInt.asUintN(64, value));
   }
 
@@ -62,7 +62,7 @@ export class ByteWriter {
 
   /** Writes an integer below 2^53 as LEB128. */
   uvarint(value: number): void {
-    let at = this.#grow(10);
+    let at = this.#reserve(10);
     const bytes = this.#bytes;
     while (value >= 0x80) {
       bytes[at++] = (value & 0x7f) | 0x80;
@@ -72,39 +72,43 @@ export class ByteWriter {
     this.#at = at;
   }
 
-  /** LEB128 of 64 bits, unsigned; a negative value counts as its two's complement. */
+  /**
+   * Writes an unsigned 64-bit LEB128 varint. A negative value is written as its two's complement.
+   */
   uvarint64(value: bigint): void {
-    const all = BigInt.asUintN(64, value);
-    if (all <= EXACT_MAX) {
-      this.uvarint(Number(all));
+    const unsigned = BigInt.asUintN(64, value);
+    if (unsigned <= EXACT_MAX) {
+      this.uvarint(Number(unsigned));
       return;
     }
-    const low = Number(all & 0xfffffffn);
+    const low = Number(unsigned & 0xfffffffn);
     for (let shift = 0; shift < 28; shift += 7) this.u8(((low >> shift) & 0x7f) | 0x80);
-    this.uvarint(Number(all >> 28n));
+    this.uvarint(Number(unsigned >> 28n));
   }
 
-  /** Zigzag LEB128 of 64 bits, signed. */
+  /** Writes a signed, zigzag-encoded 64-bit varint. */
   varint64(value: bigint): void {
-    const wide = BigInt.asIntN(64, value);
-    this.uvarint64((wide << 1n) ^ (wide >> 63n));
+    const signed = BigInt.asIntN(64, value);
+    this.uvarint64((signed << 1n) ^ (signed >> 63n));
   }
 
-  /** Zigzag LEB128 of row `row` of a 64-bit column seen as 32-bit lanes, low lane first. */
+  /** Like `varint64`, for one row of a 64-bit column viewed as 32-bit halves, low half first. */
   varint64From(lanes: Uint32Array, row: number): void {
-    const at = this.#grow(10);
+    const at = this.#reserve(10);
     this.#at = writeVarint64(this.#bytes, at, lanes[2 * row]! | 0, lanes[2 * row + 1]! | 0);
   }
 
   raw(bytes: Uint8Array): void {
-    const at = this.#grow(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#bytes.set(bytes, at);
   }
 
-  /** Copies `source[start, end)`: for short pieces cheaper than a view and `raw`. */
+  /**
+   * Appends `source[start, end)`. For short ranges this is faster than passing a subarray to `raw`.
+   */
   slice(source: Uint8Array, start: number, end: number): void {
     const size = end - start;
-    let at = this.#grow(size);
+    let at = this.#reserve(size);
     const bytes = this.#bytes;
     if (size > 96) {
       bytes.set(source.subarray(start, end), at);
@@ -115,7 +119,7 @@ export class ByteWriter {
 
   /** Like `slice`, for callers that copy many ranges from one source. */
   copy(source: DataView, start: number, end: number): void {
-    const at = this.#grow(end - start);
+    const at = this.#reserve(end - start);
     copyBytes(source, start, end, this.#view, at);
   }
 
@@ -125,13 +129,13 @@ export class ByteWriter {
   }
 
   zeros(count: number): void {
-    const at = this.#grow(count);
+    const at = this.#reserve(count);
     this.#bytes.fill(0, at, at + count);
   }
 
-  /** Text as UTF-8, without a length. */
+  /** Writes the text as UTF-8, without a length prefix. */
   text(text: string): void {
-    const at = this.#grow(text.length * 3);
+    const at = this.#reserve(text.length * 3);
     // Fast path: short text is usually ASCII, which avoids the allocations of `encodeInto`.
     if (text.length <= SHORT_TEXT_MAX && this.#ascii(text, at)) return;
     const { written } = ENCODER.encodeInto(text, this.#bytes.subarray(at));
@@ -150,11 +154,11 @@ export class ByteWriter {
     return true;
   }
 
-  /** A uvarint length and the text as UTF-8. */
+  /** Writes a uvarint length followed by the text as UTF-8. */
   string(text: string): void {
     // Fast path: short ASCII has its length in one byte.
     if (text.length <= SHORT_TEXT_MAX) {
-      const at = this.#grow(1 + text.length);
+      const at = this.#reserve(1 + text.length);
       this.#bytes[at] = text.length;
       if (this.#ascii(text, at + 1)) return;
       this.#at = at;
@@ -188,7 +192,7 @@ export class ByteWriter {
     this.#at = 0;
   }
 
-  #grow(size: number): number {
+  #reserve(size: number): number {
     const at = this.#at;
     const end = at + size;
     if (end > this.#bytes.length) {

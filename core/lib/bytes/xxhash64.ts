@@ -48,7 +48,7 @@ export function xxhash64(bytes: Uint8Array): bigint {
     mixWord(hash, P5, 11);
     multiply(hash, P1);
   }
-  // Shifts by 33, 29 and 32 bits, each mixed in.
+  // The final avalanche: XOR the hash with itself shifted right by 33, 29 and 32 bits.
   hash.low ^= hash.high >>> 1;
   multiply(hash, P2);
   hash.low ^= (hash.low >>> 29) | (hash.high << 3);
@@ -146,17 +146,19 @@ function rotate(target: Int64, bits: number): void {
   target.low = (low << bits) | (high >>> (32 - bits));
 }
 
-/** The low 64 bits of the product, by pieces of 16 bits: each product of two is exact. */
+/**
+ * Multiplies modulo 2^64. The low halves are split into 16-bit pieces, whose products are exact.
+ */
 function multiply(target: Int64, { high, low }: Int64): void {
   const a0 = target.low & 0xffff;
   const a1 = target.low >>> 16;
   const b0 = low & 0xffff;
   const b1 = low >>> 16;
   const lowest = a0 * b0;
-  const cross = a0 * b1;
-  const other = a1 * b0;
-  const middle = (lowest >>> 16) + (cross & 0xffff) + (other & 0xffff);
-  const carried = a1 * b1 + (cross >>> 16) + (other >>> 16) + (middle >>> 16);
+  const cross1 = a0 * b1;
+  const cross2 = a1 * b0;
+  const middle = (lowest >>> 16) + (cross1 & 0xffff) + (cross2 & 0xffff);
+  const carried = a1 * b1 + (cross1 >>> 16) + (cross2 >>> 16) + (middle >>> 16);
   target.high = (carried + Math.imul(target.high, low) + Math.imul(target.low, high)) | 0;
   target.low = (middle << 16) | (lowest & 0xffff);
 }

@@ -1,9 +1,13 @@
+/**
+ * Tests the in-memory cache: eviction within and across its named regions, and the sharing of
+ * concurrent loads.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../../server/telemetry/metrics.ts";
 import { Memo, MemoryCache, type Sized } from "./cache.ts";
 
-/** A region whose loads the test settles. */
+/** Creates a cache region whose loads stay pending until the test resolves or rejects them. */
 function pendingLoads() {
   const region = new MemoryCache().region<string>("test", { maxBytes: 100 });
   const loads: { resolve(entry: Sized<string> | undefined): void; reject(error: Error): void }[] =

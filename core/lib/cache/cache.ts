@@ -12,7 +12,10 @@ export interface RegionOptions {
   readonly keepsOversized?: boolean;
 }
 
-/** Totals of all regions with one name. Events are counted since the last report. */
+/**
+ * The metrics of all regions that share a name. Hits, misses and evictions are reset by each
+ * report.
+ */
 interface Usage {
   bytes: number;
   hits: number;
@@ -23,7 +26,9 @@ interface Usage {
 interface Budget {
   readonly maxBytes: number;
   bytes: number;
-  /** Only regions with entries, so that an unused region can be garbage collected. */
+  /**
+   * The regions that have entries. Empty ones are left out, so that they can be garbage collected.
+   */
   readonly regions: Set<CacheRegion<unknown>>;
 }
 
@@ -36,14 +41,17 @@ export class MemoryCache {
     this.#budget = { maxBytes, bytes: 0, regions: new Set() };
   }
 
-  /** A new, empty key space. Regions of the same name share their metrics. */
+  /** Creates an empty region with its own keys. Regions with the same name share their metrics. */
   region<T>(name: string, options: RegionOptions): CacheRegion<T> {
     const usage = this.#usage.get(name) ?? { bytes: 0, hits: 0, misses: 0, evictions: 0 };
     this.#usage.set(name, usage);
     return new CacheRegion(this.#budget, usage, options);
   }
 
-  /** Call before metrics are printed: lookups are too frequent to go through the meter. */
+  /**
+   * Copies the usage counters to the meter. Call it before each scrape, since lookups are too
+   * frequent to report one by one.
+   */
   report(meter: Meter): void {
     const { maxBytes } = this.#budget;
     if (Number.isFinite(maxBytes)) meter.gauge("lokits_cache_budget_bytes", maxBytes);
@@ -73,7 +81,7 @@ export class CacheRegion<T> {
   readonly #usage: Usage;
   readonly #keepsOversized: boolean;
   readonly #loads = new Map<string, Load<T>>();
-  /** Unbounded, because eviction depends on the other regions too. */
+  /** The LRU has no size limit of its own, because eviction also depends on the other regions. */
   readonly #entries = new LRUCache<string, Sized<unknown>>({ maxSize: Number.MAX_SAFE_INTEGER });
   #bytes = 0;
 
@@ -95,17 +103,20 @@ export class CacheRegion<T> {
     return entry?.value as T | undefined;
   }
 
-  /** Affects neither the eviction order nor the metrics. */
+  /** Like `get`, but does not affect the eviction order or the metrics. */
   peek(key: string): T | undefined {
     return this.#entries.peek(key)?.value as T | undefined;
   }
 
-  /** Includes the keys that are being loaded. */
+  /** Returns the keys that are cached or being loaded. */
   keys(): string[] {
     return [...new Set([...this.#entries.keys(), ...this.#loads.keys()])];
   }
 
-  /** Also updates the size of a value that has grown. */
+  /**
+   * Stores a value, evicting others as needed. Call it again to update the size of a value that has
+   * grown.
+   */
   set(key: string, value: T, bytes: number): void {
     this.delete(key);
     if (bytes > this.maxBytes && !this.#keepsOversized) return;
@@ -131,14 +142,18 @@ export class CacheRegion<T> {
     signal?: AbortSignal,
   ): Promise<T | undefined> {
     signal?.throwIfAborted();
-    for (let other = this.#loads.get(key); other !== undefined; other = this.#loads.get(key)) {
+    for (
+      let inFlight = this.#loads.get(key);
+      inFlight !== undefined;
+      inFlight = this.#loads.get(key)
+    ) {
       try {
-        const entry = await (signal ? unlessAborted(signal, other.result) : other.result);
+        const entry = await (signal ? unlessAborted(signal, inFlight.result) : inFlight.result);
         signal?.throwIfAborted();
         return entry?.value;
       } catch (error) {
         signal?.throwIfAborted();
-        if (!other.signal?.aborted) throw error;
+        if (!inFlight.signal?.aborted) throw error;
       }
     }
     const load = { result: loader(), signal };
@@ -152,7 +167,7 @@ export class CacheRegion<T> {
     }
   }
 
-  /** The result of a load in flight is not cached either. */
+  /** Removes a key, and prevents a load in flight from caching its result. */
   delete(key: string): void {
     this.#loads.delete(key);
     const entry = this.#entries.peek(key);
@@ -181,7 +196,10 @@ export class CacheRegion<T> {
   }
 }
 
-/** The last results of a pure function. Bounded by count, for values without a known size. */
+/**
+ * Memoizes the most recent results of a pure function. It is bounded by count, for values of
+ * unknown size.
+ */
 export class Memo<T extends object> {
   readonly #results: LRUCache<string, T>;
 

@@ -1,4 +1,4 @@
-/** A region of the in-process cache behind the port that memcached also implements. */
+/** Implements the Cache port in this process's memory, as an alternative to memcached. */
 import type { Cache } from "../../ports/cache.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type CacheRegion, MemoryCache } from "./cache.ts";
@@ -6,7 +6,7 @@ import { type CacheRegion, MemoryCache } from "./cache.ts";
 export interface EmbeddedCacheOptions {
   readonly memory?: MemoryCache;
   readonly bytesMax: number;
-  /** 0 means no expiry. */
+  /** How long a value stays valid. 0 means no expiry. */
   readonly ttlMs: number;
   readonly clock: Clock;
 }

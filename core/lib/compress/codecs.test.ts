@@ -1,6 +1,6 @@
 /**
- * Runs the Codecs contract on the portable codecs. They only decode zstd, so its inputs are
- * recorded.
+ * Tests the portable codecs against the Codecs contract and against data that Loki compressed. They
+ * cannot compress zstd, so the zstd tests use recorded frames.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,7 +37,7 @@ test("compressing with zstd is rejected", () => {
   assert.throws(() => portableCodecs.compress(ENCODINGS.zstd, new Uint8Array(1)), Unavailable);
 });
 
-/** The symbols of the chunk, as Loki's zstd and lz4 wrote them. */
+/** A chunk's symbol table, followed by the bytes that Loki compressed it to in each encoding. */
 const SYMBOLS = "\x07traceID\x03abc\x04user\x03bob";
 const RECORDED = {
   zstd: "28b52ffd0400a90000077472616365494403616263047573657203626f62c2c4f3c9",
@@ -70,7 +70,8 @@ test("zstd input is rejected when truncated, damaged or over the limit", () => {
     if (at !== WINDOW_BYTE) expectCorrupt(compressed.with(at, compressed[at]! ^ 0x08));
   }
   expectCorrupt(compressed, 20);
-  // A window of 2 GiB, declared in one byte, and 64 blocks of one byte 2^17 times.
+  // Two decompression bombs: a header that declares a 2 GiB window, and 64 blocks that each repeat
+  // one byte 2^17 times.
   expectCorrupt(compressed.with(WINDOW_BYTE, 0xa8));
   const block = fromHex("02001041");
   const bomb = new Uint8Array(6 + 64 * 4);

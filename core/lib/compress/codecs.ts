@@ -16,6 +16,7 @@ import { zstdDecode } from "./zstd.ts";
  * The codec of one encoding. It follows the `Codecs` contract on errors, limits and empty input.
  */
 export interface Codec {
+  /** `hard` requests a higher, slower compression level. */
   compress(bytes: Uint8Array, hard: boolean): Uint8Array | Promise<Uint8Array>;
   /** The input is never empty. `sizeHint` estimates the output size. */
   decompress(

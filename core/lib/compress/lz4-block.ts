@@ -1,10 +1,12 @@
 /**
- * LZ4 blocks (public format, lz4_Block_format.md): sequences of literals and a match.
+ * Encodes and decodes LZ4 blocks (see LZ4's lz4_Block_format.md). A block is a series of sequences,
+ * each with literal bytes followed by a match, which copies earlier output:
  *
- *   token u8: literals in the upper four bits, match length - 4 in the lower; 15 goes on in bytes of
- *   255 and a last one below | literals | offset u16 le | (the rest of the match length)
+ *     token u8 | (extra literal length) | literals | offset u16 le | (extra match length)
  *
- * The last sequence is literals alone: no match starts in the last 12 bytes or covers one of the last 5.
+ * The token's high four bits are the literal length, and its low four bits are the match length
+ * minus 4. A value of 15 is extended by adding further bytes, until one is below 255. The last
+ * sequence has only literals: no match starts in the last 12 bytes or covers the last 5.
  */
 import { Corrupt } from "../../model/errors.ts";
 
@@ -84,7 +86,7 @@ export function lz4DecodeBlock(
   }
 }
 
-/** Up to this, a loop over bytes is faster than making a view. */
+/** Up to this many bytes, copying in a loop is faster than creating a view. */
 const LOOP_SIZE_MAX = 32;
 
 const HASH_BITS = 14;
@@ -102,7 +104,10 @@ export function lz4SizeMax(size: number): number {
   return size + Math.ceil(size / 255) + 16;
 }
 
-/** Encodes bytes[start, end) as one block to out[at…]; gives the end. */
+/**
+ * Encodes bytes[start, end) as one block at out[at], and returns the end offset. Matches are found
+ * greedily, through a hash table of four-byte sequences.
+ */
 export function lz4EncodeBlock(
   bytes: Uint8Array,
   start: number,
@@ -125,7 +130,7 @@ export function lz4EncodeBlock(
       position - candidate > OFFSET_MAX ||
       view.getInt32(candidate, true) !== word
     ) {
-      position += 1 + (misses++ >>> 6); // The longer nothing is found, the larger the steps.
+      position += 1 + (misses++ >>> 6); // Skip ahead faster through incompressible data.
       continue;
     }
     misses = 0;

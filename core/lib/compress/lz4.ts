@@ -1,12 +1,13 @@
 /**
- * LZ4 frames (public format, lz4_Frame_format.md).
+ * Encodes and decodes LZ4 frames (see LZ4's lz4_Frame_format.md). Fields in parentheses are
+ * optional:
  *
- *   magic u32 le | FLG u8 | BD u8 | (content size u64) | (dictionary id u32) | header checksum u8
- *   blocks: size u32 le, upper bit: stored as it is | data | (checksum u32)
- *   end mark 0 u32 | (content checksum u32)
+ *     header: magic u32 le | FLG u8 | BD u8 | (content size u64) | (dictionary u32) | checksum u8
+ *     block:  size u32 le, with the top bit set if uncompressed | data | (checksum u32)
+ *     footer: 0 u32 | (content checksum u32)
  *
- * We write what Loki writes: independent blocks, no checksum but the header's, no sizes. We read any
- * legal frame without a dictionary, several in a row, and skippable ones.
+ * Like Loki, the encoder writes independent blocks and no optional fields. The decoder accepts any
+ * frame without a dictionary, including concatenated and skippable frames.
  */
 
 import { Corrupt, TooLarge } from "../../model/errors.ts";
@@ -19,10 +20,10 @@ const MAGIC = 0x184d2204;
 /** The upper 28 bits of the sixteen magic numbers of skippable frames. */
 const SKIPPABLE = 0x184d2a5;
 const STORED = 0x80000000;
-/** Version 01, independent blocks, nothing else. */
+/** The FLG byte that the encoder writes: version 1 with independent blocks. */
 const FLAGS_WRITTEN = 0x60;
 
-/** Bits of FLG. */
+/** The bits of the header's flag byte, FLG. */
 const INDEPENDENT = 0x20;
 const BLOCK_CHECKSUM = 0x10;
 const CONTENT_SIZE = 0x08;
@@ -30,7 +31,7 @@ const CONTENT_CHECKSUM = 0x04;
 const RESERVED = 0x02;
 const DICTIONARY = 0x01;
 
-/** The largest block by its number in BD: 64 KiB, 256 KiB, 1 MiB, 4 MiB. */
+/** The code for the maximum block size in the BD byte: 64 KiB, 256 KiB, 1 MiB or 4 MiB. */
 export type Lz4BlockId = 4 | 5 | 6 | 7;
 
 /** Encodes the bytes as one frame. */

@@ -18,7 +18,7 @@ import {
   snappyDecodeBlock,
   writeSize,
 } from "./snappy.ts";
-import { INPUT, snappyKernel } from "./snappy-kernel.ts";
+import { INPUT_OFFSET, snappyKernel } from "./snappy-kernel.ts";
 import { encodePortable } from "./snappy-portable.ts";
 import { readBlockSize } from "./snappy-size.ts";
 
@@ -145,14 +145,14 @@ function decodeFrame(bytes: Uint8Array, frame: Frame, out: Uint8Array, at: numbe
     return crc32c(out, at, at + size);
   }
   const memory = kernel.reserve(FRAGMENT_MEMORY);
-  memory.set(bytes.subarray(start, end), INPUT);
-  const elements = INPUT + readBlockSize(bytes, start, end).at - start;
-  const done = FRAGMENT_OUTPUT + size;
-  if (!kernel.decode(elements, INPUT + end - start, FRAGMENT_OUTPUT, done)) {
+  memory.set(bytes.subarray(start, end), INPUT_OFFSET);
+  const elementsOffset = INPUT_OFFSET + readBlockSize(bytes, start, end).at - start;
+  const outputEnd = FRAGMENT_OUTPUT + size;
+  if (!kernel.decode(elementsOffset, INPUT_OFFSET + end - start, FRAGMENT_OUTPUT, outputEnd)) {
     throw new Corrupt(`snappy frame at ${start} is damaged`);
   }
-  out.set(memory.subarray(FRAGMENT_OUTPUT, done), at);
-  return kernel.crc32c(FRAGMENT_OUTPUT, done);
+  out.set(memory.subarray(FRAGMENT_OUTPUT, outputEnd), at);
+  return kernel.crc32c(FRAGMENT_OUTPUT, outputEnd);
 }
 
 /**
@@ -164,13 +164,15 @@ function writeFrame(out: Uint8Array, start: number, text: Uint8Array): number {
   const { crc, end } = encodeInto(out, payload, text);
   const stored = end - payload >= text.length - Math.floor(text.length / 8);
   if (stored) out.set(text, payload);
-  const done = stored ? payload + text.length : end;
-  writeWord(out, start, ((done - start - HEADER_SIZE) << 8) | (stored ? STORED : COMPRESSED));
+  const frameEnd = stored ? payload + text.length : end;
+  writeWord(out, start, ((frameEnd - start - HEADER_SIZE) << 8) | (stored ? STORED : COMPRESSED));
   writeWord(out, start + HEADER_SIZE, maskCrc(crc));
-  return done;
+  return frameEnd;
 }
 
-/** Encodes a raw block of up to 64 KiB to out[at]; gives its end and the crc of the text. */
+/**
+ * Encodes up to 64 KiB as a raw block at out[at]. Returns the end offset and the CRC of the input.
+ */
 function encodeInto(out: Uint8Array, at: number, text: Uint8Array): { crc: number; end: number } {
   const kernel = snappyKernel(FRAGMENT_MEMORY);
   if (kernel === undefined) {
@@ -179,11 +181,14 @@ function encodeInto(out: Uint8Array, at: number, text: Uint8Array): { crc: numbe
     return { crc: crc32c(text), end: at + block.length };
   }
   const memory = kernel.reserve(FRAGMENT_MEMORY);
-  memory.set(text, INPUT);
-  const elements = writeSize(out, at, text.length);
-  const end = kernel.encode(INPUT, INPUT + text.length, FRAGMENT_OUTPUT);
-  out.set(memory.subarray(FRAGMENT_OUTPUT, end), elements);
-  return { crc: kernel.crc32c(INPUT, INPUT + text.length), end: elements + end - FRAGMENT_OUTPUT };
+  memory.set(text, INPUT_OFFSET);
+  const elementsOffset = writeSize(out, at, text.length);
+  const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + text.length, FRAGMENT_OUTPUT);
+  out.set(memory.subarray(FRAGMENT_OUTPUT, end), elementsOffset);
+  return {
+    crc: kernel.crc32c(INPUT_OFFSET, INPUT_OFFSET + text.length),
+    end: elementsOffset + end - FRAGMENT_OUTPUT,
+  };
 }
 
 /** The format masks CRCs, because a CRC over data that embeds CRCs is weak. */

@@ -23,7 +23,7 @@ import { startKernel } from "../bytes/wasm-kernel.ts";
 export interface SnappyKernel {
   /** Decodes the elements in [at, end) to exactly [out, outEnd). False when the input is damaged. */
   decode(at: number, end: number, out: number, outEnd: number): boolean;
-  /** Encodes up to 64 KiB in [at, end) to `out`; gives the end of what was written. */
+  /** Encodes up to 64 KiB from [at, end) to the offset `out`, and returns the end of the output. */
   encode(at: number, end: number, out: number): number;
   /** CRC-32C of memory[at, end). */
   crc32c(at: number, end: number): number;
@@ -41,8 +41,9 @@ export const TAGS = CRC32C_TABLES_SIZE;
 const TAGS_END = TAGS + 8 * 256;
 
 /**
- * A literal gets its size as a dummy offset, which passes the offset check. A rare tag gets 0,
- * which fails it.
+ * Fills the tag table. A literal gets its size as a dummy offset, so that it passes the decoder's
+ * offset check. Rare tags (long literals and four-byte offsets) get the offset 0, which fails that
+ * check.
  */
 function installTags(memory: Uint8Array): void {
   const view = toDataView(memory);
@@ -64,8 +65,8 @@ const HASH_BITS_MAX = 14;
 const HASH_BITS_MIN = 8;
 const PAGE = 65_536;
 
-/** Where input starts. */
-export const INPUT = HASH_TABLE + 2 * (1 << HASH_BITS_MAX);
+/** The offset in the kernel's memory to which input is copied. */
+export const INPUT_OFFSET = HASH_TABLE + 2 * (1 << HASH_BITS_MAX);
 /** Bytes to leave free after input and after output. */
 export const SLOP = 64;
 
@@ -77,7 +78,10 @@ const MEMORY_SIZE_MAX = 32 * 1024 * 1024;
 
 let instance: SnappyKernel | null | undefined;
 
-/** The kernel for work on `size` bytes, or undefined where there is no WebAssembly or `size` is beyond it. */
+/**
+ * Returns the shared kernel, or undefined if WebAssembly is unavailable or `size` exceeds its
+ * memory limit.
+ */
 export function snappyKernel(size: number): SnappyKernel | undefined {
   if (size > MEMORY_SIZE_MAX) return undefined;
   if (instance === undefined) instance = instantiate() ?? null;
@@ -92,9 +96,9 @@ interface Exports {
 }
 
 function instantiate(): SnappyKernel | undefined {
-  const started = startKernel(SNAPPY_WASM) as Exports | undefined;
-  if (started === undefined) return undefined;
-  const { memory, decode, encode, crc32c } = started;
+  const wasmExports = startKernel(SNAPPY_WASM) as Exports | undefined;
+  if (wasmExports === undefined) return undefined;
+  const { memory, decode, encode, crc32c } = wasmExports;
   let bytes = new Uint8Array(memory.buffer);
   installCrc32cTables(bytes);
   installTags(bytes);
@@ -103,7 +107,7 @@ function instantiate(): SnappyKernel | undefined {
     encode: (at, end, out) => encode(at, end, out, HASH_TABLE, hashBits(end - at)),
     crc32c: (at, end) => crc32c(at, end, 0) >>> 0,
     reserve: (size) => {
-      const missing = INPUT + size - bytes.length;
+      const missing = INPUT_OFFSET + size - bytes.length;
       if (missing > 0) {
         memory.grow(Math.ceil(missing / PAGE));
         bytes = new Uint8Array(memory.buffer);

@@ -47,7 +47,9 @@ function checkElements(block: Uint8Array, at: number, size: number): void {
   if (produced !== size) throw new Corrupt(`snappy block gives ${produced} bytes of ${size}`);
 }
 
-/** Bytes of the offset, by the kind of a copy. */
+/**
+ * The number of offset bytes after the tag, indexed by the element kind (the tag's low two bits).
+ */
 const EXTRA_BYTES = [0, 1, 2, 4];
 
 function littleEndian(bytes: Uint8Array, at: number, count: number): number {

@@ -1,7 +1,7 @@
 /** Reads the declared size of a raw snappy block: a leading varint of at most 32 bits. */
 import { Corrupt } from "../../model/errors.ts";
 
-/** The declared size, and where the elements start. */
+/** Returns the decoded size, and the offset at which the compressed data starts. */
 export function readBlockSize(
   bytes: Uint8Array,
   start = 0,

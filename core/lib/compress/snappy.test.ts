@@ -49,9 +49,9 @@ test("both decoders agree on every bit flip and every truncation", () => {
     ...Array.from({ length: block.length }, (_, size) => block.slice(0, size)),
   ];
   for (const bytes of damaged) {
-    const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, 4096));
-    const plain = unlessCorrupt(() => decodePortableBounded(bytes, 4096));
-    assert.deepEqual(fast, plain);
+    const fast = tryDecode(() => snappyDecodeBlock(bytes, 4096));
+    const portable = tryDecode(() => decodePortableBounded(bytes, 4096));
+    assert.deepEqual(fast, portable);
   }
 });
 
@@ -63,15 +63,15 @@ test("both decoders agree on damage far from the ends of a long block", () => {
   let accepted = 0;
   for (let round = 0; round < 2000; round++) {
     const bytes = block.with(random.int(3, block.length), random.int(0, 256));
-    const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, text.length));
-    const plain = unlessCorrupt(() => decodePortableBounded(bytes, text.length));
-    assert.ok(fast && plain ? bytesEqual(fast, plain) : fast === plain, `round ${round}`);
+    const fast = tryDecode(() => snappyDecodeBlock(bytes, text.length));
+    const portable = tryDecode(() => decodePortableBounded(bytes, text.length));
+    assert.ok(fast && portable ? bytesEqual(fast, portable) : fast === portable, `round ${round}`);
     if (fast !== undefined) accepted++;
   }
   assert.ok(accepted > 200 && accepted < 1800, `${accepted} were still blocks`);
 });
 
-function unlessCorrupt(decode: () => Uint8Array): Uint8Array | undefined {
+function tryDecode(decode: () => Uint8Array): Uint8Array | undefined {
   try {
     return decode();
   } catch (error) {
@@ -92,8 +92,8 @@ test("both decoders read copies of every kind", () => {
   check("0b0061260100", "aaaaaaaaaaa");
   check("04f00361626364", "abcd");
   check("04fc0300000061626364", "abcd");
-  const near = Array.from({ length: 16 }, (_, index) => index + 1);
-  for (const offset of near) {
+  const shortOffsets = Array.from({ length: 16 }, (_, index) => index + 1);
+  for (const offset of shortOffsets) {
     const start = "abcdefghijklmnop".slice(0, offset);
     const hex = [40 + offset, (offset - 1) << 2, ...utf8(start), 0x02 | (39 << 2), offset, 0];
     check(toHex(Uint8Array.from(hex)), start.repeat(60).slice(0, 40 + offset));
@@ -104,7 +104,7 @@ test("snappyDecodeBlock() throws Corrupt for invalid sizes and offsets", () => {
   const check = (title: string, hex: string) =>
     assert.throws(() => snappyDecodeBlock(fromHex(hex), 1 << 20), Corrupt, title);
   check("no size", "");
-  check("a size without end", "ffffffffff01");
+  check("an overlong size varint", "ffffffffff01");
   check("a size over 32 bits", "ffffffff7f");
   check("a size over the limit", "8080800100");
   check("fewer bytes than declared", "050061");

@@ -1,9 +1,10 @@
 /**
- * Snappy's raw blocks, as pushes and remote reads carry them. The framed stream, which chunks use, is
- * in snappy-frame.ts.
+ * Encodes and decodes raw Snappy blocks, which pushes and remote reads use. It prefers the
+ * WebAssembly kernel and falls back to JavaScript. The framed format of chunks is in
+ * snappy-frame.ts.
  */
 import { Corrupt } from "../../model/errors.ts";
-import { INPUT, SLOP, snappyKernel } from "./snappy-kernel.ts";
+import { INPUT_OFFSET, SLOP, snappyKernel } from "./snappy-kernel.ts";
 import { decodePortable, encodePortable } from "./snappy-portable.ts";
 import { readBlockSize } from "./snappy-size.ts";
 
@@ -24,10 +25,10 @@ export function snappyDecodeBlock(
   const kernel = snappyKernel(bytes.length + size + 2 * SLOP);
   if (kernel === undefined) return decodePortable(bytes);
 
-  const output = INPUT + bytes.length + SLOP;
+  const output = INPUT_OFFSET + bytes.length + SLOP;
   const memory = kernel.reserve(bytes.length + size + 2 * SLOP);
-  memory.set(bytes, INPUT);
-  if (!kernel.decode(INPUT + at, INPUT + bytes.length, output, output + size)) {
+  memory.set(bytes, INPUT_OFFSET);
+  if (!kernel.decode(INPUT_OFFSET + at, INPUT_OFFSET + bytes.length, output, output + size)) {
     throw new Corrupt(`snappy block of ${bytes.length} bytes is damaged`);
   }
   if (allocate === undefined) return memory.slice(output, output + size);
@@ -52,8 +53,8 @@ export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
   let at = writeSize(out, 0, bytes.length);
   for (let start = 0; start < bytes.length; start += FRAGMENT_SIZE) {
     const fragment = bytes.subarray(start, start + FRAGMENT_SIZE);
-    memory.set(fragment, INPUT);
-    const end = kernel.encode(INPUT, INPUT + fragment.length, FRAGMENT_OUTPUT);
+    memory.set(fragment, INPUT_OFFSET);
+    const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + fragment.length, FRAGMENT_OUTPUT);
     out.set(memory.subarray(FRAGMENT_OUTPUT, end), at);
     at += end - FRAGMENT_OUTPUT;
   }
@@ -68,10 +69,10 @@ export function encodedSizeMax(size: number): number {
 /**
  * The offset of a fragment's output in the kernel's memory, and the memory that a fragment needs.
  */
-export const FRAGMENT_OUTPUT = INPUT + FRAGMENT_SIZE + SLOP;
+export const FRAGMENT_OUTPUT = INPUT_OFFSET + FRAGMENT_SIZE + SLOP;
 export const FRAGMENT_MEMORY = FRAGMENT_SIZE + SLOP + encodedSizeMax(FRAGMENT_SIZE) + SLOP;
 
-/** Writes the declared size of a block; gives the offset after it. */
+/** Writes a block's leading size varint and returns the offset after it. */
 export function writeSize(out: Uint8Array, at: number, size: number): number {
   while (size >= 0x80) {
     out[at++] = (size & 0x7f) | 0x80;

@@ -112,16 +112,16 @@ function readHeader(cursor: ByteCursor): {
   hasChecksum: boolean;
 } {
   const descriptor = cursor.u8();
-  const single = (descriptor & 0x20) !== 0;
+  const isSingleSegment = (descriptor & 0x20) !== 0;
   if (descriptor & 0x08) throw new Corrupt(`zstd frame descriptor is ${descriptor}`);
-  const windowByte = single ? 0 : cursor.u8();
+  const windowByte = isSingleSegment ? 0 : cursor.u8();
   const dictionary = littleEndian(cursor, [0, 1, 2, 4][descriptor & 3]!);
   if (dictionary !== 0) throw new Corrupt(`zstd frame requires dictionary ${dictionary}`);
-  const sizeBytes = [single ? 1 : 0, 2, 4, 8][descriptor >>> 6]!;
+  const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >>> 6]!;
   const size = littleEndian(cursor, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
   const base = 2 ** (10 + (windowByte >>> 3));
   return {
-    window: single ? size : base + (base / 8) * (windowByte & 7),
+    window: isSingleSegment ? size : base + (base / 8) * (windowByte & 7),
     declared: sizeBytes === 0 ? undefined : size,
     hasChecksum: (descriptor & 0x04) !== 0,
   };

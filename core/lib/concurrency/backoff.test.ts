@@ -1,3 +1,4 @@
+/** Tests the exponential backoff delays of retry loops. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backoffMs } from "./backoff.ts";

@@ -2,7 +2,7 @@
 
 export interface Backoff {
   readonly minMs: number;
-  /** Unbounded if absent. */
+  /** The maximum delay. By default there is none. */
   readonly maxMs?: number;
 }
 

@@ -3,7 +3,7 @@
 export interface ForEachOptions<T> {
   /** The maximum number of items in flight. */
   readonly width: number;
-  /** The limit on their total size. A single item may exceed it. */
+  /** The limit on the total size of the items in flight. A single item may exceed it. */
   readonly bytesMax: number;
   sizeOf(item: T): number;
   /** After an abort no more items start, and running ones are awaited. */
@@ -49,18 +49,18 @@ export async function forEachConcurrent<T>(
     bytes -= size;
     wake();
   };
-  const changed = () =>
+  const waitForAnyItem = () =>
     new Promise<void>((done) => {
       wake = done;
     });
-  const stopped = () => failures.length > 0 || signal?.aborted === true;
+  const shouldStop = () => failures.length > 0 || signal?.aborted === true;
 
   let isComplete = true;
   try {
     for await (const item of items) {
-      while (active > 0 && (active >= width || bytes + sizeOf(item) > bytesMax) && !stopped())
-        await changed();
-      if (stopped()) {
+      while (active > 0 && (active >= width || bytes + sizeOf(item) > bytesMax) && !shouldStop())
+        await waitForAnyItem();
+      if (shouldStop()) {
         isComplete = false;
         break;
       }
@@ -71,7 +71,7 @@ export async function forEachConcurrent<T>(
   } catch (error) {
     failures.push(error);
   }
-  while (active > 0) await changed();
+  while (active > 0) await waitForAnyItem();
   if (failures.length > 0) throw failures[0];
   return isComplete;
 }

@@ -1,3 +1,4 @@
+/** Tests the result order, concurrency limit and error handling of `mapConcurrent`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mapConcurrent } from "./map-concurrent.ts";

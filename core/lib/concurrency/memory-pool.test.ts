@@ -1,3 +1,4 @@
+/** Tests how concurrent tasks reserve memory from a shared budget. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryExhausted } from "../../model/errors.ts";
@@ -37,10 +38,10 @@ test("a priority reservation stops other large ones from growing", () => {
   const pool = new MemoryPool(64 * MB);
   const other = pool.share();
   other.hold(8 * MB);
-  const first = pool.share({ isFirst: true });
+  const prioritized = pool.share({ isFirst: true });
   assert.throws(() => other.hold(MB), MemoryExhausted);
-  first.hold(48 * MB);
-  first.close();
+  prioritized.hold(48 * MB);
+  prioritized.close();
   other.hold(MB);
 });
 
@@ -55,9 +56,9 @@ test("a reservation on another thread counts against the same pool", () => {
 
 test("optional memory is granted only while half of the pool is free", () => {
   const pool = new MemoryPool(64 * MB);
-  const share = pool.share();
-  assert.equal(share.tryHoldOptional(20 * MB), true);
-  assert.equal(share.tryHoldOptional(20 * MB), false);
-  share.hold(20 * MB);
+  const reservation = pool.share();
+  assert.equal(reservation.tryHoldOptional(20 * MB), true);
+  assert.equal(reservation.tryHoldOptional(20 * MB), false);
+  reservation.hold(20 * MB);
   assert.equal(pool.held, 40 * MB);
 });

@@ -2,10 +2,9 @@
  * A memory budget shared by concurrent tasks, which report their own allocations. The counters are
  * in shared memory, so allocations on worker threads count too.
  *
- *     |------ all large reservations ------|--- only small ones ---|
- *     0                                   7/8                   allowed
- *
- * While one reservation has priority, the other large ones cannot grow.
+ * A large reservation may grow only until the pool is 7/8 full. The last eighth is kept for small
+ * reservations, which use at most 1/32 of the pool each. While one reservation has priority, the
+ * other large ones cannot grow.
  */
 import { MemoryExhausted } from "../../model/errors.ts";
 
@@ -29,33 +28,34 @@ export interface MemoryClaim {
 }
 
 export class MemoryPool {
-  readonly #cells: Int32Array;
+  readonly #counters: Int32Array;
 
   /** Takes a limit in bytes, or the counters of an existing pool. */
   constructor(allowed: number | Int32Array) {
     if (typeof allowed === "number") {
-      this.#cells = new Int32Array(new SharedArrayBuffer(12));
-      this.#cells[ALLOWED] = Math.min(Math.floor(allowed / 1024), 0x7fffffff);
+      this.#counters = new Int32Array(new SharedArrayBuffer(12));
+      this.#counters[ALLOWED] = Math.min(Math.floor(allowed / 1024), 0x7fffffff);
     } else {
-      this.#cells = allowed;
+      this.#counters = allowed;
     }
   }
 
   get allowed(): number {
-    return 1024 * this.#cells[ALLOWED]!;
+    return 1024 * this.#counters[ALLOWED]!;
   }
 
   get held(): number {
-    return 1024 * Atomics.load(this.#cells, HELD);
+    return 1024 * Atomics.load(this.#counters, HELD);
   }
 
   /**
-   * `isFirst` gives priority until the reservation is closed. At most one may have it at a time.
+   * Creates an empty reservation. `isFirst` gives it priority until it is closed; only one
+   * reservation may have priority at a time.
    */
   share({ isFirst = false } = {}): MemoryReservation {
-    if (isFirst) Atomics.store(this.#cells, PRIORITY, 1);
-    return new MemoryReservation({ cells: this.#cells, isFirst }, () => {
-      if (isFirst) Atomics.store(this.#cells, PRIORITY, 0);
+    if (isFirst) Atomics.store(this.#counters, PRIORITY, 1);
+    return new MemoryReservation({ cells: this.#counters, isFirst }, () => {
+      if (isFirst) Atomics.store(this.#counters, PRIORITY, 0);
     });
   }
 }
@@ -80,7 +80,7 @@ export class MemoryReservation {
     return this.#peak;
   }
 
-  /** Throws MemoryExhausted if the pool cannot grant the additional bytes. */
+  /** Reserves additional bytes, or throws MemoryExhausted if the pool cannot grant them. */
   hold(bytes: number): void {
     this.#held += bytes;
     if (this.#held <= this.#reserved || this.#isClosed) return;

@@ -6,11 +6,14 @@ export class Pacer {
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;
   readonly #workClass: WorkClass;
-  /** Looked up at the first yield, which most pacers never reach. */
+  /**
+   * The scheduler job that this work is charged to. It is looked up lazily, since most pacers never
+   * yield.
+   */
   #job: Job | undefined;
   #resumedMs: number;
 
-  /** All pacers of a query share the job of its signal. In other classes each is its own job. */
+  /** Query pacers with the same signal share one scheduler job. Every other pacer gets its own. */
   constructor(clock: Clock, signal?: AbortSignal, workClass: WorkClass = "query") {
     this.#clock = clock;
     this.#signal = signal;
@@ -19,9 +22,9 @@ export class Pacer {
   }
 
   /**
-   * Call between blocks: throws the signal's reason when it is aborted, and returns a promise to
-   * await when the time slice is over. Blocks that come from memory never leave the microtask
-   * queue, so without it no timeout would ever fire.
+   * Call this between units of work. It throws if the signal has aborted, and returns a promise to
+   * await if the time slice is over. Work on in-memory data never leaves the microtask queue, so
+   * without this no timeout could fire.
    */
   step(): Promise<void> | undefined {
     this.#signal?.throwIfAborted();
@@ -31,7 +34,7 @@ export class Pacer {
     return isOver ? this.yield() : undefined;
   }
 
-  /** Waits for a new time slice, before a step that is known to take one. */
+  /** Waits for a new time slice. Call it before a step that is known to be long. */
   async yield(): Promise<void> {
     this.#job ??= this.#workClass === "query" ? queryJob(this.#signal) : newJob(this.#workClass);
     await (this.#clock.scheduler?.yield(this.#job) ?? this.#clock.sleep(0, this.#signal));

@@ -1,3 +1,4 @@
+/** Tests the order in which the scheduler runs ingest, query and background jobs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Job } from "../../ports/clock.ts";
@@ -10,7 +11,10 @@ import {
   TIME_SLICE_MS,
 } from "./scheduler.ts";
 
-/** Queues one item for each character, and returns them in the order of service. */
+/**
+ * Queues each character as an item of its job, and returns the characters in the order they are
+ * dequeued.
+ */
 function serve(...jobs: [Job, string][]): string {
   const queue = new RunQueue<[Job, string]>();
   for (const [job, items] of jobs) for (const item of items) queue.add(job, [job, item]);
@@ -24,12 +28,12 @@ function serve(...jobs: [Job, string][]): string {
 
 const longQuery = (): Job => ({ workClass: "query", serviceMs: 100 });
 
-test("the job with the least service goes first, and items keep their order", () => {
+test("the job that has run least goes first, and each job's items keep their order", () => {
   assert.equal(serve([longQuery(), "abcd"], [newJob("query"), "1234"]), "123a4bcd");
   assert.equal(serve([newJob("query"), "abc"], [newJob("query"), "123"]), "a1b2c3");
 });
 
-test("a stream of new jobs leaves an old one every fourth turn", () => {
+test("a long job still gets every fourth turn while new jobs keep arriving", () => {
   const queue = new RunQueue<string>();
   const long = longQuery();
   for (let index = 0; index < 100; index++) queue.add(long, "long");

@@ -1,15 +1,16 @@
 /**
- * The scheduling policy of a process, for the event loop and for worker threads.
+ * The scheduling policy for the event loop and for worker threads.
  *
- * Classes of work take turns in fixed shares. Within a class the job with the least attained
- * service runs first, so a short query passes long ones without a cost estimate.
+ * The classes of work (ingest, query and background) take turns in fixed proportions. Within a
+ * class, the job that has used the least time runs first, so short queries overtake long ones
+ * without needing a cost estimate.
  */
 import type { Job, Scheduler, WorkClass } from "../../ports/clock.ts";
 
 /** How long work may occupy the event loop before it yields. */
 export const TIME_SLICE_MS = 4;
 
-/** The shares under contention. A class with nothing queued is skipped. */
+/** The order in which classes take turns. A class with nothing queued is skipped. */
 const CLASS_ROTATION: readonly WorkClass[] = [
   "ingest",
   "query",
@@ -30,7 +31,7 @@ export function newJob(workClass: WorkClass): Job {
   return { workClass, serviceMs: 0 };
 }
 
-/** The job of the query that a signal cancels. Without a signal it is a new one. */
+/** Returns the job of the query that owns this abort signal, or a new job if there is no signal. */
 export function queryJob(signal: AbortSignal | undefined): Job {
   if (signal === undefined) return newJob("query");
   let job = queryJobs.get(signal);
@@ -46,12 +47,15 @@ export function deriveSignal(parent: AbortSignal, other: AbortSignal): AbortSign
 }
 
 interface ClassQueue<T> {
-  /** No list is empty. The job that was served longest ago comes first. */
+  /** The queued items of each job that has any. The least recently served job comes first. */
   readonly jobs: Map<Job, T[]>;
   turns: number;
 }
 
-/** Items that wait for one resource. The consumer adds what an item cost to `job.serviceMs`. */
+/**
+ * A queue that hands out items in scheduling order. The consumer must add each item's run time to
+ * `job.serviceMs`.
+ */
 export class RunQueue<T> {
   readonly #classes: Record<WorkClass, ClassQueue<T>> = {
     ingest: { jobs: new Map(), turns: 0 },
@@ -121,7 +125,10 @@ export interface EventLoop {
   nextIteration(callback: () => void): void;
 }
 
-/** Grants one time slice per loop iteration, so a socket waits for one slice however many jobs run. */
+/**
+ * Grants one time slice per event loop iteration, so I/O waits for only one slice no matter how
+ * many jobs are running.
+ */
 export class LoopScheduler implements Scheduler {
   readonly #loop: EventLoop;
   readonly #queue = new RunQueue<() => void>();

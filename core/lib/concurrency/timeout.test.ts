@@ -1,3 +1,4 @@
+/** Tests `withTimeout` and `waitAtMost` on a simulated clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../sim/clock.ts";
@@ -5,7 +6,7 @@ import { waitAtMost, withTimeout } from "./timeout.ts";
 
 const NEVER = new Promise<never>(() => {});
 
-test("work that ends in time keeps its outcome and leaves no timer", async () => {
+test("work that finishes in time returns its result or error, and leaves no timer", async () => {
   const clock = new SimClock();
   const timeout = { clock, ms: 1000 };
   assert.equal(await waitAtMost(timeout, Promise.resolve(1)), 1);
@@ -35,7 +36,7 @@ test("on timeout, withTimeout() aborts and rejects while waitAtMost() resolves",
   assert.equal(await waiting, undefined);
 });
 
-test("the outer signal ends a wait, also if it has aborted already", async () => {
+test("aborting the caller's signal ends the wait, even if it was aborted beforehand", async () => {
   const outer = new AbortController();
   const timeout = { clock: new SimClock(), ms: Infinity, signal: outer.signal };
   const working = withTimeout(timeout, () => NEVER);

@@ -42,7 +42,7 @@ export async function waitAtMost<T>(
 ): Promise<T | undefined> {
   if (promise === undefined) return undefined;
   const timer = new AbortController();
-  // Without a reason the runtime would build an exception.
+  // Passing a reason saves the runtime from constructing an AbortError.
   const stop = () => timer.abort(null);
   const result = unlessAborted(timer.signal, promise);
   signal?.addEventListener("abort", stop);

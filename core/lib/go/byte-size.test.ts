@@ -1,9 +1,12 @@
-/** Expected values come from Loki and from go-humanize 1.0.1, which Loki uses. */
+/**
+ * Tests the parsing and formatting of byte sizes. Expected values come from Loki and from
+ * go-humanize 1.0.1, which Loki uses.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { byteSizeError, parseByteSize, printBinarySize, printByteSize } from "./byte-size.ts";
 
-test("parseByteSize() knows decimal and binary units in any case", () => {
+test("parseByteSize() accepts decimal and binary units, ignoring case", () => {
   const check = (text: string, bytes: number) => assert.equal(parseByteSize(text), bytes, text);
   check("12", 12);
   check("1010", 1010);
@@ -49,7 +52,7 @@ test("printByteSize() keeps two digits and no space", () => {
   check(6_350_000, "6.4MB");
 });
 
-test("printBinarySize() counts by 1024", () => {
+test("printBinarySize() uses powers of 1024", () => {
   assert.equal(printBinarySize(2 * 1024 ** 3), "2.0 GiB");
   assert.equal(printBinarySize(500), "500 B");
   assert.equal(printBinarySize(0), "0 B");

@@ -8,8 +8,8 @@ const DECIMAL_UNITS = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 const BINARY_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 const MAX_UINT64 = 2 ** 64;
 
-/** Every spelling in lower case, and the bytes that it stands for. */
-const SIZES: ReadonlyMap<string, number> = new Map(
+/** Maps each lower-case unit name to its size in bytes. */
+const UNIT_BYTES: ReadonlyMap<string, number> = new Map(
   ["", "k", "m", "g", "t", "p", "e"].flatMap((letter, power) => {
     const decimal = 1000 ** power;
     const binary = 1024 ** power;
@@ -26,7 +26,7 @@ const SIZES: ReadonlyMap<string, number> = new Map(
 export function parseByteSize(text: string): number | undefined {
   const { digits, unit } = split(text);
   const value = parseGoFloat(digits);
-  const size = SIZES.get(unit);
+  const size = UNIT_BYTES.get(unit);
   if (value === undefined || size === undefined) return undefined;
   const bytes = Math.trunc(value * size);
   return bytes >= MAX_UINT64 ? undefined : bytes;
@@ -36,15 +36,15 @@ export function parseByteSize(text: string): number | undefined {
 export function byteSizeError(text: string): string {
   const { digits, unit } = split(text);
   if (parseGoFloat(digits) === undefined) return floatError(digits);
-  return SIZES.has(unit) ? `too large: ${text}` : `unhandled size name: ${unit}`;
+  return UNIT_BYTES.has(unit) ? `too large: ${text}` : `unhandled size name: ${unit}`;
 }
 
-/** Digits, points and commas at the front are the number; commas do not count. */
+/** Splits a size into its leading number, without commas, and its lower-case unit. */
 function split(text: string): { digits: string; unit: string } {
-  const front = /^[\p{Nd}.,]*/u.exec(text)![0];
+  const numberText = /^[\p{Nd}.,]*/u.exec(text)![0];
   return {
-    digits: front.replaceAll(",", ""),
-    unit: text.slice(front.length).trim().toLowerCase(),
+    digits: numberText.replaceAll(",", ""),
+    unit: text.slice(numberText.length).trim().toLowerCase(),
   };
 }
 
@@ -66,7 +66,7 @@ export function printBinarySize(bytes: number): string {
 function print(bytes: number, base: number, units: readonly string[], space: string): string {
   if (bytes < 10) return `${bytes}${space}B`;
   const power = Math.min(Math.floor(Math.log(bytes) / Math.log(base)), units.length - 1);
-  // Rounded twice, as humanize does it: 64512 is 64.5 and then 64 kB.
+  // Like go-humanize, this rounds twice: 64512 becomes 64.5 and then 64 kB.
   const value = Math.floor((bytes / base ** power) * 10 + 0.5) / 10;
   return `${formatFixed(value, value < 10 ? 1 : 0)}${space}${units[power]}`;
 }

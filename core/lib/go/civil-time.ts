@@ -74,7 +74,7 @@ export function toCivilTime(ns: bigint, zone: Zone): CivilTime {
   };
 }
 
-/** Whole seconds, rounded down. */
+/** Converts nanoseconds to whole seconds, rounding down. */
 export function nsToSeconds(ns: bigint): number {
   const whole = ns / SECOND_NS;
   return Number(ns % SECOND_NS < 0n ? whole - 1n : whole);

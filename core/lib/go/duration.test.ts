@@ -1,4 +1,7 @@
-/** Values and texts are from Loki, and the documentation of Go's time package. */
+/**
+ * Tests the parsing and formatting of Go and Prometheus durations. Expected values come from Loki
+ * and from the documentation of Go's time package.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -15,7 +18,7 @@ import { GoError } from "./go-error.ts";
 const MINUTE = 60_000_000_000n;
 const HOUR = 60n * MINUTE;
 
-test("parseGoDuration() reads what Go reads", () => {
+test("parseGoDuration() accepts the same syntax as Go", () => {
   const check = (text: string, ns: bigint) => assert.equal(parseGoDuration(text), ns, text);
   check("0", 0n);
   check("+0", 0n);
@@ -71,14 +74,14 @@ test("printGoDuration() prints as Go does", () => {
 });
 
 test("printGoDuration() round-trips through parseGoDuration()", () => {
-  const any = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
+  const anyDuration = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
   fc.assert(
-    fc.property(any, (ns) => parseGoDuration(printGoDuration(ns)) === ns),
+    fc.property(anyDuration, (ns) => parseGoDuration(printGoDuration(ns)) === ns),
     { seed: 1 },
   );
 });
 
-test("goDurationSeconds() is the number of seconds", () => {
+test("goDurationSeconds() converts a duration to fractional seconds", () => {
   const check = (text: string, seconds: number) => assert.equal(goDurationSeconds(text), seconds);
   check("967.54ms", 0.96754);
   check("38.80ms", 0.0388);

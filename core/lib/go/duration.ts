@@ -44,21 +44,21 @@ export function goDurationError(text: string): string {
   return typeof result === "string" ? result : "";
 }
 
-/** `1h0m0s`, `1m30s`, `1.5s`, `150ms`, `1µs`, `0s`. */
+/** Formats nanoseconds as Go does, for example `1h0m0s`, `1.5s`, `150ms` or `0s`. */
 export function printGoDuration(ns: bigint): string {
-  const size = ns < 0n ? -ns : ns;
+  const magnitude = ns < 0n ? -ns : ns;
   const sign = ns < 0n ? "-" : "";
-  if (size === 0n) return "0s";
-  if (size < 1_000n) return `${sign}${size}ns`;
-  if (size < 1_000_000n) return `${sign}${formatDecimal(size, 3)}µs`;
-  if (size < SECOND_NS) return `${sign}${formatDecimal(size, 6)}ms`;
-  const seconds = `${formatDecimal(size % MINUTE_NS, 9)}s`;
-  if (size < MINUTE_NS) return sign + seconds;
-  const minutes = `${(size % HOUR_NS) / MINUTE_NS}m${seconds}`;
-  return size < HOUR_NS ? sign + minutes : `${sign}${size / HOUR_NS}h${minutes}`;
+  if (magnitude === 0n) return "0s";
+  if (magnitude < 1_000n) return `${sign}${magnitude}ns`;
+  if (magnitude < 1_000_000n) return `${sign}${formatDecimal(magnitude, 3)}µs`;
+  if (magnitude < SECOND_NS) return `${sign}${formatDecimal(magnitude, 6)}ms`;
+  const seconds = `${formatDecimal(magnitude % MINUTE_NS, 9)}s`;
+  if (magnitude < MINUTE_NS) return sign + seconds;
+  const minutes = `${(magnitude % HOUR_NS) / MINUTE_NS}m${seconds}`;
+  return magnitude < HOUR_NS ? sign + minutes : `${sign}${magnitude / HOUR_NS}h${minutes}`;
 }
 
-/** value / 10^places without trailing zeros. */
+/** Formats value / 10^places without trailing zeros. */
 function formatDecimal(value: bigint, places: number): string {
   const digits = value.toString().padStart(places + 1, "0");
   const fraction = digits.slice(-places).replace(/0+$/, "");
@@ -95,7 +95,7 @@ function scan(text: string): bigint | string {
   if (rest === "") return invalid();
   let sum = 0n;
   while (rest !== "") {
-    const [all, whole = "", , fraction = "", unitName = ""] = PART.exec(rest)!;
+    const [matched, whole = "", , fraction = "", unitName = ""] = PART.exec(rest)!;
     if (whole === "" && fraction === "") return invalid();
     // Check the length first, since a line may hold a number with a million digits.
     if (whole.replace(/^0+/, "").length > INT64_DIGITS || BigInt(whole) > MAX_NS + 1n)
@@ -107,7 +107,7 @@ function scan(text: string): bigint | string {
     }
     sum += BigInt(whole) * BigInt(unit) + parseFraction(fraction, unit);
     if (sum > MAX_NS + 1n) return invalid();
-    rest = rest.slice(all.length);
+    rest = rest.slice(matched.length);
   }
   if (negative) return -sum;
   return sum > MAX_NS ? invalid() : sum;
@@ -143,7 +143,7 @@ const ENCODER = new TextEncoder();
 
 const MS_NS = 1_000_000n;
 
-/** Prometheus's units with their size in milliseconds, from the biggest; a year has 365 days. */
+/** Prometheus's units and their lengths in milliseconds, largest first. A year has 365 days. */
 const PROM_UNITS = [
   ["y", 31_536_000_000n],
   ["w", 604_800_000n],
@@ -164,7 +164,7 @@ export function parsePromDuration(text: string): bigint {
   let sum = 0n;
   let lastUnit = -1;
   for (let rest = text; rest !== ""; ) {
-    const [all, digits = "", name = ""] = /^(\d*)(\D*)/.exec(rest)!;
+    const [matched, digits = "", name = ""] = /^(\d*)(\D*)/.exec(rest)!;
     if (digits === "" || name === "" || BigInt(digits) >= 2n ** 64n)
       throw invalidPromDuration(text);
     const index = PROM_UNITS.findIndex(([unit]) => unit === name);
@@ -173,7 +173,7 @@ export function parsePromDuration(text: string): bigint {
     lastUnit = index;
     sum += BigInt(digits) * PROM_UNITS[index]![1] * MS_NS;
     if (sum > MAX_NS) throw new GoError("duration out of range");
-    rest = rest.slice(all.length);
+    rest = rest.slice(matched.length);
   }
   return sum;
 }
@@ -187,14 +187,14 @@ function invalidPromDuration(text: string): GoError {
  * `382d`.
  */
 export function printPromDuration(ns: bigint): string {
-  let left = (ns < 0n ? -ns : ns) / MS_NS;
-  if (left === 0n) return "0s";
+  let remainingMs = (ns < 0n ? -ns : ns) / MS_NS;
+  if (remainingMs === 0n) return "0s";
   let out = ns < 0n ? "-" : "";
   for (const [name, size] of PROM_UNITS) {
     const mustDivide = name === "y" || name === "w";
-    if (left < size || (mustDivide && left % size !== 0n)) continue;
-    out += `${left / size}${name}`;
-    left %= size;
+    if (remainingMs < size || (mustDivide && remainingMs % size !== 0n)) continue;
+    out += `${remainingMs / size}${name}`;
+    remainingMs %= size;
   }
   return out;
 }

@@ -1,7 +1,7 @@
 /** Formats non-negative doubles with a binary exponent, like Go's %b and %x. */
 import { binaryParts } from "./float-digits.ts";
 
-/** `5629499534213120p-51` */
+/** Formats as a decimal mantissa and a binary exponent, such as `5629499534213120p-51`. */
 export function formatBinaryFloat(value: number): string {
   const { mantissa, exponent } = binaryParts(value);
   return `${mantissa}p${formatSigned(exponent, 1)}`;
@@ -25,23 +25,23 @@ export function formatHexFloat(
     [mantissa, exponent] = roundMantissa(mantissa, exponent, BigInt(13 - precision) * 4n);
   }
   const whole = mantissa >> FRACTION_BITS;
-  const all = (mantissa & ((1n << FRACTION_BITS) - 1n)).toString(16).padStart(13, "0");
-  const needed = all.replace(/0+$/, "");
-  const digits = needed.padEnd(precision ?? 0, "0").slice(0, precision ?? undefined);
-  // Go counts six digits without a precision, and the `x` and the first digit among them.
-  const shown = alternate ? digits.padEnd(Math.max(0, (precision ?? 6) - 2), "0") : digits;
-  const point = shown !== "" || alternate ? "." : "";
-  return `0x${whole}${point}${shown}p${formatSigned(exponent, 2)}`;
+  const allDigits = (mantissa & ((1n << FRACTION_BITS) - 1n)).toString(16).padStart(13, "0");
+  const significantDigits = allDigits.replace(/0+$/, "");
+  const digits = significantDigits.padEnd(precision ?? 0, "0").slice(0, precision ?? undefined);
+  // With `#`, Go pads to the precision (six by default), counting the `x` and the leading digit.
+  const fraction = alternate ? digits.padEnd(Math.max(0, (precision ?? 6) - 2), "0") : digits;
+  const point = fraction !== "" || alternate ? "." : "";
+  return `0x${whole}${point}${fraction}p${formatSigned(exponent, 2)}`;
 }
 
 /** Rounds off the lowest `bits` bits, with ties to even. */
 function roundMantissa(mantissa: bigint, exponent: number, bits: bigint): [bigint, number] {
   const unit = 1n << bits;
   const rest = mantissa % unit;
-  let kept = mantissa - rest;
-  const isOdd = (kept >> bits) % 2n === 1n;
-  if (2n * rest > unit || (2n * rest === unit && isOdd)) kept += unit;
-  return kept >> FRACTION_BITS > 1n ? [kept >> 1n, exponent + 1] : [kept, exponent];
+  let rounded = mantissa - rest;
+  const isOdd = (rounded >> bits) % 2n === 1n;
+  if (2n * rest > unit || (2n * rest === unit && isOdd)) rounded += unit;
+  return rounded >> FRACTION_BITS > 1n ? [rounded >> 1n, exponent + 1] : [rounded, exponent];
 }
 
 function formatSigned(exponent: number, digits: number): string {

@@ -1,33 +1,39 @@
-/** The decimal digits of doubles: the shortest that read back, and exact roundings with ties to even. */
+/**
+ * Converts doubles to decimal digits: either the shortest digits that round-trip, or an exact
+ * rounding with ties to even.
+ */
 
-/** value is sign d.ddd × 10^exponent. */
+/** A number in scientific notation. The decimal point follows the first digit. */
 export interface Digits {
   readonly sign: "" | "-";
   readonly digits: string;
   readonly exponent: number;
 }
 
-/** The fewest digits that read back as the same double, as Go and JavaScript both choose them. */
+/**
+ * Returns the fewest digits that parse back to the same double. Go and JavaScript choose the same
+ * ones.
+ */
 export function shortestDigits(value: number): Digits {
   const [mantissa = "0", exponent = "0"] = Math.abs(value).toExponential().split("e");
   return { sign: signPrefix(value), digits: mantissa.replace(".", ""), exponent: Number(exponent) };
 }
 
-/** Rounded to `count` significant digits. */
+/** Rounds to `count` significant digits. */
 export function roundToDigits(value: number, count: number): Digits {
   const sign = signPrefix(value);
   if (value === 0) return { sign, digits: "0".repeat(count), exponent: 0 };
   let exponent = shortestDigits(value).exponent;
   let digits = scaleAndRound(value, count - 1 - exponent).toString();
   if (digits.length > count) {
-    // 9.99 rounded up to 10.0: one digit more than asked for.
+    // Rounding added a digit, as when 9.99 becomes 10.0.
     exponent += 1;
     digits = digits.slice(0, count);
   }
   return { sign, digits, exponent };
 }
 
-/** Rounded to `places` digits after the point, without exponent: -1.50. */
+/** Formats with `places` decimals and no exponent, such as `-1.50`. */
 export function roundToPlaces(value: number, places: number): string {
   const digits = scaleAndRound(value, places)
     .toString()
@@ -55,7 +61,7 @@ function scaleAndRound(value: number, power: number): bigint {
   return roundsUp ? quotient + 1n : quotient;
 }
 
-/** A double as mantissa × 2^exponent. */
+/** Splits a double's magnitude into mantissa × 2^exponent. */
 export function binaryParts(value: number): { mantissa: bigint; exponent: number } {
   const view = new DataView(new ArrayBuffer(8));
   view.setFloat64(0, value);

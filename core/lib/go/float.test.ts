@@ -1,11 +1,14 @@
-/** Values are from Loki, and the documentation of Go's strconv and fmt. */
+/**
+ * Tests Go-compatible parsing and formatting of floats. Expected values come from Loki and from the
+ * documentation of Go's strconv and fmt.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { floatError, formatFixed, formatFloat, formatV, parseGoFloat } from "./float.ts";
 import { roundToDigits } from "./float-digits.ts";
 
-test("formatV() has an exponent below -4 and from 6", () => {
+test("formatV() uses exponent notation below 1e-4 and from 1e6", () => {
   const check = (value: number, text: string) => assert.equal(formatV(value), text);
   check(0, "0");
   check(-0, "-0");
@@ -72,7 +75,7 @@ test("roundToDigits() gives digits and exponent", () => {
   assert.deepEqual(roundToDigits(5e-324, 3), { sign: "", digits: "494", exponent: -324 });
 });
 
-test("parseGoFloat() reads what strconv.ParseFloat reads", () => {
+test("parseGoFloat() accepts the same syntax as strconv.ParseFloat", () => {
   const check = (text: string, value: number) =>
     assert.ok(Object.is(parseGoFloat(text), value), text);
   check("1", 1);

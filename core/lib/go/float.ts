@@ -1,16 +1,20 @@
-/** Floating-point numbers as Go's strconv and fmt read and write them. */
+/** Parses and formats floating-point numbers exactly like Go's strconv and fmt packages. */
 
 import { roundToPlaces, shortestDigits } from "./float-digits.ts";
 import { quote } from "./quote.ts";
 
-/** fmt's %v takes the exponent form from this exponent on: 1e+06. */
+/** The smallest positive exponent for which Go's %v uses exponent notation. */
 const EXPONENT_FORM_FROM = 6;
 
-/** strconv's 'f' with the shortest digits: `1000000`, `0.00001`, `NaN`, `+Inf`. Never an exponent. */
+/**
+ * Formats with the shortest digits and no exponent, like strconv's 'f': `1000000`, `0.00001`,
+ * `+Inf`.
+ */
 export function formatFloat(value: number): string {
   // Fast path: between these bounds JavaScript writes the same digits without an exponent.
-  const size = Math.abs(value);
-  if (size >= 1e-6 && size < 1e21) return (value | 0) === value ? `${value | 0}` : `${value}`;
+  const magnitude = Math.abs(value);
+  if (magnitude >= 1e-6 && magnitude < 1e21)
+    return (value | 0) === value ? `${value | 0}` : `${value}`;
   const special = formatSpecial(value);
   if (special !== undefined) return special;
   const { sign, digits, exponent } = shortestDigits(value);
@@ -18,29 +22,35 @@ export function formatFloat(value: number): string {
   return sign + digits.padEnd(exponent + 1, "0");
 }
 
-/** fmt's %v, as literals and template values print: `100000`, `1e+06`, `1e-05`, `NaN`, `+Inf`. */
+/** Formats like Go's %v verb: `100000`, `1e+06`, `1e-05`, `NaN`, `+Inf`. */
 export function formatV(value: number): string {
   const special = formatSpecial(value);
   if (special !== undefined) return special;
-  const size = Math.abs(value);
-  if (size >= 1e-4 && size < 10 ** EXPONENT_FORM_FROM) return String(value);
+  const magnitude = Math.abs(value);
+  if (magnitude >= 1e-4 && magnitude < 10 ** EXPONENT_FORM_FROM) return String(value);
   const { sign, digits, exponent } = shortestDigits(value);
   return formatExponent(sign, digits, exponent);
 }
 
-/** Fixed decimals, ties to even as Go has them: formatFixed(2.5, 0) is `2`. */
+/**
+ * Formats with a fixed number of decimals. Ties round to even as in Go, so formatFixed(2.5, 0) is
+ * `2`.
+ */
 export function formatFixed(value: number, places: number): string {
   return formatSpecial(value, true) ?? roundToPlaces(value, places);
 }
 
-/** `-1.5e+06` from its parts. Go writes the exponent with at least two digits. */
+/** Formats in exponent notation, such as `-1.5e+06`. Go pads the exponent to two digits. */
 export function formatExponent(sign: string, digits: string, exponent: number): string {
   const fraction = digits.length > 1 ? `.${digits.slice(1)}` : "";
-  const size = Math.abs(exponent).toString().padStart(2, "0");
-  return `${sign}${digits[0]}${fraction}e${exponent < 0 ? "-" : "+"}${size}`;
+  const magnitude = Math.abs(exponent).toString().padStart(2, "0");
+  return `${sign}${digits[0]}${fraction}e${exponent < 0 ? "-" : "+"}${magnitude}`;
 }
 
-/** NaN, the infinities, and unless `zeroHasDigits` the two zeros. */
+/**
+ * Formats NaN and the infinities, and also ±0 unless `zeroHasDigits` is set. Returns undefined for
+ * other values.
+ */
 function formatSpecial(value: number, zeroHasDigits = false): string | undefined {
   if (value === 0 && !zeroHasDigits) return Object.is(value, -0) ? "-0" : "0";
   if (Number.isFinite(value)) return undefined;
@@ -49,9 +59,9 @@ function formatSpecial(value: number, zeroHasDigits = false): string | undefined
 }
 
 /** The pattern is unambiguous, because `\d+\.?\d*` backtracks quadratically on a failed match. */
-const PLAIN = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 const HEX = /^([+-]?)0[xX]([\da-fA-F]*)(?:\.([\da-fA-F]*))?[pP]([+-]?\d+)$/;
-/** About ten times the precision of a double. */
+/** The number of hex digits that are converted, about ten times the precision of a double. */
 const HEX_DIGITS_MAX = 128;
 const INFINITY = /^([+-]?)inf(?:inity)?$/i;
 
@@ -60,24 +70,24 @@ const INFINITY = /^([+-]?)inf(?:inity)?$/i;
  * Returns undefined for invalid or out-of-range input; floatError then gives the message.
  */
 export function parseGoFloat(text: string): number | undefined {
-  const value = read(text);
+  const value = parseUnchecked(text);
   return value === undefined || isTooLarge(text, value) ? undefined : value;
 }
 
 /** Returns Go's error message for a text that parseGoFloat rejected. */
 export function floatError(text: string): string {
-  const reason = read(text) === undefined ? "invalid syntax" : "value out of range";
+  const reason = parseUnchecked(text) === undefined ? "invalid syntax" : "value out of range";
   return `strconv.ParseFloat: parsing ${quote(text)}: ${reason}`;
 }
 
-function read(text: string): number | undefined {
-  if (PLAIN.test(text)) return Number(text);
+function parseUnchecked(text: string): number | undefined {
+  if (DECIMAL.test(text)) return Number(text);
   const infinity = INFINITY.exec(text);
   if (infinity !== null) return infinity[1] === "-" ? -Infinity : Infinity;
   if (/^nan$/i.test(text)) return NaN;
   const bare = text.includes("_") ? withoutUnderscores(text) : text;
   if (bare === undefined) return undefined;
-  return PLAIN.test(bare) ? Number(bare) : readHex(bare);
+  return DECIMAL.test(bare) ? Number(bare) : readHex(bare);
 }
 
 /** Whether the value overflowed to infinity. */
@@ -85,14 +95,20 @@ function isTooLarge(text: string, value: number): boolean {
   return (value === Infinity || value === -Infinity) && !INFINITY.test(text);
 }
 
-/** An underscore stands between two digits, or between a base prefix and a digit. */
+/**
+ * Removes underscores. Returns undefined unless each lies between digits, or between a base prefix
+ * and a digit.
+ */
 function withoutUnderscores(text: string): string | undefined {
   const isHex = /^[+-]?0[xX]/.test(text);
   const misplaced = isHex ? /(?<![\da-fA-FxX])_|_(?![\da-fA-F])/ : /(?<!\d)_|_(?!\d)/;
   return misplaced.test(text) ? undefined : text.replaceAll("_", "");
 }
 
-/** The text's exact value as a decimal, which JavaScript rounds to the nearest double. */
+/**
+ * Parses a hexadecimal float by converting it to an exact decimal, which JavaScript rounds to the
+ * nearest double.
+ */
 function readHex(text: string): number | undefined {
   const match = HEX.exec(text);
   if (match === null) return undefined;
@@ -108,10 +124,10 @@ function readHex(text: string): number | undefined {
   const mantissa = BigInt(`0x${kept}${hasNonZeroTail ? "1" : "0"}`);
   const bits = mantissa.toString(2).length;
   const exponent = Number(exponentText) - 4 * fraction.length + 4 * rest - 4;
-  let size: number;
-  if (exponent + bits > 1025) size = Infinity;
-  else if (exponent + bits < -1080) size = 0;
-  else if (exponent >= 0) size = Number(mantissa << BigInt(exponent));
-  else size = Number(`${mantissa * 5n ** BigInt(-exponent)}e${exponent}`);
-  return sign === "-" ? -size : size;
+  let magnitude: number;
+  if (exponent + bits > 1025) magnitude = Infinity;
+  else if (exponent + bits < -1080) magnitude = 0;
+  else if (exponent >= 0) magnitude = Number(mantissa << BigInt(exponent));
+  else magnitude = Number(`${mantissa * 5n ** BigInt(-exponent)}e${exponent}`);
+  return sign === "-" ? -magnitude : magnitude;
 }

@@ -3,10 +3,16 @@ import { quote } from "./quote.ts";
 
 const MIN = -(2n ** 63n);
 const MAX = 2n ** 63n - 1n;
-/** The digits of 64 bits in base 2. Longer input is rejected without converting it. */
+/**
+ * No int64 has more digits than this, even in binary. Longer input is rejected without converting
+ * it.
+ */
 const DIGITS_MAX = 64;
 
-/** Digits by base: 0x1F, 0o17, 017, 0b11, 42; an underscore between digits or after the prefix. */
+/**
+ * Go's integer literals: 0x1F, 0b11, 0o17, 017 and 42. Underscores may follow the prefix or
+ * separate digits.
+ */
 const FORMS: readonly RegExp[] = [
   /^0[xX](?:_?[\da-fA-F])+$/,
   /^0[bB](?:_?[01])+$/,
@@ -20,9 +26,9 @@ const FORMS: readonly RegExp[] = [
  * error.
  */
 export function parseGoInt(text: string): bigint | undefined {
-  const size = parseGoUint(text.replace(/^[+-]/, ""));
-  if (size === undefined) return undefined;
-  const value = text.startsWith("-") ? -size : size;
+  const magnitude = parseGoUint(text.replace(/^[+-]/, ""));
+  if (magnitude === undefined) return undefined;
+  const value = text.startsWith("-") ? -magnitude : magnitude;
   return value < MIN || value > MAX ? undefined : value;
 }
 
@@ -36,9 +42,9 @@ function parseGoUint(text: string): bigint | undefined {
 
 /** Implements strconv.ParseInt(text, 10, 64). Returns the error message on failure. */
 export function parseDecimal(text: string): bigint | string {
-  const failed = `strconv.ParseInt: parsing ${quote(text)}`;
-  if (!/^[+-]?\d+$/.test(text)) return `${failed}: invalid syntax`;
-  if (text.replace(/^[+-]?0*/, "").length > DIGITS_MAX) return `${failed}: value out of range`;
+  const errorPrefix = `strconv.ParseInt: parsing ${quote(text)}`;
+  if (!/^[+-]?\d+$/.test(text)) return `${errorPrefix}: invalid syntax`;
+  if (text.replace(/^[+-]?0*/, "").length > DIGITS_MAX) return `${errorPrefix}: value out of range`;
   const value = BigInt(text.replace(/^\+/, ""));
-  return value < MIN || value > MAX ? `${failed}: value out of range` : value;
+  return value < MIN || value > MAX ? `${errorPrefix}: value out of range` : value;
 }

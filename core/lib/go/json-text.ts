@@ -1,4 +1,7 @@
-/** JSON strings as Go's encoders write them: they differ in what they escape. */
+/**
+ * Encodes strings and labels as JSON, byte for byte like Loki. There are several variants, because
+ * Loki's JSON encoders escape different characters.
+ */
 import type { Labels } from "../../model/labels.ts";
 
 const PLAIN = /^[\w./:@ -]*$/;
@@ -26,10 +29,10 @@ export function quoteJsonWithoutHtmlEscapes(text: string): string {
 
 /** Quotes as in chunk metadata: a few short escapes, and `\u00XX` for other control characters. */
 export function quoteChunkJson(text: string): string {
-  return `"${text.replace(/["\\\u0000-\u001f]/g, (char) => SHORT[char] ?? escapeUnit(char))}"`;
+  return `"${text.replace(/["\\\u0000-\u001f]/g, (char) => SHORT_ESCAPES[char] ?? escapeUnit(char))}"`;
 }
 
-const SHORT: Readonly<Record<string, string>> = {
+const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
   "\\": "\\\\",
   "\n": "\\n",
@@ -45,22 +48,25 @@ function escapeUnit(char: string): string {
   return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
 
-/** `["a","b"]` */
+/** Encodes a list of strings, such as `["a","b"]`. */
 export function jsonList(items: readonly string[]): string {
   // Fast path: avoids a quoted string for each item.
   if (items.length > 0 && items.every(isPlain)) return `["${items.join('","')}"]`;
   return `[${items.map(quoteJson).join(",")}]`;
 }
 
-/** `{"app":"x"}` in the order of the names. */
-export function jsonLabels(labels: Labels, text: (value: string) => string = quoteJson): string {
+/** Encodes labels as an object, such as `{"app":"x"}`, keeping their order. */
+export function jsonLabels(
+  labels: Labels,
+  quoteText: (value: string) => string = quoteJson,
+): string {
   let json = "";
   for (const label of labels)
-    json += `${json === "" ? "{" : ","}${text(label[0])}:${text(label[1])}`;
+    json += `${json === "" ? "{" : ","}${quoteText(label[0])}:${quoteText(label[1])}`;
   return json === "" ? "{}" : `${json}}`;
 }
 
-/** Labels of streams keep `<`, `>` and `&` as they are. */
+/** Encodes the labels of a stream, in which Loki does not escape `<`, `>` and `&`. */
 export function jsonStreamLabels(labels: Labels): string {
   return jsonLabels(labels, JSON.stringify);
 }

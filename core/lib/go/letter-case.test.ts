@@ -1,4 +1,7 @@
-/** Values are from Go's documentation of strings and unicode, and the Unicode tables behind it. */
+/**
+ * Tests Go-compatible case conversion. Expected values come from Go's documentation and the Unicode
+ * tables.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { toLower, toTitle, toUpper } from "./letter-case.ts";

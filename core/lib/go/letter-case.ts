@@ -1,6 +1,6 @@
 /**
- * Upper and lower case as Go's package unicode has them: rune by rune, one rune for one. JavaScript
- * maps whole texts (ß becomes SS) and looks at neighbours (the final sigma).
+ * Converts letter case like Go, which maps each code point (rune) to exactly one other. JavaScript
+ * differs: it may expand a letter (ß becomes SS) or depend on context (the Greek final sigma).
  */
 
 const ASCII = /^[\0-\x7f]*$/;
@@ -19,13 +19,13 @@ export function toUpper(text: string): string {
   return out;
 }
 
-/** The first letter of each word in upper case, the rest as it is. Letters, digits and _ make words. */
+/** Capitalizes the first letter of each word. Words consist of letters, digits and underscores. */
 export function toTitle(text: string): string {
   let out = "";
-  let before = " ";
+  let previous = " ";
   for (const char of text) {
-    out += isSeparator(before) ? upperRune(char) : char;
-    before = char;
+    out += isSeparator(previous) ? upperRune(char) : char;
+    previous = char;
   }
   return out;
 }
@@ -42,12 +42,14 @@ function lowerRune(char: string): string {
 
 function upperRune(char: string): string {
   const upper = char.toUpperCase();
-  return UPPER_IOTA.test(char) ? UPPER_OF_IOTA(char) : oneRune(upper, char);
+  return IOTA_SUBSCRIPT.test(char) ? upperIotaSubscript(char) : oneRune(upper, char);
 }
 
-/** Greek with iota below: the capital is one rune in Go's tables, two in JavaScript's. */
-const UPPER_IOTA = /[\u1f80-\u1f87\u1f90-\u1f97\u1fa0-\u1fa7\u1fb3\u1fc3\u1ff3]/u;
-const UPPER_OF_IOTA = (char: string): string => {
+/**
+ * Greek letters with an iota subscript, whose upper case is one rune in Go but two in JavaScript.
+ */
+const IOTA_SUBSCRIPT = /[\u1f80-\u1f87\u1f90-\u1f97\u1fa0-\u1fa7\u1fb3\u1fc3\u1ff3]/u;
+const upperIotaSubscript = (char: string): string => {
   const rune = char.codePointAt(0)!;
   return String.fromCodePoint(rune + (rune < 0x1fb0 ? 8 : 9));
 };

@@ -1,6 +1,6 @@
-/** Go's quoted strings, as Loki prints label values and errors. */
+/** Quotes strings like Go's strconv.Quote, which Loki uses for label values and error messages. */
 
-const SHORT: Readonly<Record<string, string>> = {
+const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   "\x07": "\\a",
   "\b": "\\b",
   "\f": "\\f",
@@ -12,11 +12,11 @@ const SHORT: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
-/** Most values need no escape at all. */
+/** Matches text that needs no escapes, which is the common case. */
 const PLAIN = /^[ !#-[\]-~]*$/;
 const PRINTABLE = /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u;
 
-/** The text between double quotes with Go's escapes: what does not print becomes \xNN, \uNNNN or \UNNNNNNNN. */
+/** Wraps the text in double quotes. Unprintable characters become \xNN, \uNNNN or \UNNNNNNNN. */
 export function quote(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
   let out = '"';
@@ -25,7 +25,7 @@ export function quote(text: string): string {
 }
 
 function escapeChar(char: string): string {
-  const short = SHORT[char];
+  const short = SHORT_ESCAPES[char];
   if (short !== undefined) return short;
   const code = char.codePointAt(0)!;
   if (code === 0x20 || (code > 0x20 && code < 0x7f)) return char;

@@ -1,4 +1,7 @@
-/** The expected seconds were computed with `date -u -d … +%s`. */
+/**
+ * Tests the parsing of RFC 3339 timestamps. The expected seconds were computed with `date -u -d …
+ * +%s`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseRfc3339 } from "./rfc3339.ts";

@@ -1,4 +1,7 @@
-/** Values are from the documentation of Go's package time and Loki. */
+/**
+ * Tests formatting and parsing with Go's time layouts. Expected values come from Go's documentation
+ * and from Loki.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -7,9 +10,9 @@ import { DEFAULT_LAYOUT, formatTime, RFC3339_NANO } from "./time-layout.ts";
 import { parseTime } from "./time-parse.ts";
 import { fixedZone, loadZone, UTC } from "./zone.ts";
 
-const NS = (text: string) => parseRfc3339(text)!;
+const toNanos = (text: string) => parseRfc3339(text)!;
 /** The timestamp of Go's own formatting examples. */
-const TIMESTAMP = NS("2009-02-04T21:00:57.012345678-08:00");
+const TIMESTAMP = toNanos("2009-02-04T21:00:57.012345678-08:00");
 const PST = fixedZone("PST", -8 * 3600);
 
 test("formatTime() prints Go's predefined layouts", () => {
@@ -34,8 +37,11 @@ test("formatTime() prints Go's predefined layouts", () => {
 });
 
 test("formatTime() handles trailing zeros, unnamed zones and times before 1970", () => {
-  assert.equal(formatTime(NS("2023-10-28T08:56:13.2Z"), "05.000 05.999 Z07:00"), "13.200 13.2 Z");
-  assert.equal(formatTime(NS("2023-10-28T08:56:13Z"), "05.000 05.999"), "13.000 13");
+  assert.equal(
+    formatTime(toNanos("2023-10-28T08:56:13.2Z"), "05.000 05.999 Z07:00"),
+    "13.200 13.2 Z",
+  );
+  assert.equal(formatTime(toNanos("2023-10-28T08:56:13Z"), "05.000 05.999"), "13.000 13");
   assert.equal(formatTime(0n, "MST", fixedZone("", 5400)), "+0130");
   assert.equal(
     formatTime(-62135596800n * 1_000_000_000n, DEFAULT_LAYOUT),
@@ -46,7 +52,7 @@ test("formatTime() handles trailing zeros, unnamed zones and times before 1970",
 
 test("zones follow the time zone database", () => {
   const check = (zone: string, timestamp: string, text: string) =>
-    assert.equal(formatTime(NS(timestamp), "15:04 -07:00 MST", loadZone(zone)), text);
+    assert.equal(formatTime(toNanos(timestamp), "15:04 -07:00 MST", loadZone(zone)), text);
   check("Europe/Berlin", "2023-10-29T00:59:59Z", "02:59 +02:00 CEST");
   check("Europe/Berlin", "2023-10-29T01:00:00Z", "02:00 +01:00 CET");
   check("America/New_York", "2023-07-01T00:00:00Z", "20:00 -04:00 EDT");
@@ -59,7 +65,7 @@ test("zones follow the time zone database", () => {
 
 test("parseTime() parses text that matches the layout", () => {
   const check = (layout: string, text: string, timestamp: string, zone = "UTC") =>
-    assert.equal(parseTime(layout, text, loadZone(zone)!)?.ns, NS(timestamp), text);
+    assert.equal(parseTime(layout, text, loadZone(zone)!)?.ns, toNanos(timestamp), text);
   check("2006-01-02", "2023-10-28", "2023-10-28T00:00:00Z");
   check("2006-01-02", "2023-10-28", "2023-10-27T22:00:00Z", "Europe/Berlin");
   check("2006-01-02T15:04:05Z07:00", "2023-10-28T01:02:03.5+02:00", "2023-10-27T23:02:03.5Z");

@@ -1,4 +1,7 @@
-/** Formats timestamps with Go's layouts: `2006-01-02 15:04:05.999999999 -0700 MST`. */
+/**
+ * Formats timestamps with Go's layouts. A layout shows how the reference time `2006-01-02 15:04:05
+ * -0700 MST` would be written, so `2006` stands for the year, `01` for the month, and so on.
+ */
 import { type CivilTime, MONTHS, toCivilTime, WEEKDAYS } from "./civil-time.ts";
 import { tokenizeLayout } from "./time-tokens.ts";
 import { UTC, type Zone } from "./zone.ts";
@@ -73,7 +76,10 @@ function formatElement(element: string, civil: CivilTime): string {
   }
 }
 
-/** `.000` keeps its zeros, `.999` drops those at the end, and the point with them. */
+/**
+ * Formats fractional seconds. `.000` keeps trailing zeros. `.999` drops them, and drops the point
+ * too if no digit remains.
+ */
 function formatFraction(element: string, nanosecond: number): string {
   const digits = zeroPad(nanosecond, 9)
     .slice(0, element.length - 1)
@@ -83,7 +89,10 @@ function formatFraction(element: string, nanosecond: number): string {
   return kept === "" ? "" : element[0] + kept;
 }
 
-/** `-0700`, `Z07:00`, `-07` and so on: Z prints as itself when there is no offset. */
+/**
+ * Formats a UTC offset for elements such as `-0700` and `Z07:00`. Those starting with Z print `Z`
+ * for UTC.
+ */
 function formatOffset(element: string, offset: number): string {
   if (element.startsWith("Z") && offset === 0) return "Z";
   const size = Math.abs(offset);

@@ -1,4 +1,8 @@
-/** Parses timestamps with Go's layouts, like time.ParseInLocation. */
+/**
+ * Parses timestamps like Go's time.ParseInLocation. A layout shows how the reference time
+ * `2006-01-02 15:04:05 -0700 MST` would be written. Each element of it is read into a field, and
+ * the fields are then resolved to a timestamp.
+ */
 import { civilToUnixSeconds, fromWallClock, MONTHS, SECOND_NS, WEEKDAYS } from "./civil-time.ts";
 import { tokenizeLayout } from "./time-tokens.ts";
 import { fixedZone, UTC, type Zone } from "./zone.ts";
@@ -53,7 +57,7 @@ function skipText(value: string, text: string): string | undefined {
 type NumberField = "year" | "month" | "day" | "yearDay" | "hour" | "minute" | "second";
 
 /** The numeric layout elements: pattern, field, minimum and maximum. */
-const NUMBERS: Readonly<Record<string, readonly [RegExp, NumberField, number, number]>> = {
+const NUMERIC_ELEMENTS: Readonly<Record<string, readonly [RegExp, NumberField, number, number]>> = {
   "2006": [/^\d{4}/, "year", 0, 9999],
   "01": [/^\d\d/, "month", 1, 12],
   "1": [/^\d\d?/, "month", 1, 12],
@@ -78,7 +82,7 @@ function readElement(
   fields: Fields,
   fractionFollows: boolean,
 ): string | undefined {
-  const number = NUMBERS[element];
+  const number = NUMERIC_ELEMENTS[element];
   if (number !== undefined) {
     const rest = readNumber(number, value, fields);
     const isSecond = number[1] === "second";
@@ -133,14 +137,14 @@ function readName(
   names: readonly string[],
   isShort: boolean,
   value: string,
-  found: (index: number) => void,
+  onMatch: (index: number) => void,
 ): string | undefined {
   const index = names.findIndex((full) => {
     const name = isShort ? full.slice(0, 3) : full;
     return value.slice(0, name.length).toLowerCase() === name.toLowerCase();
   });
   if (index < 0) return undefined;
-  found(index);
+  onMatch(index);
   return value.slice(isShort ? 3 : names[index]!.length);
 }
 
@@ -244,26 +248,26 @@ function resolveTime(fields: Fields, zone: Zone): ZonedTime | undefined {
   const date = resolveDate(fields);
   if (date === undefined) return undefined;
   const { minute, second, nanosecond } = fields;
-  const wall = civilToUnixSeconds({ ...date, hour: resolveHour(fields), minute, second });
-  const at = (seconds: number, location: Zone): ZonedTime => ({
+  const wallSeconds = civilToUnixSeconds({ ...date, hour: resolveHour(fields), minute, second });
+  const toZonedTime = (seconds: number, location: Zone): ZonedTime => ({
     ns: BigInt(seconds) * SECOND_NS + BigInt(nanosecond),
     zone: location,
   });
-  if (fields.isUtc) return at(wall, UTC);
+  if (fields.isUtc) return toZonedTime(wallSeconds, UTC);
   const { offset, zoneName } = fields;
   if (offset !== undefined) {
-    const zoneOffset = zone.at(wall - offset);
+    const zoneOffset = zone.at(wallSeconds - offset);
     const matchesZone =
       zoneOffset.seconds === offset && (zoneName === "" || zoneOffset.abbreviation === zoneName);
-    return at(wall - offset, matchesZone ? zone : fixedZone(zoneName, offset));
+    return toZonedTime(wallSeconds - offset, matchesZone ? zone : fixedZone(zoneName, offset));
   }
-  if (zoneName === "") return at(fromWallClock(wall, zone), zone);
-  const local = fromWallClock(wall, zone);
-  if (zone.at(local).abbreviation === zoneName) return at(local, zone);
+  if (zoneName === "") return toZonedTime(fromWallClock(wallSeconds, zone), zone);
+  const local = fromWallClock(wallSeconds, zone);
+  if (zone.at(local).abbreviation === zoneName) return toZonedTime(local, zone);
   // An abbreviation unknown to the zone counts as UTC. GMT+3 sets the zone but does not shift the
   // timestamp.
   const hours = /^GMT([+-]\d+)$/.exec(zoneName)?.[1];
-  return at(wall, fixedZone(zoneName, Number(hours ?? 0) * 3600));
+  return toZonedTime(wallSeconds, fixedZone(zoneName, Number(hours ?? 0) * 3600));
 }
 
 function resolveHour({ hour, isPm }: Fields): number {
@@ -280,6 +284,8 @@ function resolveDate({ year, month, day, yearDay }: Fields) {
     return yearDay >= 1 && date.getUTCFullYear() === year && agrees ? found : undefined;
   }
   const date = { year, month: month < 0 ? 1 : month, day: day < 0 ? 1 : day };
-  const back = new Date(civilToUnixSeconds(date) * 1000);
-  return back.getUTCDate() === date.day && back.getUTCMonth() + 1 === date.month ? date : undefined;
+  const normalized = new Date(civilToUnixSeconds(date) * 1000);
+  return normalized.getUTCDate() === date.day && normalized.getUTCMonth() + 1 === date.month
+    ? date
+    : undefined;
 }

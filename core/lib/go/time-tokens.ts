@@ -2,7 +2,10 @@
 
 export type Token = { readonly text: string } | { readonly element: string };
 
-/** Longer elements before those they begin with. A fraction is not followed by a further digit. */
+/**
+ * Matches a layout element. Longer elements are listed before their prefixes, and a fraction must
+ * not be followed by another digit.
+ */
 const ELEMENT = new RegExp(
   [
     "January|Jan(?![a-z])|Monday|Mon(?![a-z])|MST",

@@ -1,4 +1,4 @@
-/** Go's string and character literals. */
+/** Decodes Go's string and character literals, including their escape sequences. */
 
 const ESCAPE =
   /\\(?:([abfnrtv\\'"])|x([\da-fA-F]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([0-7]{3}))/y;
@@ -15,7 +15,7 @@ export const ESCAPES: Readonly<Record<string, string>> = {
   "\\": "\\",
 };
 
-const SHORT: Readonly<Record<string, string>> = { ...ESCAPES, "'": "'", '"': '"' };
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { ...ESCAPES, "'": "'", '"': '"' };
 
 /**
  * Returns the value of a quoted or raw string, or undefined if it is invalid. `byte` converts a
@@ -66,12 +66,12 @@ function decodeEscapes(
     ESCAPE.lastIndex = at;
     const match = ESCAPE.exec(text);
     if (match === null) return undefined;
-    const [all, short, hex, small, large, octal] = match;
-    // Either quote may be escaped only where it would end the literal.
+    const [sequence, short, hex, unicode4, unicode8, octal] = match;
+    // Only the literal's own quote character may be escaped.
     if ((short === "'" || short === '"') && short !== quote) return undefined;
-    if (short !== undefined) out += SHORT[short];
-    else if (small !== undefined || large !== undefined) {
-      const rune = Number.parseInt((small ?? large)!, 16);
+    if (short !== undefined) out += SHORT_ESCAPES[short];
+    else if (unicode4 !== undefined || unicode8 !== undefined) {
+      const rune = Number.parseInt((unicode4 ?? unicode8)!, 16);
       const isSurrogate = rune >= 0xd800 && rune < 0xe000;
       if (rune > 0x10ffff || (isSurrogate && loneSurrogate === undefined)) return undefined;
       out += isSurrogate ? loneSurrogate : String.fromCodePoint(rune);
@@ -80,7 +80,7 @@ function decodeEscapes(
       if (value > 255) return undefined;
       out += value < 0x80 ? String.fromCharCode(value) : byte(value);
     }
-    at += all.length;
+    at += sequence.length;
   }
   return out;
 }

@@ -6,7 +6,7 @@
 export interface Offset {
   /** The offset from UTC in seconds. */
   readonly seconds: number;
-  /** `CET`, `EST`, or as the time zone database has it where no letters are in use: `-03`. */
+  /** An abbreviation such as `CET`, or a numeric form such as `-03` for zones that have none. */
   readonly abbreviation: string;
 }
 
@@ -26,7 +26,7 @@ export function fixedZone(name: string, seconds: number): Zone {
 const ZONES = new Map<string, Zone | undefined>();
 const ZONES_MAX = 1024;
 
-/** A zone of the time zone database by name; undefined when there is none. The server's own zone is UTC. */
+/** Looks up an IANA time zone, or returns undefined for an unknown name. "Local" means UTC. */
 export function loadZone(name: string): Zone | undefined {
   if (name === "" || name === "UTC" || name === "Local") return UTC;
   if (ZONES.has(name)) return ZONES.get(name);
@@ -101,8 +101,8 @@ class DatabaseZone implements Zone {
 const LOCALES = ["en-US", "en-GB", "en-AU", "en-IN", "en-ZA", "ja-JP"];
 
 function abbreviate(name: string, timeMs: number, seconds: number): string {
-  const known = findAbbreviation(name, seconds);
-  if (known !== undefined) return known;
+  const override = findAbbreviation(name, seconds);
+  if (override !== undefined) return override;
   for (const locale of LOCALES) {
     const format = new Intl.DateTimeFormat(locale, { timeZone: name, timeZoneName: "short" });
     const part = format.formatToParts(timeMs).find(({ type }) => type === "timeZoneName");
@@ -119,7 +119,7 @@ function abbreviate(name: string, timeMs: number, seconds: number): string {
  * Zone abbreviations for which Intl differs from the time zone database that Go uses. Each line has
  * an abbreviation, its offset from UTC in minutes, and the zones that have used it since 2000.
  */
-const NAMES: readonly string[] = [
+const ABBREVIATION_OVERRIDES: readonly string[] = [
   "+00 0 Africa/Casablanca Africa/El_Aaiun Antarctica/Troll",
   "+01 60 Africa/Casablanca Africa/El_Aaiun",
   "+04 240 Asia/Dubai Asia/Muscat",
@@ -161,14 +161,14 @@ const NAMES: readonly string[] = [
   "WITA 480 Asia/Makassar Asia/Ujung_Pandang",
 ];
 
-/** By zone and minutes. */
-const BY_ZONE = new Map(
-  NAMES.flatMap((line) => {
+/** The abbreviations above, keyed by zone name and offset in minutes. */
+const OVERRIDES_BY_ZONE = new Map(
+  ABBREVIATION_OVERRIDES.flatMap((line) => {
     const [name, minutes, ...zones] = line.split(" ") as [string, string, ...string[]];
     return zones.map((zone) => [`${zone} ${minutes}`, name] as const);
   }),
 );
 
 function findAbbreviation(zone: string, seconds: number): string | undefined {
-  return BY_ZONE.get(`${zone} ${seconds / 60}`);
+  return OVERRIDES_BY_ZONE.get(`${zone} ${seconds / 60}`);
 }

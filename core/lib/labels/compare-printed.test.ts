@@ -1,3 +1,7 @@
+/**
+ * Tests that comparing label sets without formatting them gives the same order as comparing their
+ * text.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

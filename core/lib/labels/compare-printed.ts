@@ -1,6 +1,6 @@
 /**
- * Compares label sets by their formatted text, usually without formatting them. It breaks ties
- * among thousands of equal values, of which few are returned.
+ * Orders label sets by their formatted text, usually without formatting them. This matters when
+ * labels break ties among thousands of series of which only a few are returned.
  */
 
 import type { Labels } from "../../model/labels.ts";

@@ -1,4 +1,7 @@
-/** Hashes of label sets and of streams on the ring. */
+/**
+ * Computes the two hashes of a stream: the fingerprint that identifies it, and its token on the
+ * hash ring.
+ */
 
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { fnv1 } from "../bytes/fnv1.ts";
@@ -8,10 +11,10 @@ import { xxhash64 } from "../bytes/xxhash64.ts";
 
 const SEPARATOR = 0xff;
 
-/** A shared buffer, which would otherwise be most of the garbage of a new stream. */
+/** Reused between calls, since a fresh buffer would be most of the garbage of creating a stream. */
 const out = new ByteWriter(1024);
 
-/** XXH64 over `name 0xFF value 0xFF` of each label but `__name__`: the fingerprint of a stream. */
+/** Returns the XXH64 of `name 0xFF value 0xFF` for every label except `__name__`. */
 export function fingerprint(labels: Labels): bigint {
   out.reset();
   for (const [name, value] of labels) {

@@ -4,7 +4,7 @@ import type { Label, Labels } from "../../model/labels.ts";
 import { compareText } from "../bytes/text.ts";
 import { quote } from "../go/quote.ts";
 
-/** Sorts by name. Pairs with an empty value are dropped, as Loki drops them from streams. */
+/** Creates a label set sorted by name. As in Loki, pairs with an empty value are dropped. */
 export function createLabels(pairs: Iterable<Label> | Readonly<Record<string, string>>): Labels {
   const list = Symbol.iterator in pairs ? [...(pairs as Iterable<Label>)] : Object.entries(pairs);
   return list.filter(([, value]) => value !== "").sort(byName);
@@ -14,13 +14,19 @@ export function byName(a: Label, b: Label): number {
   return compareText(a[0], b[0]);
 }
 
-/** The value of a label, "" when the set does not have it: to a matcher both are the same. */
+/**
+ * Returns the value of a label, or "" if it is missing. Matchers treat missing and empty labels
+ * alike.
+ */
 export function labelValue(labels: Labels, name: string): string {
   for (const label of labels) if (label[0] === name) return label[1];
   return "";
 }
 
-/** Loki's text of a label set: `{app="x", env="prod"}`. Equal sets have equal text, so it serves as a key. */
+/**
+ * Formats labels as `{app="x", env="prod"}`. Equal sets give equal text, so the result can serve as
+ * a key.
+ */
 export function printLabels(labels: Labels): string {
   return `{${labels.map((label) => `${label[0]}=${quote(label[1])}`).join(", ")}}`;
 }

@@ -24,7 +24,7 @@ export function matchesAll(matchers: readonly CompiledMatcher[], labels: Labels)
   return matchers.every((matcher) => matcher.test(labelValue(labels, matcher.name)));
 }
 
-/** `{app="x", pod=~"a.*"}` */
+/** Formats matchers as a stream selector, such as `{app="x", pod=~"a.*"}`. */
 export function printMatchers(matchers: readonly Matcher[]): string {
   return `{${matchers.map(({ name, op, value }) => `${name}${op}${quote(value)}`).join(", ")}}`;
 }
@@ -54,7 +54,8 @@ const WORDS_CHARS_MAX = 1000;
  * anchored group.
  */
 function compileAnchored(pattern: string): Pick<Regex, "test"> {
-  // Fast path: `shop|batch` needs no automaton, which takes longer to build than a small query to run.
+  // Fast path: a list of words such as `shop|batch` is a set lookup. Building an automaton would
+  // take longer than running a small query.
   if (pattern.length <= WORDS_CHARS_MAX && WORDS.test(pattern)) {
     const words = new Set(pattern.split("|"));
     return { test: (value) => words.has(value) };

@@ -1,22 +1,26 @@
-/** Names that come from elsewhere, such as `http.method`, as names of labels and of metadata. */
+/**
+ * Normalizes external attribute names, such as `http.method`, to valid label and metadata names.
+ */
 import { isDigit, isLetter } from "../bytes/ascii.ts";
 
 /**
- * Letters, digits and underscores, of which the first is no digit. As in Loki 3, whatever lies between two
- * letters becomes one underscore; only `__x__` keeps its own.
+ * Returns a name of letters, digits and underscores that does not start with a digit. As in Loki 3,
+ * each run of non-alphanumeric characters becomes one underscore, but a reserved name such as
+ * `__x__` keeps its outer underscores.
  */
 export function metadataName(name: string): string {
-  if (PLAIN.test(name) && !name.includes("__")) return name;
+  if (VALID_NAME.test(name) && !name.includes("__")) return name;
   const reserved = /^__(\w+)__$/.exec(name)?.[1];
-  if (reserved !== undefined) return `__${joined(reserved)}__`;
-  const clean = joined(name);
-  if (clean === "_") return /^_+$/.test(name) ? name : spelled(name);
+  if (reserved !== undefined) return `__${collapseSeparators(reserved)}__`;
+  const clean = collapseSeparators(name);
+  if (clean === "_") return /^_+$/.test(name) ? name : encodeCodePoints(name);
   return /^[0-9]/.test(clean) ? `key_${clean}` : clean || "_";
 }
 
 /**
- * Whether a stored symbol, read as a name, is one of `names`. Older versions of Loki stored names
- * as they were sent. A chunk has up to 100,000 symbols, so most are ruled out by their first character.
+ * Returns a predicate for whether a string stored in a chunk normalizes to one of `names`. Older
+ * versions of Loki stored names without normalizing them. A chunk has up to 100,000 strings, so the
+ * first character is used to skip normalization for most.
  */
 export function storedNameTest(names: ReadonlySet<string>): (symbol: string) => boolean {
   const rewritten = [...names].filter(mayBeRewritten);
@@ -29,21 +33,21 @@ export function storedNameTest(names: ReadonlySet<string>): (symbol: string) => 
   };
 }
 
-/** Whether `metadataName` can return this name for a different one. */
+/** Whether some other name could normalize to this one. */
 export function mayBeRewritten(name: string): boolean {
   return name.includes("_");
 }
 
-const PLAIN = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
+const VALID_NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
-function joined(name: string): string {
+function collapseSeparators(name: string): string {
   return name.replace(/[^a-zA-Z0-9]+/g, "_");
 }
 
 /**
- * A name without a Latin letter or digit, which Loki refuses with the whole push: the numbers of its characters
- * in Unicode, so that two of them stay two. `서울` is `U_c11c_c6b8`.
+ * Encodes a name without Latin letters or digits as its code points, so that different names stay
+ * distinct: `서울` becomes `U_c11c_c6b8`. Loki would reject the whole push instead.
  */
-function spelled(name: string): string {
+function encodeCodePoints(name: string): string {
   return ["U", ...Array.from(name, (char) => char.codePointAt(0)!.toString(16))].join("_");
 }

@@ -1,3 +1,4 @@
+/** Tests the parser for label sets such as `{app="x"}`, and the cache of its results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

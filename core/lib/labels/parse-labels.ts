@@ -26,7 +26,7 @@ function parseSimple(text: string): Labels | undefined {
     const name = text.slice(at, equals);
     if (name === METRIC_NAME) return undefined;
     pairs.push([name, text.slice(equals + 2, end)]);
-    // A comma and perhaps a space, or the brace at the end.
+    // Skip the closing quote, the comma or closing brace, and an optional space.
     at = end + (text[end + 2] === " " ? 3 : 2);
   }
   return createLabels(pairs);
@@ -38,10 +38,10 @@ type TokenKind = "{" | "}" | "," | "=" | "operator" | "identifier" | "string" | 
 
 interface Token {
   readonly kind: TokenKind;
-  /** As written. */
+  /** The token's source text. */
   readonly text: string;
   readonly at: number;
-  /** The value of a string. */
+  /** The unescaped value, if the token is a string. */
   readonly value: string;
 }
 
@@ -54,37 +54,37 @@ class LabelParser {
   }
 
   labels(): Label[] {
-    this.#spaces();
+    this.#skipSpaces();
     if (this.#at === this.#text.length) return [];
     if (this.#text[this.#at] !== "{") throw this.#unexpectedStart();
     this.#at++;
-    const pairs = this.#pairs();
-    this.#spaces();
+    const pairs = this.#parsePairs();
+    this.#skipSpaces();
     if (this.#at < this.#text.length) throw this.#unexpectedStart();
     return pairs;
   }
 
-  #pairs(): Label[] {
+  #parsePairs(): Label[] {
     const pairs: Label[] = [];
     for (;;) {
-      const name = this.#token();
+      const name = this.#nextToken();
       if (name.kind === "}") return pairs;
       if (name.kind !== "identifier") throw this.#unexpected(name, 'identifier or "}"');
       if (name.text === METRIC_NAME)
         throw this.#error(name.at, `label name ${METRIC_NAME} is taken`);
-      const equals = this.#token();
+      const equals = this.#nextToken();
       if (equals.kind !== "=") throw this.#unexpected(equals, '"="');
-      const value = this.#token();
+      const value = this.#nextToken();
       if (value.kind !== "string") throw this.#unexpected(value, "string");
       pairs.push([name.text, value.value]);
-      const after = this.#token();
+      const after = this.#nextToken();
       if (after.kind === "}") return pairs;
       if (after.kind !== ",") throw this.#unexpected(after, '"," or "}"');
     }
   }
 
-  #token(): Token {
-    this.#spaces();
+  #nextToken(): Token {
+    this.#skipSpaces();
     const at = this.#at;
     const char = this.#text[at];
     if (char === undefined) throw this.#error(at, "unexpected end of input inside braces");
@@ -113,18 +113,18 @@ class LabelParser {
     return { kind, at, text: this.#text.slice(at, this.#at), value };
   }
 
-  #string(open: string): Token {
+  #string(quoteMark: string): Token {
     const start = this.#at;
     let value = "";
     for (let at = start + 1; ; ) {
       const char = charAt(this.#text, at);
-      if (char === open) return this.#take("string", at + 1 - start, value);
-      if (char === "" || (char === "\n" && open !== "`")) {
-        throw this.#error(start, `unterminated ${open === "`" ? "raw" : "quoted"} string`);
+      if (char === quoteMark) return this.#take("string", at + 1 - start, value);
+      if (char === "" || (char === "\n" && quoteMark !== "`")) {
+        throw this.#error(start, `unterminated ${quoteMark === "`" ? "raw" : "quoted"} string`);
       }
       if (char === "\ufffd") throw this.#error(start, "invalid UTF-8 rune");
-      if (char === "\\" && open !== "`") {
-        const [text, size] = this.#escape(start, at, open);
+      if (char === "\\" && quoteMark !== "`") {
+        const [text, size] = this.#escape(start, at, quoteMark);
         value += text;
         at += size;
       } else {
@@ -134,17 +134,17 @@ class LabelParser {
     }
   }
 
-  /** The text that the escape at `at` stands for, and its size in the source. */
-  #escape(start: number, at: number, open: string): [text: string, size: number] {
+  /** Decodes the escape sequence at `at`. Returns its value and its length in the source. */
+  #escape(start: number, at: number, quoteMark: string): [text: string, size: number] {
     const char = charAt(this.#text, at + 1);
-    const simple = ESCAPES[char] ?? (char === open ? open : undefined);
+    const simple = ESCAPES[char] ?? (char === quoteMark ? quoteMark : undefined);
     if (simple !== undefined) return [simple, 2];
     const form = /\\(?:([0-7]{3})|x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8}))/y;
     form.lastIndex = at;
     const match = form.exec(this.#text);
     if (match === null) {
       if (char === "") throw this.#error(start, "escape sequence not terminated");
-      throw this.#error(start, `unknown escape sequence ${unicode(char)}`);
+      throw this.#error(start, `unknown escape sequence ${formatCodePoint(char)}`);
     }
     const code =
       match[1] === undefined
@@ -156,7 +156,7 @@ class LabelParser {
     return [String.fromCodePoint(code), match[0].length];
   }
 
-  #spaces(): void {
+  #skipSpaces(): void {
     while (/[ \t\n\r]/.test(this.#text[this.#at] ?? "")) this.#at++;
   }
 
@@ -177,7 +177,7 @@ class LabelParser {
     return this.#error(this.#at, `unexpected character: ${quoteChar(char)}`);
   }
 
-  /** Lines and columns count from 1, columns in bytes. */
+  /** Creates a parse error with a one-based line and byte column. */
   #error(at: number, what: string): BadRequest {
     const before = this.#text.slice(0, at);
     const line = before.split("\n").length;
@@ -198,13 +198,13 @@ function charAt(text: string, at: number): string {
   return code === undefined ? "" : String.fromCodePoint(code);
 }
 
-/** Go's `%q` of a character. */
+/** Quotes a character like Go's `%q`. */
 function quoteChar(char: string): string {
   if (char === "'") return "'\\''";
   return char === '"' ? "'\"'" : `'${quote(char).slice(1, -1)}'`;
 }
 
-/** Go's `%#U`: `U+0071 'q'`. */
-function unicode(char: string): string {
+/** Formats a character like Go's `%#U`, such as `U+0071 'q'`. */
+function formatCodePoint(char: string): string {
   return `U+${char.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")} '${char}'`;
 }

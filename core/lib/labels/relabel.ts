@@ -102,7 +102,10 @@ function invalidName(name: string): GoError {
   return new GoError(`${quote(name)} is not a valid label name`);
 }
 
-/** The labels after all rules, undefined when the target is dropped. */
+/**
+ * Applies the rules in order. Returns the resulting labels, or undefined if a rule drops the
+ * target.
+ */
 export function relabel(
   labels: TargetLabels,
   rules: readonly RelabelRule[],
@@ -111,7 +114,7 @@ export function relabel(
   return rules.every((rule) => apply(rule, out)) ? out : undefined;
 }
 
-/** False when the target is dropped. */
+/** Applies one rule in place. Returns false if it drops the target. */
 function apply(rule: RelabelRule, labels: Map<string, string>): boolean {
   const { action, regex, target } = rule;
   const value = rule.source.map((name) => labels.get(name) ?? "").join(rule.separator);

@@ -3,9 +3,9 @@
  * stream object. Equal streams from different sources can then be compared without reading their
  * labels.
  *
- * Cached numbers only grow. When the table is full it is reset and `#base` is raised, which
- * invalidates all earlier numbers. It retains labels but not stream objects, which would keep their
- * data alive.
+ * The cached value is the number plus `#base`. When the table is full it is reset and `#base` is
+ * raised, which invalidates every value cached earlier. The table retains labels but not stream
+ * objects, which would keep their data alive.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -53,12 +53,13 @@ export class StreamNumbering {
     this.#slots = new Uint32Array(2 * SLOTS_MIN);
   }
 
+  /** Returns the stream's number, assigning the next one if the stream is new. */
   intern(stream: StreamId): number {
-    const { known } = stream;
+    const { cachedNumber } = stream;
     // Fast path: the cached number is still valid.
-    if (known !== undefined && known >= this.#base) return known - this.#base;
+    if (cachedNumber !== undefined && cachedNumber >= this.#base) return cachedNumber - this.#base;
     const number = this.#find(stream);
-    if (!hasMappedFingerprint(stream)) stream.known = this.#base + number;
+    if (!hasMappedFingerprint(stream)) stream.cachedNumber = this.#base + number;
     return number;
   }
 
@@ -80,15 +81,15 @@ export class StreamNumbering {
   }
 
   #grow(): void {
-    const before = this.#slots;
-    const slots = new Uint32Array(2 * before.length);
+    const oldSlots = this.#slots;
+    const slots = new Uint32Array(2 * oldSlots.length);
     const mask = slots.length - 1;
-    for (let at = 0; at < before.length; at += 2) {
-      if (before[at] === 0) continue;
-      let slot = (2 * before[at + 1]!) & mask;
+    for (let at = 0; at < oldSlots.length; at += 2) {
+      if (oldSlots[at] === 0) continue;
+      let slot = (2 * oldSlots[at + 1]!) & mask;
       while (slots[slot] !== 0) slot = (slot + 2) & mask;
-      slots[slot] = before[at]!;
-      slots[slot + 1] = before[at + 1]!;
+      slots[slot] = oldSlots[at]!;
+      slots[slot + 1] = oldSlots[at + 1]!;
     }
     this.#slots = slots;
   }

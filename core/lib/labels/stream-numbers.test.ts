@@ -18,13 +18,17 @@ const RUNS = { seed: 20231203, numRuns: 500 };
 
 const sets = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("x", "y", "z"));
 /**
- * Few fingerprints, to force collisions. Some are close together, and some are in the mapped range.
+ * Only a few fingerprints are used, to force collisions. The small ones are in the range reserved
+ * for remapping collisions.
  */
 const HASHES = [2n ** 63n, 2n ** 63n + 1n, 2n ** 40n, 2n ** 40n + 2n ** 20n];
 const MAPPED = [0n, 1n, 7n];
 
-/** Streams whose fingerprint is that of their labels; objects are shared by some lists and not by others. */
-function lists(fingerprintOf: (labels: string) => bigint) {
+/**
+ * Generates lists of streams. Equal streams are sometimes the same object and sometimes separate
+ * objects.
+ */
+function arbitraryStreamLists(fingerprintOf: (labels: string) => bigint) {
   const pool = new Map<string, StreamId>();
   const stream = fc.tuple(sets, fc.boolean()).map(([pairs, isShared]): StreamId => {
     const labels = createLabels(pairs);
@@ -37,17 +41,18 @@ function lists(fingerprintOf: (labels: string) => bigint) {
   return fc.array(fc.array(stream, { maxLength: 20 }), { maxLength: 4 });
 }
 
-const pick = (from: readonly bigint[]) => (text: string) => from[text.length % from.length]!;
+const pick = (fingerprints: readonly bigint[]) => (text: string) =>
+  fingerprints[text.length % fingerprints.length]!;
 
 test("numbersByLabels() distinguishes streams whose fingerprints collide", () => {
-  for (const from of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
-    const property = fc.property(lists(pick(from)), (sources) => {
+  for (const fingerprints of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
+    const property = fc.property(arbitraryStreamLists(pick(fingerprints)), (sources) => {
       const expected = referenceNumbers(sources, ({ labels }) => printLabels(labels));
       // Run again, because the numbers are now cached.
       assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
       assert.deepEqual(
         toArrays(numbersByLabels(sources.toReversed()).toReversed()),
-        backward(sources),
+        reversedReferenceNumbers(sources),
       );
       assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
       const texts = distinctStreams(sources).map(({ labels }) => printLabels(labels));
@@ -61,9 +66,10 @@ test("numbersByLabels() distinguishes streams whose fingerprints collide", () =>
 
 test("numbersByFingerprint() distinguishes streams by labels and fingerprint", () => {
   let next = 0;
-  const any = (from: readonly bigint[]) => () => from[next++ % from.length]!;
-  for (const from of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
-    const property = fc.property(lists(any(from)), (sources) => {
+  const cycleThrough = (fingerprints: readonly bigint[]) => () =>
+    fingerprints[next++ % fingerprints.length]!;
+  for (const fingerprints of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
+    const property = fc.property(arbitraryStreamLists(cycleThrough(fingerprints)), (sources) => {
       const key = ({ labels, fingerprint }: StreamId) => `${fingerprint} ${printLabels(labels)}`;
       assert.deepEqual(toArrays(numbersByFingerprint(sources)), referenceNumbers(sources, key));
     });
@@ -84,32 +90,36 @@ test("numbersByLabels() matches a stream whose fingerprint is mapped in only one
 test("numbersByValue() is correct regardless of earlier calls", () => {
   // One more name than the cache holds.
   const name = fc.constantFrom("a", "b", "c", "d", "e");
-  for (const from of [HASHES, MAPPED]) {
-    const property = fc.property(lists(pick(from)), fc.array(name), (sources, names) => {
-      for (const list of sources) {
-        for (const labelName of names) {
-          const streams = list.map((stream) => ({ stream }));
-          const { numbers, sets } = numbersByValue(streams, labelName);
-          assert.equal(new Set(sets.map(printLabels)).size, sets.length);
-          list.forEach(({ labels }, at) => {
-            const expected = createLabels({ [labelName]: labelValue(labels, labelName) });
-            assert.deepEqual(sets[numbers[at]!] ?? [], expected);
-          });
+  for (const fingerprints of [HASHES, MAPPED]) {
+    const property = fc.property(
+      arbitraryStreamLists(pick(fingerprints)),
+      fc.array(name),
+      (sources, names) => {
+        for (const list of sources) {
+          for (const labelName of names) {
+            const streams = list.map((stream) => ({ stream }));
+            const { numbers, sets } = numbersByValue(streams, labelName);
+            assert.equal(new Set(sets.map(printLabels)).size, sets.length);
+            list.forEach(({ labels }, at) => {
+              const expected = createLabels({ [labelName]: labelValue(labels, labelName) });
+              assert.deepEqual(sets[numbers[at]!] ?? [], expected);
+            });
+          }
         }
-      }
-    });
+      },
+    );
     fc.assert(property, RUNS);
   }
 });
 
 test("numbersByValue() stays correct after the stream table is reset", () => {
-  const many = (first: number) =>
+  const createManyStreams = (first: number) =>
     Array.from({ length: INTERNED_STREAMS_MAX / 2 + 1 }, (_, at) => {
       const fingerprint = 2n ** 63n + (BigInt(first + at) << 33n);
       return { stream: { labels: createLabels({ a: `${(first + at) % 1000}` }), fingerprint } };
     });
   for (const first of [0, 7, 1_000_000]) {
-    const list = many(first);
+    const list = createManyStreams(first);
     const { numbers, sets } = numbersByValue(list, "a");
     const isCorrect = ({ stream }: (typeof list)[number], at: number) =>
       sets[numbers[at]!]![0]![1] === stream.labels[0]![1];
@@ -131,7 +141,7 @@ function referenceNumbers(
   );
 }
 
-function backward(sources: readonly (readonly StreamId[])[]) {
+function reversedReferenceNumbers(sources: readonly (readonly StreamId[])[]) {
   return referenceNumbers(sources.toReversed(), ({ labels }) => printLabels(labels)).toReversed();
 }
 

@@ -31,7 +31,7 @@ export function numbersByFingerprint(lists: Lists): Uint32Array[] {
   return numbersByKey(lists, { mapped: true })!;
 }
 
-/** Each stream once, in the order in which they are first seen. */
+/** Returns the distinct streams in order of first appearance. */
 export function distinctStreams(lists: Lists, numbering = numbersByLabels): StreamId[] {
   const streams: StreamId[] = [];
   numbering(lists).forEach((numbers, at) => {
@@ -56,7 +56,7 @@ export function numbersByValue(
     const { stream } = list[index]!;
     // A stream with a mapped fingerprint caches no number, so look up its value directly.
     numbers[index] =
-      !stream.known && hasMappedFingerprint(stream)
+      !stream.cachedNumber && hasMappedFingerprint(stream)
         ? cache.find(stream.labels)
         : cache.get(NUMBERING.intern(stream), stream.labels);
   }
@@ -88,26 +88,29 @@ function numbersByText(lists: Lists): Uint32Array[] {
   );
 }
 
-/** Returns undefined if it meets a mapped fingerprint and `mapped` is false. */
+/**
+ * Numbers streams through the shared table. Unless `mapped` is set, it returns undefined if any
+ * fingerprint was remapped after a collision.
+ */
 function numbersByKey(lists: Lists, { mapped }: { mapped: boolean }): Uint32Array[] | undefined {
   const size = lists.reduce((sum, list) => sum + list.length, 0);
   NUMBERING.prepare(size);
   /** By global number: the local number plus one, or 0 if not seen yet. */
-  const seen = new Uint32Array(NUMBERING.count + size);
-  const all: Uint32Array[] = [];
+  const localNumbers = new Uint32Array(NUMBERING.count + size);
+  const results: Uint32Array[] = [];
   let count = 0;
   for (const list of lists) {
     const numbers = new Uint32Array(list.length);
     for (let index = 0; index < list.length; index++) {
       const stream = list[index]!;
       const globalNumber = NUMBERING.intern(stream);
-      if (!mapped && !stream.known && hasMappedFingerprint(stream)) return undefined;
-      if (seen[globalNumber] === 0) seen[globalNumber] = ++count;
-      numbers[index] = seen[globalNumber]! - 1;
+      if (!mapped && !stream.cachedNumber && hasMappedFingerprint(stream)) return undefined;
+      if (localNumbers[globalNumber] === 0) localNumbers[globalNumber] = ++count;
+      numbers[index] = localNumbers[globalNumber]! - 1;
     }
-    all.push(numbers);
+    results.push(numbers);
   }
-  return all;
+  return results;
 }
 
 // Caches, for each numbered stream, a number for its value of one label. A sum by pod then adds
@@ -130,7 +133,7 @@ class LabelValueCache {
     this.#name = name;
   }
 
-  /** Each value as a label set of its own, by its number. */
+  /** A one-label set for each distinct value, indexed by the value's number. */
   get sets(): readonly Labels[] {
     return this.#sets;
   }

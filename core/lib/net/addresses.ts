@@ -19,7 +19,7 @@ export function isLoopback(text: string): boolean {
     : bytes.every((byte, index) => byte === (index === 15 ? 1 : 0));
 }
 
-/** `10.0.0.0/8`, or one address. */
+/** A CIDR range such as `10.0.0.0/8`, or a single address. `bits` is the prefix length. */
 export interface Network {
   readonly bytes: readonly number[];
   readonly bits: number;
@@ -84,7 +84,7 @@ function parseV6(text: string): readonly number[] | undefined {
   return [...head, ...Array<number>(16 - head.length - tail.length).fill(0), ...tail];
 }
 
-/** Groups of four hex digits, the last of which may be IPv4. */
+/** Parses colon-separated IPv6 groups, which may end in an embedded IPv4 address. */
 function groupBytes(text: string): number[] | undefined {
   if (text === "") return [];
   const bytes: number[] = [];

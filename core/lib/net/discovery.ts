@@ -32,7 +32,7 @@ export async function findMembers(
   return [...new Set(addresses)];
 }
 
-/** The entries of a comma-separated list. gRPC's `dns:///` means the same as no scheme. */
+/** Splits a comma-separated address list, removing gRPC's `dns:///` prefix. */
 export function splitEntries(names: string): string[] {
   return names
     .split(",")
@@ -41,8 +41,9 @@ export function splitEntries(names: string): string[] {
 }
 
 /**
- * A look-up of a list, to be repeated. Each entry is resolved alone, and one that fails keeps its last addresses and is
- * logged once. The look-up rejects only when no address is known at all.
+ * Returns a function that resolves a comma-separated address list, for periodic use. An entry that
+ * fails keeps its previous addresses and is logged once. The function rejects only if a lookup
+ * fails and no address is known at all.
  */
 export function createMemberLookup(
   names: string,
@@ -77,7 +78,7 @@ export function createMemberLookup(
 
 export function splitHost(name: string, defaultPort: number): { host: string; port: number } {
   const found = /^(\[[^\]]+\]|[^:]+)(?::(\d+))?$/.exec(name);
-  // An address of IPv6 without brackets has no port.
+  // An IPv6 address without brackets cannot have a port.
   if (found === null) return { host: name, port: defaultPort };
   const host = found[1]!.replace(/^\[(.*)\]$/, "$1");
   return { host, port: found[2] === undefined ? defaultPort : Number(found[2]) };

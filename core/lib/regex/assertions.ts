@@ -10,7 +10,7 @@ export const LOOK_AROUND =
 
 const NEWLINE = 0x0a;
 
-/** `[0-9A-Za-z_]`. */
+/** The inclusive ranges of the word characters, `[0-9A-Za-z_]`. */
 const WORD_RUNES = [0x30, 0x39, 0x41, 0x5a, 0x5f, 0x5f, 0x61, 0x7a];
 
 /** The rune sets that assertions distinguish. */
@@ -25,7 +25,10 @@ export function classifyRune(rune: number): number {
   return isWord ? BEFORE.word : BEFORE.other;
 }
 
-/** The conditions that hold between what came before and what comes after. */
+/**
+ * Returns the CONDITION bits that hold at a position, given the kinds of the characters on each
+ * side.
+ */
 export function conditionsAt(before: number, after: number, isEnd: boolean): number {
   let conditions = 0;
   if (before === BEFORE.begin) conditions |= CONDITION.beginText | CONDITION.beginLine;

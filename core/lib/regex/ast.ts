@@ -1,6 +1,7 @@
 /**
- * The tree of a pattern, shaped as Go's regexp/syntax shapes it: prefixes that alternatives share are
- * factored out, alternatives of single characters are one class. Loki's rewriting looks at this shape.
+ * The syntax tree of a regular expression. It has the same shape as in Go's regexp/syntax: shared
+ * prefixes of alternatives are factored out, and single-character alternatives become a class. The
+ * shape matters because Loki's pattern rewrites depend on it.
  */
 import type { Ranges } from "./ranges.ts";
 
@@ -9,7 +10,7 @@ export type Node =
   | { readonly kind: "empty" }
   | Literal
   | CharClass
-  /** `.` with the s flag, and without it. */
+  /** The dot is `any` with the s flag, and `anyNotNewline` without it. */
   | { readonly kind: "any" }
   | { readonly kind: "anyNotNewline" }
   | { readonly kind: Assertion }
@@ -43,7 +44,7 @@ export type Assertion =
 
 export interface Capture {
   readonly kind: "capture";
-  /** From 1, by the order of the opening parentheses. */
+  /** The group's one-based number, in order of opening parentheses. */
   readonly index: number;
   readonly name: string | undefined;
   readonly sub: Node;
@@ -53,7 +54,7 @@ export interface Repeat {
   readonly kind: "repeat";
   readonly greedy: boolean;
   readonly min: number;
-  /** -1 for no bound. */
+  /** The maximum count, or -1 if it is unbounded. */
   readonly max: number;
   readonly sub: Node;
 }
@@ -100,7 +101,7 @@ export function isNullable(node: Node): boolean {
   }
 }
 
-/** Whether two trees are the same, captures and all. */
+/** Whether two trees are structurally equal, including their capture groups. */
 export function sameNode(a: Node, b: Node): boolean {
   if (a === b) return true;
   if (a.kind !== b.kind) return false;
@@ -128,16 +129,16 @@ function sameNumbers(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((value, index) => value === b[index]);
 }
 
-/** Whether nested counted repetitions together stay within so many copies. */
+/** Whether the product of nested repetition counts is at most `copies`. */
 export function repeatsAtMost(node: Node, copies: number): boolean {
-  let left = copies;
+  let remaining = copies;
   if (node.kind === "repeat") {
-    const most = node.max < 0 ? node.min : node.max;
+    const count = node.max < 0 ? node.min : node.max;
     if (node.max === 0) return true;
-    if (most > left) return false;
-    if (most > 0) left = Math.floor(left / most);
+    if (count > remaining) return false;
+    if (count > 0) remaining = Math.floor(remaining / count);
   }
-  return getChildren(node).every((part) => repeatsAtMost(part, left));
+  return getChildren(node).every((part) => repeatsAtMost(part, remaining));
 }
 
 export function isDeeperThan(node: Node, levels: number): boolean {

@@ -1,6 +1,6 @@
 /**
- * A naive backtracking matcher counts its steps on adversarial input, and must stay within the
- * estimated bound.
+ * Tests the estimate of a regex's backtracking cost: a naive backtracking matcher counts its steps
+ * on worst-case input, and must stay within the estimated bound.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -49,8 +49,8 @@ test("estimateBacktrackingCost() bounds the steps from one start position", () =
 
 /** Counts each node twice, for entering it and for backtracking. */
 function size(node: Node): number {
-  const own = node.kind === "literal" ? node.runes.length : node.kind === "repeat" ? 4 : 1;
-  return 2 * own + getChildren(node).reduce((sum, part) => sum + size(part), 0) * own;
+  const weight = node.kind === "literal" ? node.runes.length : node.kind === "repeat" ? 4 : 1;
+  return 2 * weight + getChildren(node).reduce((sum, part) => sum + size(part), 0) * weight;
 }
 
 function countSteps(node: Node, input: string): number {
@@ -59,8 +59,8 @@ function countSteps(node: Node, input: string): number {
     steps += 1;
     switch (part.kind) {
       case "literal": {
-        const wanted = String.fromCodePoint(...part.runes);
-        return input.startsWith(wanted, at) && then(at + wanted.length);
+        const literal = String.fromCodePoint(...part.runes);
+        return input.startsWith(literal, at) && then(at + literal.length);
       }
       case "class":
       case "any":
@@ -69,11 +69,11 @@ function countSteps(node: Node, input: string): number {
       case "capture":
         return match(part.sub, at, then);
       case "concat": {
-        const from = (index: number, where: number): boolean =>
+        const matchFrom = (index: number, position: number): boolean =>
           index === part.subs.length
-            ? then(where)
-            : match(part.subs[index]!, where, (next) => from(index + 1, next));
-        return from(0, at);
+            ? then(position)
+            : match(part.subs[index]!, position, (next) => matchFrom(index + 1, next));
+        return matchFrom(0, at);
       }
       case "alternate":
         return part.subs.some((sub) => match(sub, at, then));
@@ -101,11 +101,11 @@ function countSteps(node: Node, input: string): number {
   ): boolean => {
     steps += 1;
     const bounds = { min: Math.max(min - 1, 0), max: max < 0 ? -1 : max - 1 };
-    const again = () =>
+    const iterate = () =>
       max !== 0 &&
       match(part.sub, at, (next) => (next > at || min > 0) && loop(part, next, bounds, then));
-    if (min > 0) return again();
-    return part.greedy ? again() || then(at) : then(at) || again();
+    if (min > 0) return iterate();
+    return part.greedy ? iterate() || then(at) : then(at) || iterate();
   };
   match(node, 0, () => false);
   return steps;

@@ -11,7 +11,7 @@ import type { Ranges } from "./ranges.ts";
 import { getCaseVariants } from "./unicode.ts";
 
 export interface BacktrackingCost {
-  /** From a given start it takes at most `factor` × length^`degree` steps. */
+  /** A match attempt from one start position takes at most `factor` × length^`degree` steps. */
   readonly degree: number;
   readonly factor: number;
   /** Whether there is an unbounded loop, so that a failed attempt may scan the whole text. */
@@ -21,7 +21,7 @@ export interface BacktrackingCost {
 /** A pattern with a larger factor is treated as unbounded. */
 const FACTOR_MAX = 4096;
 
-/** Undefined when no bound is known. */
+/** Returns an upper bound on the pattern's cost, or undefined if none is known. */
 export function estimateBacktrackingCost(node: Node): BacktrackingCost | undefined {
   const analysis = new CostAnalysis();
   analysis.visit(node, EMPTY_FIRST_SET);
@@ -37,15 +37,15 @@ class CostAnalysis {
   #loopDepth = 0;
 
   /**
-   * Visits from end to start. Takes the first set of what follows the node and returns the node's
-   * own.
+   * Visits the pattern from end to start. `next` holds the characters that can follow the node, and
+   * the result holds those that can come first at the node.
    */
   visit(node: Node, next: FirstSet): FirstSet {
     switch (node.kind) {
       case "noMatch":
         return EMPTY_FIRST_SET;
       case "literal":
-        this.#lengthen(node.runes.length);
+        this.#addFixedSteps(node.runes.length);
         return literalFirstSet(node.runes[0]!, node.fold);
       case "class":
       case "any":
@@ -101,7 +101,7 @@ class CostAnalysis {
 
   #repeat({ min, max, sub }: Node & { kind: "repeat" }, next: FirstSet): FirstSet {
     if (max < 0) {
-      this.#lengthen(min);
+      this.#addFixedSteps(min);
       return this.#loop(sub, next, min === 0);
     }
     if (max === 0) return next;
@@ -113,7 +113,7 @@ class CostAnalysis {
     this.#loopDepth += 1;
     const first = this.visit(sub, union(bodyFirst, next));
     this.#loopDepth -= 1;
-    this.#lengthen(max);
+    this.#addFixedSteps(max);
     if (max > min && intersects(bodyFirst, next)) this.#addAmbiguity(max - min + 1);
     return min === 0 ? union(first, next) : first;
   }
@@ -124,8 +124,8 @@ class CostAnalysis {
     this.factor *= choices;
   }
 
-  #lengthen(count: number): void {
-    // Within a loop the length of the text counts these already.
+  #addFixedSteps(count: number): void {
+    // Inside a loop, these steps are already covered by the text length.
     if (this.#loopDepth === 0) this.factor *= 1 + Math.floor(count / 64);
   }
 }

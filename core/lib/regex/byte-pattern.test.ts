@@ -1,3 +1,6 @@
+/**
+ * Tests byte patterns, the native RegExp prefilters that must find every line that a regex matches.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";

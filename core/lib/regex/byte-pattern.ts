@@ -12,15 +12,18 @@ import { getCaseVariants } from "./unicode.ts";
 
 export interface BytePattern {
   readonly source: string;
-  /** Longer lines may take too long. */
+  /** The longest line that can be searched within the step limit. */
   readonly lineBytesMax: number;
 }
 
-/** Steps that one line may take with a pattern without loops: some milliseconds. */
+/** The step limit per line for a pattern without loops, which amounts to a few milliseconds. */
 const STEPS_MAX = 1 << 22;
-/** The same for each start within a line, from which a loop may run to the end of the line. */
+/**
+ * The step limit per start position for a pattern with loops, since each attempt may scan to the
+ * end of the line.
+ */
 const LOOP_STEPS_MAX = 1 << 11;
-/** Ambiguous choices that may be tried at each byte. */
+/** The limit on the ambiguous alternatives that are tried at each byte. */
 const CHOICES_MAX = 64;
 
 /** Returns undefined if the pattern has no required part that is cheap to search for. */
@@ -37,7 +40,10 @@ interface Part extends Pick<BacktrackingCost, "factor" | "loops"> {
   readonly literals: number;
 }
 
-/** A non-empty part of every match that takes linear time from each start: `a.*b` for `.*a.*b.*c`. */
+/**
+ * Finds a non-empty subpattern that every match contains and that takes linear time per start
+ * position, such as `a.*b` for `.*a.*b.*c`.
+ */
 function findCheapPart(node: Node): Part | undefined {
   const cost = estimateBacktrackingCost(node);
   if (cost === undefined || isNullable(node)) return undefined;
@@ -89,7 +95,10 @@ function countLiterals(node: Node): number {
   return node.kind === "concat" ? node.subs.reduce((sum, sub) => sum + countLiterals(sub), 0) : 0;
 }
 
-/** The sections between the loops of a concatenation, or its single elements if it has no loop. */
+/**
+ * Splits a concatenation into the sections between its loops, or into its elements if it has no
+ * loop.
+ */
 function splitAtLoops(node: Extract<Node, { subs: unknown }>): readonly Node[] {
   const sections: Node[][] = [[]];
   for (const sub of node.subs) {
@@ -109,7 +118,7 @@ function translate(node: Node): string {
     case "anyNotNewline":
     case "class":
       return translateClass(node);
-    // A line ends before its newline, or before a carriage return: with the m flag both count.
+    // The RegExp runs with the m flag, so `^` and `$` match at newlines and carriage returns.
     case "beginText":
     case "beginLine":
       return "^";
@@ -141,13 +150,13 @@ function translate(node: Node): string {
 /** Inside a loop, non-ASCII characters may be consumed byte by byte. */
 function translateLoopBody(node: Node): string {
   if (!isChar(node)) return `(?:${translate(node)})`;
-  const { ascii, hasMore } = splitAscii(node);
-  return hasMore ? `[${ascii}\\x80-\\xff]` : `[${ascii}]`;
+  const { ascii, hasNonAscii } = splitAscii(node);
+  return hasNonAscii ? `[${ascii}\\x80-\\xff]` : `[${ascii}]`;
 }
 
 function translateClass(node: Node): string {
-  const { ascii, hasMore } = splitAscii(node);
-  if (!hasMore) return `[${ascii}]`;
+  const { ascii, hasNonAscii } = splitAscii(node);
+  if (!hasNonAscii) return `[${ascii}]`;
   return ascii === "" ? "[\\x80-\\xff]{1,4}" : `(?:[${ascii}]|[\\x80-\\xff]{1,4})`;
 }
 
@@ -158,10 +167,10 @@ function isChar({ kind }: Node): boolean {
 const NEWLINE = 0x0a;
 
 /** Returns a set's ASCII characters, without the newline, and whether it has others. */
-function splitAscii(node: Node): { ascii: string; hasMore: boolean } {
+function splitAscii(node: Node): { ascii: string; hasNonAscii: boolean } {
   const ranges = getCharRanges(node);
   let ascii = "";
-  let hasMore = false;
+  let hasNonAscii = false;
   const add = (low: number, high: number) => {
     if (low <= high)
       ascii += low === high ? escapeByte(low) : `${escapeByte(low)}-${escapeByte(high)}`;
@@ -169,14 +178,14 @@ function splitAscii(node: Node): { ascii: string; hasMore: boolean } {
   for (let index = 0; index < ranges.length; index += 2) {
     const low = ranges[index]!;
     const high = ranges[index + 1]!;
-    if (high >= 0x80) hasMore = true;
+    if (high >= 0x80) hasNonAscii = true;
     const last = Math.min(high, 0x7f);
     if (low <= NEWLINE && last >= NEWLINE) {
       add(low, NEWLINE - 1);
       add(NEWLINE + 1, last);
     } else add(low, last);
   }
-  return { ascii, hasMore };
+  return { ascii, hasNonAscii };
 }
 
 const ENCODER = new TextEncoder();

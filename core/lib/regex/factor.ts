@@ -1,7 +1,8 @@
 /**
- * Factoring of alternatives, in the rounds of Go's regexp/syntax: common literal prefixes, then common
- * first parts, then single characters into one class, then repeated empty alternatives.
- * `foo|foobar` becomes `foo(?:|bar)`, `abc|abd` becomes `ab[cd]`.
+ * Simplifies the alternatives of a regex in the same four passes as Go's regexp/syntax: factor out
+ * common literal prefixes, factor out common leading nodes, merge single characters into a class,
+ * and drop repeated empty alternatives. For example, `foo|foobar` becomes `foo(?:|bar)`, and
+ * `abc|abd` becomes `ab[cd]`.
  */
 import { EMPTY, isOneChar, type Literal, type Node, sameNode } from "./ast.ts";
 import { appendRanges, cleanRanges, MAX_RUNE, type Ranges } from "./ranges.ts";
@@ -30,16 +31,16 @@ function factorPrefixes(subs: readonly Node[]): Node[] {
   let prefix: Literal | undefined;
   for (let at = 0; at <= subs.length; at++) {
     const next = at < subs.length ? leadingLiteral(subs[at]!) : undefined;
-    const same = commonLength(prefix, next);
-    if (same > 0) {
-      prefix = { ...prefix!, runes: prefix!.runes.slice(0, same) };
+    const sharedLength = commonLength(prefix, next);
+    if (sharedLength > 0) {
+      prefix = { ...prefix!, runes: prefix!.runes.slice(0, sharedLength) };
       continue;
     }
     if (at === start + 1) out.push(subs[start]!);
     else if (at > start) {
       const size = prefix!.runes.length;
-      const rests = subs.slice(start, at).map((sub) => withoutPrefix(sub, size));
-      out.push({ kind: "concat", subs: [prefix!, collapse("alternate", rests)] });
+      const suffixes = subs.slice(start, at).map((sub) => withoutPrefix(sub, size));
+      out.push({ kind: "concat", subs: [prefix!, collapse("alternate", suffixes)] });
     }
     start = at;
     prefix = next;
@@ -58,8 +59,8 @@ function factorFirstParts(subs: readonly Node[]): Node[] {
     }
     if (at === start + 1) out.push(subs[start]!);
     else if (at > start) {
-      const rests = subs.slice(start, at).map(withoutFirst);
-      out.push({ kind: "concat", subs: [first!, collapse("alternate", rests)] });
+      const suffixes = subs.slice(start, at).map(withoutFirst);
+      out.push({ kind: "concat", subs: [first!, collapse("alternate", suffixes)] });
     }
     start = at;
     first = next;
@@ -80,7 +81,7 @@ function mergeChars(subs: readonly Node[]): Node[] {
   return out;
 }
 
-/** One node for any of several single characters. */
+/** Merges single-character nodes into one node that matches any of them. */
 export function mergeAll(chars: readonly Node[]): Node {
   const [first] = chars;
   if (first?.kind === "literal" && chars.every((char) => sameNode(first, char))) return first;
@@ -99,7 +100,7 @@ export function normalizeClass(ranges: Ranges): Node {
   return { kind: "class", ranges: clean };
 }
 
-/** What a node of one character accepts. */
+/** Returns the code point ranges that a single-character node matches. */
 export function getCharRanges(node: Node): Ranges {
   switch (node.kind) {
     case "literal": {
@@ -122,9 +123,14 @@ function leadingLiteral(node: Node): Literal | undefined {
 
 function commonLength(a: Literal | undefined, b: Literal | undefined): number {
   if (a === undefined || b === undefined || a.fold !== b.fold) return 0;
-  let same = 0;
-  while (same < a.runes.length && same < b.runes.length && a.runes[same] === b.runes[same]) same++;
-  return same;
+  let sharedLength = 0;
+  while (
+    sharedLength < a.runes.length &&
+    sharedLength < b.runes.length &&
+    a.runes[sharedLength] === b.runes[sharedLength]
+  )
+    sharedLength++;
+  return sharedLength;
 }
 
 function withoutPrefix(node: Node, size: number): Node {

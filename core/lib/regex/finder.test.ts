@@ -1,7 +1,7 @@
 /**
- * Compares all matches and groups of random patterns with re2js, also with a table so small that
- * texts split into many segments. Linear time is checked by step counts and by growth over three
- * doublings.
+ * Tests the linear-time match finder. Its matches and groups for random patterns must equal those
+ * of re2js, even when a tiny DFA table forces it to process the text in segments. Its run time must
+ * grow linearly with the text.
  */
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
@@ -43,13 +43,13 @@ function createFinder(source: string, room?: number): Finder {
   return new Finder(node, { pattern: source, groups, ...(room === undefined ? {} : { room }) });
 }
 
-/** One find after the other, each from the end of the last, or one further when that was empty. */
+/** Yields all successive matches in the text. */
 function* findAll(sweep: Sweep): Generator<RegexMatch> {
   for (let from = 0; from <= sweep.text.length; ) {
     const match = sweep.find(from);
     if (match === undefined) return;
     yield match;
-    from = next(sweep.text, from, match);
+    from = nextSearchOffset(sweep.text, from, match);
   }
 }
 
@@ -63,13 +63,16 @@ function findWithRe2(source: string, input: string): RegexMatch[] {
     const start = matcher.start();
     const end = matcher.end();
     matches.push({ start, end, groups });
-    from = next(input, from, { end });
+    from = nextSearchOffset(input, from, { end });
   }
   return matches;
 }
 
-/** Where the next match may begin: behind the last, or a character further when that was empty. */
-function next(input: string, from: number, { end }: { end: number }): number {
+/**
+ * Returns where the next search starts: at the end of the match, or one character later if that
+ * makes no progress.
+ */
+function nextSearchOffset(input: string, from: number, { end }: { end: number }): number {
   return end > from ? end : from + (input.codePointAt(from)! > 0xffff ? 2 : 1);
 }
 
@@ -87,19 +90,19 @@ test("find() gives all matches and groups that re2js gives", () => {
 test("find() is independent of table capacity and of interleaved searches", () => {
   const long = fc.array(text, { minLength: 20, maxLength: 60 }).map((parts) => parts.join(""));
   const property = fc.property(pattern, long, long, (source, left, right) => {
-    const wide = createFinder(source);
-    const narrow = createFinder(source, 1);
-    const both = [narrow.sweep(left), narrow.sweep(right)].map(findAll);
+    const defaultTable = createFinder(source);
+    const smallTable = createFinder(source, 1);
+    const iterators = [smallTable.sweep(left), smallTable.sweep(right)].map(findAll);
     const found: RegexMatch[][] = [[], []];
-    for (let open = true; open; ) {
-      open = false;
-      for (const [side, matches] of both.entries()) {
+    for (let hasMore = true; hasMore; ) {
+      hasMore = false;
+      for (const [side, matches] of iterators.entries()) {
         const { value, done } = matches.next();
-        if (done !== true) [open] = [found[side]!.push(value) > 0];
+        if (done !== true) [hasMore] = [found[side]!.push(value) > 0];
       }
     }
-    assert.deepEqual(found[0], [...findAll(wide.sweep(left))], source);
-    assert.deepEqual(found[1], [...findAll(wide.sweep(right))], source);
+    assert.deepEqual(found[0], [...findAll(defaultTable.sweep(left))], source);
+    assert.deepEqual(found[1], [...findAll(defaultTable.sweep(right))], source);
   });
   fc.assert(property, { seed: 22, numRuns: rounds(400) });
 });
@@ -112,9 +115,9 @@ test("a text with too many states is processed in segments", () => {
     input += (bits >> 16) & 1 ? "a" : "b";
   }
   const source = "a[ab]{40}(b)|b";
-  const narrow = [...findAll(createFinder(source, 1 << 12).sweep(input))];
-  assert.deepEqual(narrow, [...findAll(createFinder(source).sweep(input))]);
-  assert.ok(narrow.length > 300);
+  const smallTable = [...findAll(createFinder(source, 1 << 12).sweep(input))];
+  assert.deepEqual(smallTable, [...findAll(createFinder(source).sweep(input))]);
+  assert.ok(smallTable.length > 300);
 });
 
 /** Patterns that scan far beyond each match. In quadratic time each would take hours. */

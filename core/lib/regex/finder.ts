@@ -1,9 +1,8 @@
 /**
- * Finds all matches and their groups in total time linear in the text. A backward sweep
- * (reverse-dfa.ts) records, for each position, the instructions that can still reach a match. A
- * forward walk (finder.ts) then takes the highest-priority live path, as a backtracking engine would,
- * but never backtracks. Text far ahead of a match is therefore scanned once, however many matches
- * precede it.
+ * Finds all matches of a regex and their groups, in time linear in the text. First, a backward
+ * sweep (reverse-dfa.ts) records for each position the "live" instructions, from which a match can
+ * still be reached. Then a forward walk takes the highest-priority live path, as a backtracking
+ * engine would, but never needs to backtrack.
  */
 import { Bug } from "../../model/errors.ts";
 import type { Node } from "./ast.ts";
@@ -29,7 +28,7 @@ export class Finder {
     this.walk = new Walk(program, groups);
   }
 
-  /** The leftmost match. */
+  /** Returns the leftmost match. */
   first(text: string): RegexMatch | undefined {
     const sweep = new Sweep(this, text);
     const match = sweep.find(0);
@@ -57,8 +56,11 @@ export class Finder {
 interface Segment {
   readonly start: number;
   readonly end: number;
-  /** The live instructions at its end, for sweeping again after the table is cleared. */
-  readonly reach: InstructionSet;
+  /**
+   * The live instructions at the segment's end, from which it is swept again after the table is
+   * cleared.
+   */
+  readonly liveSet: InstructionSet;
   generation: number;
 }
 
@@ -68,7 +70,7 @@ interface Segment {
 export class Sweep implements SweptText {
   readonly text: string;
   readonly rows: Int32Array;
-  readonly reaches: readonly InstructionSet[];
+  readonly liveSets: readonly InstructionSet[];
   readonly #finder: Finder;
   /** Ordered from right to left. Most texts have one segment. */
   readonly #segments: Segment[] = [];
@@ -76,18 +78,18 @@ export class Sweep implements SweptText {
   constructor(finder: Finder, text: string) {
     this.text = text;
     this.rows = finder.acquireRows(text.length + 1);
-    this.reaches = finder.dfa.reaches;
+    this.liveSets = finder.dfa.liveSets;
     this.#finder = finder;
     this.#sweep();
   }
 
   /** Returns the leftmost match at or after `from`, which must ascend between calls. */
   find(from: number): RegexMatch | undefined {
-    const { text, rows, reaches } = this;
+    const { text, rows, liveSets } = this;
     const { start, walk } = this.#finder;
     for (let at = from, last = -1; at <= text.length; at++) {
       if (at > last) last = this.enter(at);
-      if (rows[at] !== 0 && hasInstruction(reaches[rows[at]!]!, start))
+      if (rows[at] !== 0 && hasInstruction(liveSets[rows[at]!]!, start))
         return walk.matchAt(at, this);
     }
     return undefined;
@@ -106,18 +108,18 @@ export class Sweep implements SweptText {
   }
 
   #sweep(): void {
-    const { text, rows, reaches } = this;
+    const { text, rows, liveSets } = this;
     const { dfa } = this.#finder;
     dfa.begin();
     let row = dfa.rowAtEnd(text);
     for (let end = text.length; ; ) {
-      const reach = reaches[row]!;
+      const liveSet = liveSets[row]!;
       const generation = dfa.generation;
       const start = dfa.sweep(text, { from: end, row, until: 0 }, rows);
-      this.#segments.push({ start, end, reach, generation });
+      this.#segments.push({ start, end, liveSet, generation });
       if (start === 0) return;
       // The table is full, so it is cleared and seeded with the current state.
-      const last = reaches[rows[start]!]!;
+      const last = liveSets[rows[start]!]!;
       dfa.clear();
       row = dfa.internState(last);
       end = start;
@@ -126,9 +128,9 @@ export class Sweep implements SweptText {
 
   #sweepAgain(segment: Segment): void {
     const { dfa } = this.#finder;
-    const { start, end, reach } = segment;
+    const { start, end, liveSet } = segment;
     dfa.clear();
-    const row = dfa.internState(reach);
+    const row = dfa.internState(liveSet);
     const reached = dfa.sweep(this.text, { from: end, row, until: start }, this.rows);
     if (reached !== start) throw new Bug(`${reached} reached instead of ${start}`);
     segment.generation = dfa.generation;
@@ -142,7 +144,7 @@ interface SweptText {
   readonly text: string;
   /** The DFA row of each position, and the instructions of each row. */
   readonly rows: Int32Array;
-  readonly reaches: readonly InstructionSet[];
+  readonly liveSets: readonly InstructionSet[];
   /**
    * Must be called before reading a position's row. Returns the last position whose row is valid.
    */
@@ -173,20 +175,20 @@ class Walk {
 
   /** A match must exist at `start`. */
   matchAt(start: number, swept: SweptText): RegexMatch {
-    const { text, rows, reaches } = swept;
+    const { text, rows, liveSets } = swept;
     const { ops, args, outs, hasEmptyLoop } = this.#program;
     const bounds = this.#bounds;
     bounds.fill(-1);
     let at = start;
     let last = swept.enter(at);
-    let reach = reaches[rows[at]!]!;
+    let liveSet = liveSets[rows[at]!]!;
     let pc = this.#program.start;
-    if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, reach);
+    if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, liveSet);
     for (;;) {
       const op = ops[pc];
       if (op === OP.match) break;
       if (op === OP.split) {
-        pc = hasInstruction(reach, outs[pc]!) ? outs[pc]! : args[pc]!;
+        pc = hasInstruction(liveSet, outs[pc]!) ? outs[pc]! : args[pc]!;
         continue;
       }
       if (op === OP.save) bounds[args[pc]!] = at;
@@ -194,8 +196,8 @@ class Walk {
       if (op !== OP.rune) continue;
       at += text.charCodeAt(at) >= 0xd800 && text.codePointAt(at)! > 0xffff ? 2 : 1;
       if (at > last) last = swept.enter(at);
-      reach = reaches[rows[at]!]!;
-      if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, reach);
+      liveSet = liveSets[rows[at]!]!;
+      if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, liveSet);
     }
     bounds[0] = start;
     bounds[1] = at;
@@ -206,7 +208,7 @@ class Walk {
    * Finds the next consuming or match instruction, recording groups on the way. It is needed when a
    * loop can match empty: revisiting an instruction at the same position is a dead end.
    */
-  #followEpsilon(start: number, at: number, reach: InstructionSet): number {
+  #followEpsilon(start: number, at: number, liveSet: InstructionSet): number {
     const { ops, args, outs } = this.#program;
     const stack = this.#stack;
     const bounds = this.#bounds;
@@ -218,7 +220,7 @@ class Walk {
         bounds[~pc] = stack.pop()!;
         continue;
       }
-      if (this.#seen[pc] === this.#mark || !hasInstruction(reach, pc)) continue;
+      if (this.#seen[pc] === this.#mark || !hasInstruction(liveSet, pc)) continue;
       this.#seen[pc] = this.#mark;
       switch (ops[pc]) {
         case OP.split:
@@ -249,10 +251,10 @@ function sliceGroups(text: string, bounds: Int32Array): (string | undefined)[] {
   return groups;
 }
 
-/** A match: where it is in the text, and its groups, undefined for one that took no part. */
+/** A match's offsets in the text and its capture groups. */
 export interface RegexMatch {
   readonly start: number;
   readonly end: number;
-  /** The whole match first. */
+  /** Index 0 is the whole match. A group that did not participate is undefined. */
   readonly groups: readonly (string | undefined)[];
 }

@@ -1,10 +1,13 @@
-/** Internet addresses in text, read strictly: no leading zeros, `::` for at least one group. */
+/**
+ * Parses IPv4 and IPv6 addresses from bytes. Parsing is strict: IPv4 octets may not have leading
+ * zeros, and `::` must replace at least one group.
+ */
 
 import { hexValue, isDigit } from "../bytes/ascii.ts";
 
 /**
- * An address as four 32-bit words. One of version 4 has its bits in the last word; it is never equal to
- * one of version 6, not even to ::ffff:1.2.3.4.
+ * An address as four 32-bit words. An IPv4 address uses only the last word, and never equals an
+ * IPv6 address, not even ::ffff:1.2.3.4.
  */
 export interface Address {
   readonly version: 4 | 6;
@@ -25,7 +28,7 @@ export function readAddress(text: Uint8Array, start: number, end: number): Addre
   return bits === undefined ? undefined : { version: 4, words: [0, 0, 0, bits] };
 }
 
-/** Negative, zero or positive as numbers compare. */
+/** Compares two addresses numerically. The result is negative if `a` is lower. */
 export function compareAddresses(a: Address, b: Address): number {
   for (let index = 0; index < 4; index++) {
     const difference = a.words[index]! - b.words[index]!;
@@ -34,7 +37,7 @@ export function compareAddresses(a: Address, b: Address): number {
   return 0;
 }
 
-/** The bits of an address of version 4. */
+/** Parses an IPv4 address as a 32-bit number. */
 function readIpv4(text: Uint8Array, start: number, end: number): number | undefined {
   let bits = 0;
   let parts = 0;
@@ -55,7 +58,7 @@ function readIpv4(text: Uint8Array, start: number, end: number): number | undefi
 
 function readIpv6(text: Uint8Array, start: number, end: number): Address | undefined {
   const groups: number[] = [];
-  /** How many groups stand before `::`. */
+  /** The number of groups before `::`, or -1 if there is no `::`. */
   let gap = -1;
   let at = start;
   if (text[at] === COLON) {

@@ -1,4 +1,4 @@
-/** Cases are from Loki; addresses from RFC 4291. */
+/** Tests LogQL's ip() filter. The cases come from Loki, and the IPv6 notations from RFC 4291. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../../model/errors.ts";

@@ -6,7 +6,7 @@ import { quote } from "../go/quote.ts";
 import { type Address, compareAddresses, readAddress } from "./ip-address.ts";
 
 export interface IpMatcher {
-  /** Whether text[start, end) holds an address of the set. */
+  /** Whether text[start, end) contains an address in the range. */
   testBytes(text: Uint8Array, start: number, end: number): boolean;
   test(text: string): boolean;
 }
@@ -21,7 +21,10 @@ const ENCODER = new TextEncoder();
 const DOT = 0x2e;
 const COLON = 0x3a;
 
-/** A set is an address, a prefix `10.0.0.0/8`, or a range `10.0.0.1-10.0.0.9`. Throws BadRequest otherwise. */
+/**
+ * Compiles an address, a CIDR prefix (`10.0.0.0/8`) or a range (`10.0.0.1-10.0.0.9`). Throws
+ * BadRequest for anything else.
+ */
 export function compileIp(pattern: string): IpMatcher {
   const range = readPattern(pattern);
   if (range === undefined) throw new BadRequest(`ip: invalid pattern: ${quote(pattern)}`);
@@ -63,7 +66,7 @@ function prefixRange(address: Address | undefined, digits: string): AddressRange
   const hostMask = (index: number) => 2 ** Math.min(32, Math.max(0, 32 * (index + 1) - size)) - 1;
   const low = (index: number) => words[index]! - (words[index]! % (hostMask(index) + 1));
   const high = (index: number) => low(index) + hostMask(index);
-  // The words before an address of version 4 are zero and stay so.
+  // The first three words of an IPv4 address must stay zero.
   const upperWord = (word: (index: number) => number, index: number) =>
     version === 4 && index < 3 ? 0 : word(index);
   return {
@@ -76,21 +79,26 @@ function prefixRange(address: Address | undefined, digits: string): AddressRange
  * At each possible start, takes the longest run that could be an address. A run that does not match
  * is skipped with the byte after it, so `192.168.0.5.` is not an address.
  */
-function containsAddress(text: Uint8Array, start: number, end: number, set: AddressRange): boolean {
+function containsAddress(
+  text: Uint8Array,
+  start: number,
+  end: number,
+  range: AddressRange,
+): boolean {
   for (let at = start; at < end; at++) {
     if (MAY_START[text[at]!] === 0) continue;
-    const isRun4 = startsVersion4(text, at, end);
-    if (!isRun4 && !startsVersion6(text, at, end)) continue;
+    const isIpv4 = mayStartIpv4(text, at, end);
+    if (!isIpv4 && !mayStartIpv6(text, at, end)) continue;
     let stop = at;
-    while (stop < end && (isRun4 ? isRunByte4(text[stop]!) : isRunByte6(text[stop]!))) stop += 1;
+    while (stop < end && (isIpv4 ? isIpv4Byte(text[stop]!) : isIpv6Byte(text[stop]!))) stop += 1;
     const address = readAddress(text, at, stop);
-    if (address !== undefined && isInRange(address, set)) return true;
+    if (address !== undefined && isInRange(address, range)) return true;
     at = stop;
   }
   return false;
 }
 
-/** 1 for hex digits and the colon: nothing else begins an address. */
+/** Marks the bytes that can start an address: hex digits and the colon. */
 const MAY_START = Uint8Array.from({ length: 256 }, (_, byte) =>
   hexValue(byte) >= 0 || byte === COLON ? 1 : 0,
 );
@@ -100,13 +108,13 @@ function isInRange(address: Address, { first, last }: AddressRange): boolean {
   return compareAddresses(first, address) <= 0 && compareAddresses(address, last) <= 0;
 }
 
-function startsVersion4(text: Uint8Array, at: number, end: number): boolean {
+function mayStartIpv4(text: Uint8Array, at: number, end: number): boolean {
   if (end - at < 4 || !isDigit(text[at]!)) return false;
   return text[at + 1] === DOT || text[at + 2] === DOT || text[at + 3] === DOT;
 }
 
-/** `::h`, or up to four hex digits and a colon. */
-function startsVersion6(text: Uint8Array, at: number, end: number): boolean {
+/** Whether the text starts with `::` and a hex digit, or with up to four hex digits and a colon. */
+function mayStartIpv6(text: Uint8Array, at: number, end: number): boolean {
   if (end - at < 3) return false;
   if (text[at] === COLON) return text[at + 1] === COLON && hexValue(text[at + 2]!) >= 0;
   for (let next = at; next < Math.min(at + 5, end); next++) {
@@ -116,10 +124,10 @@ function startsVersion6(text: Uint8Array, at: number, end: number): boolean {
   return false;
 }
 
-function isRunByte4(byte: number): boolean {
+function isIpv4Byte(byte: number): boolean {
   return isDigit(byte) || byte === DOT;
 }
 
-function isRunByte6(byte: number): boolean {
+function isIpv6Byte(byte: number): boolean {
   return hexValue(byte) >= 0 || byte === COLON || byte === DOT;
 }

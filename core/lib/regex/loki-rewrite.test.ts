@@ -1,4 +1,8 @@
-/** Every row is from Loki; `failed.*(card|expired)` is as Loki 2.9.1 and 3.7.6 answered. */
+/**
+ * Tests the prediction of how Loki rewrites regex filters into substring tests, which can change
+ * their meaning. All expected values come from Loki; `failed.*(card|expired)` was checked against
+ * 2.9.1 and 3.7.6.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findLokiDifference, type LokiRewrite, lokiRewrite } from "./loki-rewrite.ts";
@@ -42,7 +46,7 @@ test("lokiRewrite() drops a wildcard between a literal and alternatives", () => 
   createChecker("line")("failed.*(card|expired)", "contains failedcard or contains failedexpired");
 });
 
-test("lokiRewrite() leaves the rest to the engine", () => {
+test("lokiRewrite() does not rewrite other patterns", () => {
   const line = createChecker("line");
   const assertUnchanged = (pattern: string) => line(pattern, `regex ${pattern}`);
   assertUnchanged("^foo");
@@ -107,7 +111,7 @@ test("findLokiDifference() gives a text on which Loki and RE2 disagree", () => {
     assert.deepEqual(findLokiDifference([pattern], "line"), { kind: "folding" });
 });
 
-test("findLokiDifference() finds nothing where Loki is right", () => {
+test("findLokiDifference() returns undefined when Loki agrees with RE2", () => {
   for (const pattern of ["", ".*", "a.*", "warn|warning", "(?i)disk", "(?i)ошибка", "a.*b"])
     assert.equal(findLokiDifference([pattern], "line"), undefined, pattern);
   for (const pattern of ["foo", "foo|bar", "(?i)Zürich", "5..", "(?s).*a.*"])

@@ -1,8 +1,10 @@
 /**
- * Predicts the substring tests with which Loki replaces some patterns. They change the meaning:
- * `foo|.*` requires foo, `failed.*(card|expired)` requires failedcard or failedexpired, and on a label
- * `foo.*` is not anchored. No query is evaluated this way: `explain` reports the differences, and
- * the printer quotes patterns as Loki does.
+ * Predicts how Loki rewrites some regexes into substring tests. These rewrites can change the
+ * meaning: `foo|.*` then requires "foo", `failed.*(card|expired)` requires "failedcard" or
+ * "failedexpired", and `foo.*` on a label is no longer anchored.
+ *
+ * lokits never evaluates queries this way. It uses the prediction to report differences in
+ * `explain`, and to print patterns as Loki does.
  */
 import { type Node, runesToString } from "./ast.ts";
 import { parseRegex } from "./parse.ts";
@@ -20,7 +22,7 @@ export type LokiRewrite =
 
 interface TextFilter {
   readonly kind: "contains" | "equals";
-  /** In lower case when `fold`. */
+  /** The text to look for, in lower case if `fold` is set. */
   readonly literal: string;
   /** Case-insensitive. */
   readonly fold: boolean;
@@ -35,7 +37,7 @@ export function lokiRewrite(pattern: string, mode: SimplifyMode): LokiRewrite | 
 
 export type LokiDifference =
   | { readonly kind: "example"; readonly text: string; readonly matchesInLoki: boolean }
-  /** Loki compares lower case, which for some letters is not case folding. */
+  /** Loki lower-cases both sides, which for some letters differs from Unicode case folding. */
   | { readonly kind: "folding" };
 
 /** The search for an example is bounded, so it can miss a difference in a very long pattern. */
@@ -93,7 +95,7 @@ function passes(rewrite: LokiRewrite, text: string): boolean {
   return rewrite.kind === "equals" ? value === rewrite.literal : value.includes(rewrite.literal);
 }
 
-/** Texts that a rewritten pattern matches, with `x` for each repeated dot. */
+/** Generates sample texts that the pattern matches, using `x` for each wildcard. */
 function generateSamples(node: Node): string[] {
   const simple = withoutCaptures(node);
   switch (simple?.kind) {
@@ -223,7 +225,7 @@ function textFilter(kind: "contains" | "equals", literal: string, fold: boolean)
   return { kind, literal: fold ? literal.toLowerCase() : literal, fold };
 }
 
-/** Go's parser leaves `.` as one node only without the s flag, and Loki looks for that one. */
+/** Loki recognizes only the dot without the s flag. */
 function isDot(node: Node): boolean {
   return node.kind === "anyNotNewline";
 }
@@ -234,7 +236,10 @@ function withoutCaptures(node: Node): Node | undefined {
   return inner;
 }
 
-/** `x{0,}` as `x*` and so on. Undefined for counts that only copies of x could express: no literal comes of it. */
+/**
+ * Replaces a counted repetition with its simple form, such as `x*` for `x{0,}`. Returns undefined
+ * for other counts, which Loki never rewrites to a literal.
+ */
 function withoutCounts(node: Node): Node | undefined {
   if (node.kind === "star" && node.sub.kind === "star" && node.greedy === node.sub.greedy) {
     return withoutCounts(node.sub);

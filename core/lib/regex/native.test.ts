@@ -8,7 +8,7 @@ import { RE2JS } from "re2js";
 import { NativeRegex } from "./native.ts";
 import { parseRegex } from "./parse.ts";
 
-/** The longest text of the letter x that the pattern may search natively. */
+/** Returns the longest run of `x`, as a power of two, that the pattern may search natively. */
 function maxNativeLength(pattern: string): number {
   const native = NativeRegex.tryCreate(parseRegex(pattern));
   const isSafe = (length: number) => native?.isSafeFor("x".repeat(length)) ?? false;
@@ -24,7 +24,7 @@ test("linear patterns run natively on any text", () => {
   check("(GET|POST) /");
   check("^(\\S+) (\\S+) (\\S+)$");
   check('^(?P<ip>\\S+) - (?P<user>\\S+) \\[(?P<ts>[^\\]]+)\\] "(?P<method>\\w+)');
-  check("level=(?P<level>\\w+)"); // The text has no `level=`, so no start at all.
+  check("level=(?P<level>\\w+)"); // The text lacks `level=`, so no match can start.
   check("^(?:\\d+,)*x");
 });
 

@@ -66,7 +66,7 @@ export class NativeRegex {
     return this.#factor * length ** degree <= (degree === 1 ? LINEAR_STEPS_MAX : STEPS_MAX);
   }
 
-  /** The first match at or behind an offset, as RegExp.exec has it. */
+  /** Returns the first match at or after the offset, in the format of RegExp.exec. */
   find(text: string, from: number): RegExpExecArray | null {
     if (from > 0 && this.#start === "text") return null;
     this.#search.lastIndex = from;
@@ -128,7 +128,10 @@ function hasCapture(node: Node): boolean {
   return node.kind === "capture" || getChildren(node).some(hasCapture);
 }
 
-/** The pattern as a RegExp of the u flag: every set is spelt out, so that no other flag is needed. */
+/**
+ * Translates the tree to RegExp source for the u flag. Classes and case variants are written out,
+ * so no other flag is needed.
+ */
 function translate(node: Node): string {
   switch (node.kind) {
     case "noMatch":

@@ -1,4 +1,7 @@
-/** Parses character classes and escapes. */
+/**
+ * Parses the character classes and escape sequences of a regex. The `fold` parameters request
+ * case-insensitive matching.
+ */
 import { regexError } from "./parse-error.ts";
 import { appendRanges, cleanRanges, MAX_RUNE, negateRanges, type Ranges } from "./ranges.ts";
 import { foldRanges, unicodeClass } from "./unicode.ts";
@@ -32,13 +35,13 @@ const POSIX: Readonly<Record<string, Ranges>> = {
   xdigit: [0x30, 0x39, 0x41, 0x46, 0x61, 0x66],
 };
 
-/** `[a-z\d]` at an offset. */
+/** Parses a bracketed class such as `[a-z\d]`. */
 export function readClass(pattern: string, start: number, fold: boolean): ParseResult<Ranges> {
   let at = start + 1;
   const isNegated = pattern[at] === "^";
   if (isNegated) at += 1;
   const ranges: Ranges = [];
-  // A ] right at the start stands for itself.
+  // A `]` in the first position is a literal.
   for (let isFirst = true; isFirst || pattern[at] !== "]"; isFirst = false) {
     const named = readPosixClass(pattern, at, fold) ?? readClassEscape(pattern, at, fold);
     const part = named ?? readRange(pattern, at, start, fold);
@@ -49,7 +52,10 @@ export function readClass(pattern: string, start: number, fold: boolean): ParseR
   return { value: isNegated ? negateRanges(clean) : clean, end: at + 1 };
 }
 
-/** `\d`, `\PL`, `\p{Greek}` at an offset, undefined when nothing like it is there. */
+/**
+ * Parses a class escape such as `\d`, `\PL` or `\p{Greek}`. Returns undefined if there is none at
+ * the offset.
+ */
 export function readClassEscape(
   pattern: string,
   at: number,
@@ -87,7 +93,7 @@ function readUnicode(pattern: string, start: number, fold: boolean): ParseResult
   return { value: negate ? negateRanges(ranges) : ranges, end };
 }
 
-/** `[:alpha:]`, `[:^alpha:]` */
+/** Parses a POSIX class such as `[:alpha:]` or `[:^alpha:]`. */
 function readPosixClass(
   pattern: string,
   at: number,
@@ -114,7 +120,7 @@ function readRange(
 ): ParseResult<Ranges> {
   const low = readClassChar(pattern, at, classAt);
   let high = low;
-  // In [a-] the minus stands for itself.
+  // In `[a-]` the dash is a literal.
   if (pattern[low.end] === "-" && low.end + 1 < pattern.length && pattern[low.end + 1] !== "]") {
     high = readClassChar(pattern, low.end + 1, classAt);
     if (high.value < low.value) {
@@ -134,7 +140,7 @@ function readClassChar(pattern: string, at: number, classAt: number): ParseResul
 
 const CONTROL: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 };
 
-/** `\n`, `\x{263a}`, `\012`, `\.`: an escape that stands for one rune. */
+/** Parses an escape for a single rune, such as `\n`, `\x{263a}`, `\012` or `\.`. */
 export function readEscape(pattern: string, start: number): ParseResult<number> {
   const char = runeText(pattern, start + 1);
   if (char === "") throw regexError("trailing backslash at end of expression", "");
@@ -171,7 +177,7 @@ function readHex(pattern: string, start: number): ParseResult<number> {
   throw regexError("invalid escape sequence", pattern.slice(start));
 }
 
-/** The rune at an offset as text, "" at the end. */
+/** Returns the character at an offset, or "" at the end of the pattern. */
 export function runeText(pattern: string, at: number): string {
   const rune = pattern.codePointAt(at);
   return rune === undefined ? "" : String.fromCodePoint(rune);

@@ -1,4 +1,4 @@
-/** Pattern syntax errors, with the texts of Go's regexp/syntax. */
+/** Syntax errors of regular expressions, with the same messages as Go's regexp/syntax. */
 import { BadRequest } from "../../model/errors.ts";
 
 export type Reason =
@@ -16,7 +16,7 @@ export type Reason =
   | "expression nests too deeply"
   | "expression too large";
 
-/** `error parsing regexp: missing closing ): ` and the offending fragment between backticks. */
+/** Creates a syntax error that quotes the offending fragment of the pattern. */
 export function regexError(reason: Reason, fragment: string): BadRequest {
   return new BadRequest(`error parsing regexp: ${reason}: \`${fragment}\``);
 }

@@ -9,17 +9,19 @@ import { collapse, mergeAll, normalizeClass } from "./factor.ts";
 import { getCaseVariants } from "./unicode.ts";
 
 export interface Flags {
-  /** i: any case. */
+  /** The i flag: matching is case-insensitive. */
   readonly fold: boolean;
-  /** m: ^ and $ also at lines. */
+  /** The m flag: `^` and `$` also match at line boundaries. */
   readonly multiline: boolean;
-  /** s: the dot is any character. */
+  /** The s flag: the dot also matches a newline. */
   readonly dotAll: boolean;
-  /** U: x* prefers less, x*? prefers more. */
+  /** The U flag: swaps the meanings of `x*` and `x*?`. */
   readonly ungreedy: boolean;
 }
 
-/** With the letters of `(?on-off)`. */
+/**
+ * Applies a flag group such as `(?i-s)`, setting the letters in `on` and clearing those in `off`.
+ */
 export function withFlags(flags: Flags, on: string, off: string): Flags {
   const value = (letter: string, before: boolean) =>
     (before || on.includes(letter)) && !off.includes(letter);
@@ -35,7 +37,7 @@ export function withFlags(flags: Flags, on: string, off: string): Flags {
 export interface OpenGroup {
   readonly kind: "(";
   readonly flags: Flags;
-  /** 0 when the group does not capture. */
+  /** The capture index, or 0 for a non-capturing group. */
   readonly capture: number;
   readonly name: string | undefined;
 }
@@ -68,13 +70,15 @@ export class NodeStack {
     return top;
   }
 
-  /** After `alternate`; undefined when no group is open. */
+  /** Pops the `(` marker, or returns undefined if no group is open. Call `alternate` first. */
   popOpenGroup(): OpenGroup | undefined {
     const top = this.#items.pop();
     return top?.kind === "(" ? top : undefined;
   }
 
-  /** A class of one rune, or of one letter in both its cases, is a literal. */
+  /**
+   * Pushes a class, reduced to a literal if it has only one rune or the two cases of one letter.
+   */
   pushClass(ranges: number[]): void {
     const runes = ranges.length <= 4 ? smallSet(ranges) : undefined;
     const cases = runes?.length === 2 ? getCaseVariants(runes[0]!) : undefined;
@@ -165,7 +169,7 @@ function normalize(item: Node | Chars): Node {
   return item.kind === "class" ? normalizeClass(item.ranges) : item;
 }
 
-/** The one or two runes of a small class, ascending. */
+/** Lists the runes of a class in ascending order, or returns undefined unless it has one or two. */
 function smallSet(ranges: readonly number[]): number[] | undefined {
   const [a, b, c, d] = ranges;
   if (ranges.length === 2 && b! - a! <= 1) return a === b ? [a!] : [a!, b!];

@@ -1,6 +1,6 @@
 /**
- * Trees are those of Go's regexp/syntax for the same patterns (its documented flags and Loki);
- * error texts are from Loki.
+ * Tests the regex parser. The expected trees are those of Go's regexp/syntax, and the error
+ * messages come from Loki.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -134,7 +134,8 @@ test("parseRegex() accepts and rejects like re2js, with the same messages", () =
   };
   const property = fc.property(source, (pattern) => {
     const expected = getOutcome(() => RE2JS.compile(pattern));
-    // Go lets groups share a name, and shows the empty rest behind a trailing backslash.
+    // Unlike re2js, Go allows duplicate group names, and quotes an empty fragment for a trailing
+    // backslash.
     fc.pre(!expected.includes("duplicate capture"));
     const goMessage = expected.replace(/(trailing backslash .*)/, "$1: ``");
     assert.equal(
@@ -151,7 +152,7 @@ test("getGroupNames() returns the names by index", () => {
   assert.deepEqual(names, ["", "m", "", "n"]);
 });
 
-/** The notation of Go's own parser tests. */
+/** Formats a tree in the notation of Go's parser tests. */
 function dump(node: Node): string {
   switch (node.kind) {
     case "literal":

@@ -1,4 +1,7 @@
-/** Reads a pattern of RE2's syntax with Perl's flags, as Go's regexp/syntax does, onto a stack of nodes (parse-stack.ts). */
+/**
+ * Parses a regular expression in RE2 syntax into a tree, like Go's regexp/syntax. It scans the
+ * pattern once and builds nodes on a stack (parse-stack.ts).
+ */
 import { getChildren, isDeeperThan, type Node, repeatsAtMost } from "./ast.ts";
 import { readClass, readClassEscape, readEscape, runeText } from "./parse-class.ts";
 import { regexError } from "./parse-error.ts";
@@ -32,7 +35,10 @@ class Parser {
   #flags: Flags = { fold: false, multiline: false, dotAll: false, ungreedy: false };
   #captures = 0;
   #nesting = 0;
-  /** Offset of a repetition that ends right here: another one may not follow it. */
+  /**
+   * The offset of the previous element if it was a repetition operator, which may not be followed
+   * by another.
+   */
   #repeatAt: number | undefined;
 
   constructor(pattern: string) {
@@ -41,9 +47,9 @@ class Parser {
 
   parse(): Node {
     for (let at = 0; at < this.#pattern.length; ) {
-      const repeatBefore = this.#repeatAt;
+      const previousRepeatAt = this.#repeatAt;
       this.#repeatAt = undefined;
-      at = this.#step(at, repeatBefore);
+      at = this.#step(at, previousRepeatAt);
     }
     const node = this.#stack.alternate();
     if (!this.#stack.isEmpty) throw regexError("missing closing )", this.#pattern);
@@ -51,7 +57,7 @@ class Parser {
   }
 
   /** Parses the element at an offset and returns the offset after it. */
-  #step(at: number, repeatBefore: number | undefined): number {
+  #step(at: number, previousRepeatAt: number | undefined): number {
     const char = runeText(this.#pattern, at);
     switch (char) {
       case "(":
@@ -79,9 +85,9 @@ class Parser {
       case "*":
       case "+":
       case "?":
-        return this.#parseRepeat(at, at + 1, char, repeatBefore);
+        return this.#parseRepeat(at, at + 1, char, previousRepeatAt);
       case "{":
-        return this.#parseCountedRepeat(at, repeatBefore);
+        return this.#parseCountedRepeat(at, previousRepeatAt);
       case "\\":
         return this.#parseEscape(at);
       default:
@@ -118,7 +124,7 @@ class Parser {
     else this.#stack.push({ kind: "capture", index: open.capture, name: open.name, sub: node });
   }
 
-  /** `(?P<name>`, `(?<name>`, `(?i)`, `(?i-s:` */
+  /** Parses a named group or a flag group: `(?P<name>`, `(?<name>`, `(?i)` or `(?i-s:`. */
   #openPerl(at: number): number {
     const pattern = this.#pattern;
     const named = /^\(\?P?</.exec(pattern.slice(at, at + 4));
@@ -153,17 +159,22 @@ class Parser {
     return at + all.length;
   }
 
-  #parseRepeat(at: number, end: number, char: string, repeatBefore: number | undefined): number {
-    const { sub, greedy, end: after } = this.#popRepeatOperand(at, end, repeatBefore);
+  #parseRepeat(
+    at: number,
+    end: number,
+    char: string,
+    previousRepeatAt: number | undefined,
+  ): number {
+    const { sub, greedy, end: after } = this.#popRepeatOperand(at, end, previousRepeatAt);
     const kind = char === "*" ? "star" : char === "+" ? "plus" : "quest";
     this.#stack.pushRaw({ kind, greedy, sub });
     return after;
   }
 
-  #parseCountedRepeat(at: number, repeatBefore: number | undefined): number {
+  #parseCountedRepeat(at: number, previousRepeatAt: number | undefined): number {
     const match = /^\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\}/.exec(this.#pattern.slice(at));
     if (match === null) {
-      this.#pushLiteral(0x7b); // Not a repetition: the brace stands for itself.
+      this.#pushLiteral(0x7b); // This is not a repetition, so the brace is a literal.
       return at + 1;
     }
     const [fragment, low = "", comma, high = ""] = match;
@@ -172,7 +183,7 @@ class Parser {
     if (min > REPEAT_MAX || max > REPEAT_MAX || (max >= 0 && min > max)) {
       throw regexError("invalid repeat count", fragment);
     }
-    const { sub, greedy, end } = this.#popRepeatOperand(at, at + fragment.length, repeatBefore);
+    const { sub, greedy, end } = this.#popRepeatOperand(at, at + fragment.length, previousRepeatAt);
     const node: Node = { kind: "repeat", greedy, min, max, sub };
     if ((min >= 2 || max >= 2) && !repeatsAtMost(node, REPEAT_MAX)) {
       throw regexError("invalid repeat count", this.#pattern.slice(at, end));
@@ -181,12 +192,12 @@ class Parser {
     return end;
   }
 
-  /** Takes what is to be repeated off the stack. */
-  #popRepeatOperand(at: number, end: number, repeatBefore: number | undefined) {
+  /** Pops the operand of a repetition, and reads its optional non-greedy `?`. */
+  #popRepeatOperand(at: number, end: number, previousRepeatAt: number | undefined) {
     const isReluctant = this.#pattern[end] === "?";
     const after = isReluctant ? end + 1 : end;
-    if (repeatBefore !== undefined) {
-      const fragment = this.#pattern.slice(repeatBefore, after);
+    if (previousRepeatAt !== undefined) {
+      const fragment = this.#pattern.slice(previousRepeatAt, after);
       throw regexError("invalid nested repetition operator", fragment);
     }
     const top = this.#stack.popNode();

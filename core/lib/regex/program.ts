@@ -11,7 +11,7 @@ import { getCaseVariants } from "./unicode.ts";
 
 export const OP = { match: 0, rune: 1, split: 2, assert: 3, fail: 4, save: 5 } as const;
 
-/** The conditions that assertions ask for, as bits. */
+/** The bit flag of each kind of assertion. */
 export const CONDITION: Readonly<Record<Assertion, number>> = {
   beginLine: 1,
   endLine: 2,
@@ -21,21 +21,30 @@ export const CONDITION: Readonly<Record<Assertion, number>> = {
   noWordBoundary: 32,
 };
 
-/** Instruction i is ops[i] with args[i] and goes on to outs[i]. */
+/**
+ * An NFA as parallel arrays. Instruction i has the opcode ops[i], the argument args[i] and the
+ * successor outs[i].
+ */
 export interface Program {
   readonly ops: Uint8Array;
-  /** rune: the index of its set. split: the second choice. assert: the condition. save: which end of which group. */
+  /**
+   * The meaning depends on the opcode: an index into `sets` (rune), the lower-priority successor
+   * (split), a CONDITION bit (assert), or the slot of a group's start or end (save).
+   */
   readonly args: Int32Array;
   readonly outs: Int32Array;
   readonly start: number;
   readonly sets: readonly Ranges[];
-  /** All conditions that any instruction asks for. */
+  /** The union of the CONDITION bits that the program uses. */
   readonly conditions: number;
   /** Whether a loop can iterate without consuming input. */
   readonly hasEmptyLoop: boolean;
 }
 
-/** Includes the copies made for counted repetitions. Go allows more, at a cost to the process. */
+/**
+ * The limit on program size, including the copies made for counted repetitions. It is lower than
+ * Go's, to protect the process.
+ */
 const INSTRUCTIONS_MAX = 200_000;
 
 export function compileProgram(
@@ -53,7 +62,10 @@ class Compiler {
   readonly #args: number[] = [];
   readonly #outs: number[] = [];
   readonly #sets: Ranges[] = [];
-  /** Sets by their bounds, and by the array itself: copies of a long class share it. */
+  /**
+   * Maps a rune set to its index, both by content and by array identity. The latter is faster for
+   * copies of a long class.
+   */
   readonly #setIndex = new Map<string | Ranges, number>();
   #conditions = 0;
   #hasEmptyLoop = false;
@@ -76,7 +88,9 @@ class Compiler {
     };
   }
 
-  /** Adds the instructions of a node that goes on to `next`. Gives where it starts. */
+  /**
+   * Emits a node's instructions with `next` as their successor, and returns the entry instruction.
+   */
   #emit(node: Node, next: number): number {
     switch (node.kind) {
       case "noMatch":
@@ -136,13 +150,13 @@ class Compiler {
   }
 
   #repeat({ min, max, sub, greedy }: Node & { kind: "repeat" }, next: number): number {
-    if (isEmptyAlways(sub)) {
+    if (matchesOnlyEmpty(sub)) {
       // All repetitions of an empty match are at the same position.
       if (!this.#captures || max === 0) return next;
       const once = this.#emit(sub, next);
       return min > 0 ? once : this.#emitSplit(once, next, greedy);
     }
-    // x{3,} is xxx+, and x{2,4} is xx(x(x)?)?: each optional copy may leave for the end.
+    // x{3,} compiles as xxx+, and x{2,4} as xx(x(x)?)?.
     let out = next;
     if (max < 0) out = min === 0 ? this.#star(sub, next, greedy) : this.#plus(sub, next, greedy);
     for (let copy = min; copy < max; copy++) {
@@ -158,9 +172,9 @@ class Compiler {
   }
 
   /** Fills in a split's target once it is known. */
-  #patchSplit(choice: number, part: number, greedy: boolean): void {
-    if (greedy) this.#outs[choice] = part;
-    else this.#args[choice] = part;
+  #patchSplit(split: number, part: number, greedy: boolean): void {
+    if (greedy) this.#outs[split] = part;
+    else this.#args[split] = part;
   }
 
   #rune(ranges: Ranges, next: number): number {
@@ -192,8 +206,8 @@ function getRuneRanges(rune: number, fold: boolean): Ranges {
 const ASCII_RANGES: readonly Ranges[] = Array.from({ length: 0x80 }, (_, rune) => [rune, rune]);
 
 /** Whether the node matches the empty text only: repeating it changes nothing. */
-function isEmptyAlways(node: Node): boolean {
+function matchesOnlyEmpty(node: Node): boolean {
   return (
-    node.kind === "empty" || (node.kind === "capture" && getChildren(node).every(isEmptyAlways))
+    node.kind === "empty" || (node.kind === "capture" && getChildren(node).every(matchesOnlyEmpty))
   );
 }

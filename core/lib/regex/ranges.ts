@@ -1,6 +1,9 @@
-/** Sets of code points as pairs of bounds, both included: [0x30, 0x39, 0x41, 0x5a] is `[0-9A-Z]`. */
+/**
+ * Represents sets of code points as flat arrays of inclusive ranges. For example, [0x30, 0x39,
+ * 0x41, 0x5a] is `[0-9A-Z]`.
+ */
 
-/** Bounds in pairs. Unless said otherwise they ascend, and neither overlap nor touch. */
+/** Alternating low and high bounds. Unless stated otherwise, the ranges are sorted and merged. */
 export type Ranges = number[];
 
 export const MAX_RUNE = 0x10ffff;
@@ -21,7 +24,7 @@ export function cleanRanges(ranges: Ranges): Ranges {
   return out;
 }
 
-/** Every code point that clean ranges leave out. */
+/** Returns the complement of sorted, merged ranges. */
 export function negateRanges(ranges: Ranges): Ranges {
   const out: Ranges = [];
   let next = 0;
@@ -33,7 +36,7 @@ export function negateRanges(ranges: Ranges): Ranges {
   return out;
 }
 
-/** Whether any of the ranges, clean or not, holds the rune. */
+/** Whether any range contains the code point. The ranges need not be sorted. */
 export function hasRune(ranges: Ranges, rune: number): boolean {
   for (let index = 0; index < ranges.length; index += 2) {
     if (rune >= ranges[index]! && rune <= ranges[index + 1]!) return true;
@@ -41,7 +44,7 @@ export function hasRune(ranges: Ranges, rune: number): boolean {
   return false;
 }
 
-/** Adds all of `more` without spreading it over an argument list, which has a bound. */
-export function appendRanges(ranges: Ranges, more: readonly number[]): void {
-  for (const bound of more) ranges.push(bound);
+/** Appends in a loop, because spreading a large array would exceed the limit on call arguments. */
+export function appendRanges(ranges: Ranges, added: readonly number[]): void {
+  for (const bound of added) ranges.push(bound);
 }

@@ -71,10 +71,10 @@ test("test(), testBytes() and literals agree with re2js", () => {
       assert.equal(regex.test(input), found, where);
       assert.equal(regex.testBytes(bytes, 1, bytes.length - 1), found, where);
       assert.equal(anchored.test(input), RE2JS.compile(`^(?:${source})$`).test(input), where);
-      const holds = regex.literals.some((literal) =>
+      const containsLiteral = regex.literals.some((literal) =>
         input.includes(new TextDecoder().decode(literal)),
       );
-      assert.ok(!found || regex.literals.length === 0 || holds, where);
+      assert.ok(!found || regex.literals.length === 0 || containsLiteral, where);
     }
   });
   fc.assert(property, { seed: 11, numRuns: 500 });
@@ -90,14 +90,14 @@ test("exec() gives the leftmost match and its groups as re2js does", () => {
   fc.assert(property, { seed: 12, numRuns: 1000 });
 });
 
-test("exec() leaves a group that took no part undefined", () => {
+test("exec() returns undefined for a group that did not participate", () => {
   const regex = compileRegex("(?P<m>\\w+) (?P<n>\\d+)?(?P<p>x)?");
   assert.deepEqual([...regex.exec("foo ")!], ["foo ", "foo", undefined, undefined]);
   assert.deepEqual(regex.groupNames, ["", "m", "n", "p"]);
   assert.equal(regex.exec("foo"), undefined);
 });
 
-test("matchAll() gives what Go's FindAll gives", () => {
+test("matchAll() finds the same matches as Go's FindAll", () => {
   const check = (source: string, input: string, ...found: string[]) => {
     const matches = [...compileRegex(source).matchAll(input)];
     assert.deepEqual(
@@ -108,13 +108,13 @@ test("matchAll() gives what Go's FindAll gives", () => {
   };
   check("a", "aba", "0-1", "2-3");
   check("x*", "axb", "0-0", "1-2", "3-3");
-  check("(?:x*)*", "axb", "0-0", "1-2", "3-3"); // The same on the other engine.
+  check("(?:x*)*", "axb", "0-0", "1-2", "3-3"); // This pattern cannot use the native RegExp.
   check("", "é😀", "0-0", "1-1", "3-3");
   check("^", "aa", "0-0");
   check("\\b", "ab c", "0-0", "2-2", "3-3", "4-4");
   check("a|ab", "abab", "0-1", "2-3");
   check("x", "a");
-  // What begins with `.*?` begins again behind each match.
+  // A leading `.*?` restarts after each match.
   check(".*?=", "a=1,b=2", "0-2", "2-6");
   check(".*?", "ab", "0-0", "1-1", "2-2");
   check(".*=", "a=1,b=2", "0-6");
@@ -130,7 +130,7 @@ test("anchoring wraps the pattern text, as in Loki", () => {
   assert.equal(matches("pod-[01]|db|", "pod-1"), true);
   assert.equal(matches("pod-[01]|db|", "pod-2"), false);
   assert.equal(matches("pod-[01]|db|", ""), true);
-  assert.equal(matches("a)|(?:b", "ax"), true); // Anchored in its text, as Loki has it.
+  assert.equal(matches("a)|(?:b", "ax"), true); // The pattern breaks out of the anchoring group.
   assert.throws(
     () => compileRegex("(", { anchored: true }),
     new BadRequest("error parsing regexp: missing closing ): `^(?:()$`"),
@@ -155,7 +155,7 @@ test("testBytes() treats an invalid byte as U+FFFD", () => {
   check("a", [0xff, 0x61], true);
 });
 
-test("literals and required are what every match contains", () => {
+test("a regex exposes the literals that its matches must contain", () => {
   const check = (source: string, ...literals: string[]) => {
     const found = compileRegex(source).literals.map((literal) => new TextDecoder().decode(literal));
     assert.deepEqual(found, literals, source);
@@ -172,7 +172,7 @@ test("literals and required are what every match contains", () => {
 });
 
 /** Patterns that take quadratic, cubic or exponential time in backtracking engines. */
-const HOSTILE: readonly (readonly [pattern: string, text: (size: number) => string])[] = [
+const PATHOLOGICAL: readonly (readonly [pattern: string, text: (size: number) => string])[] = [
   ["(a*)*b", (size) => "a".repeat(size)],
   ["(a|aa)+$", (size) => `${"a".repeat(size)}b`],
   ["(.*a){12}b", (size) => "a".repeat(size)],
@@ -190,7 +190,7 @@ const HOSTILE: readonly (readonly [pattern: string, text: (size: number) => stri
 
 test("pathological patterns finish on a long text", () => {
   // Quadratic time would take many minutes, so no timing is needed.
-  for (const [source, make] of HOSTILE) {
+  for (const [source, make] of PATHOLOGICAL) {
     const regex = compileRegex(source);
     const input = make(300_000);
     assert.equal(regex.exec(input) !== undefined, regex.test(input), source);

@@ -22,9 +22,9 @@ export class Regex {
   readonly source: string;
   /** Every match contains at least one of these, case-sensitively. Empty if none is known. */
   readonly literals: readonly Uint8Array[];
-  /** The one text that every match contains, when there is one. */
+  /** The literal that every match contains, if `literals` has exactly one. */
   readonly required: Uint8Array | undefined;
-  /** The names of the groups by index, "" for those without; index 0 is the whole match. */
+  /** The group names by index, with "" for unnamed groups. Index 0 is the whole match. */
   readonly groupNames: readonly string[];
   readonly #text: string;
   readonly #node: Node;
@@ -40,7 +40,7 @@ export class Regex {
   #native: NativeRegex | null | undefined;
 
   constructor(pattern: string, { anchored }: { anchored: boolean }) {
-    // Loki anchors in the text of the pattern, and users see that text in errors: `^(?:()$`.
+    // Loki anchors by wrapping the pattern's text, and users see the wrapped text in errors.
     const text = anchored ? `^(?:${pattern})$` : pattern;
     const node = parseRegex(text);
     this.source = pattern;
@@ -66,7 +66,7 @@ export class Regex {
     return this.#literalSets;
   }
 
-  /** Whether the pattern is found in the text (in all of it, when anchored). */
+  /** Whether the pattern matches anywhere in the text, or all of it if the regex is anchored. */
   test(text: string): boolean {
     return this.#exactMatches === undefined ? this.#dfa.test(text) : this.#exactMatches.has(text);
   }
@@ -87,7 +87,10 @@ export class Regex {
     return this.#dfa.testBytes(text, at, end);
   }
 
-  /** The leftmost match and its groups, undefined for a group that took no part. Undefined when there is no match. */
+  /**
+   * Returns the groups of the leftmost match, or undefined if there is none. A group that did not
+   * participate is undefined.
+   */
   exec(text: string): readonly (string | undefined)[] | undefined {
     const native = this.#nativeFor(text);
     if (native !== undefined) return native.find(text, 0) ?? undefined;
@@ -161,7 +164,10 @@ function toMatch(found: RegExpExecArray | null): RegexMatch | undefined {
   return { start: found.index, end: found.index + found[0].length, groups: found };
 }
 
-/** Starts that testBytes tries one by one. */
+/**
+ * The number of prefix occurrences that `testBytes` tries before it falls back to an unanchored
+ * search.
+ */
 const PREFIX_TRIES = 4;
 
 /** Throws BadRequest with Go's message for an invalid pattern. */
@@ -169,7 +175,7 @@ export function compileRegex(pattern: string, options: { anchored?: boolean } = 
   return new Regex(pattern, { anchored: options.anchored ?? false });
 }
 
-/** What stands between ^ and $. */
+/** Strips the `^` and `$` from an anchored pattern. */
 function withoutAnchors(node: Node): Node {
   if (node.kind !== "concat" || node.subs.at(-1)?.kind !== "endText") return node;
   return { kind: "concat", subs: node.subs.slice(1, -1) };

@@ -5,7 +5,7 @@
 import { getChildren, type Node, runesToString } from "./ast.ts";
 import { getCaseVariants } from "./unicode.ts";
 
-/** More alternatives than this are slower to look for than the pattern is to run. */
+/** Searching for more alternatives than this is slower than running the regex. */
 const LITERALS_MAX = 16;
 
 /**
@@ -18,11 +18,13 @@ export function extractLiterals(node: Node): readonly string[] {
 
 /** Every match contains one literal from each set. The most selective set is first. */
 export function extractLiteralSets(node: Node): readonly (readonly string[])[] {
-  const sets = candidates(node).filter((set) => !set.some((text) => text.includes("\ufffd")));
+  const sets = collectLiteralSets(node).filter(
+    (set) => !set.some((text) => text.includes("\ufffd")),
+  );
   return sets.sort((a, b) => selectivity(b) - selectivity(a));
 }
 
-/** The text that every match begins with, "" when there is none. */
+/** Returns the literal that every match starts with, or "" if there is none. */
 export function extractPrefix(node: Node): string {
   switch (node.kind) {
     case "literal":
@@ -38,7 +40,7 @@ export function extractPrefix(node: Node): string {
 }
 
 /** Returns independent sets, from each of which a match contains at least one literal. */
-function candidates(node: Node): string[][] {
+function collectLiteralSets(node: Node): string[][] {
   switch (node.kind) {
     case "literal":
       return node.fold
@@ -46,15 +48,15 @@ function candidates(node: Node): string[][] {
         : [[runesToString(node.runes)]];
     case "capture":
     case "plus":
-      return candidates(node.sub);
+      return collectLiteralSets(node.sub);
     case "repeat":
-      return node.min > 0 ? candidates(node.sub) : [];
+      return node.min > 0 ? collectLiteralSets(node.sub) : [];
     case "concat":
-      return getChildren(node).flatMap(candidates);
+      return getChildren(node).flatMap(collectLiteralSets);
     case "alternate": {
       const union: string[] = [];
       for (const sub of node.subs) {
-        const set = mostSelective(candidates(sub));
+        const set = mostSelective(collectLiteralSets(sub));
         if (set === undefined) return [];
         union.push(...set);
         if (union.length > LITERALS_MAX) return [];
@@ -66,20 +68,20 @@ function candidates(node: Node): string[][] {
   }
 }
 
-/** The set whose shortest text is longest; of equals, the one of fewer texts. */
+/** Returns the set whose shortest literal is longest. Ties go to the smaller set. */
 function mostSelective(sets: readonly string[][]): string[] | undefined {
-  let found: string[] | undefined;
+  let best: string[] | undefined;
   for (const set of sets) {
-    if (found === undefined || selectivity(set) > selectivity(found)) found = set;
+    if (best === undefined || selectivity(set) > selectivity(best)) best = set;
   }
-  return found;
+  return best;
 }
 
 function selectivity(set: readonly string[]): number {
   return Math.min(...set.map((text) => text.length)) - set.length / (LITERALS_MAX + 1);
 }
 
-/** The runs of runes that have no other case. */
+/** Returns the substrings that case folding does not affect, such as digits and punctuation. */
 function caselessRuns(runes: readonly number[]): string[] {
   const texts: string[] = [];
   let text = "";

@@ -13,8 +13,8 @@ import { StepBudget } from "./step-budget.ts";
 /** A bitset of instructions. */
 export type InstructionSet = Uint32Array;
 
-export function hasInstruction(reach: InstructionSet, pc: number): boolean {
-  return ((reach[pc >> 5]! >>> (pc & 31)) & 1) === 1;
+export function hasInstruction(live: InstructionSet, pc: number): boolean {
+  return ((live[pc >> 5]! >>> (pc & 31)) & 1) === 1;
 }
 
 /** The predecessors of instruction i are from[first[i], first[i + 1]). */
@@ -24,12 +24,12 @@ interface Edges {
 }
 
 /** Builds the reverse edges of either the rune-consuming instructions or the others. */
-function edgesInto({ ops, args, outs }: Program, reading: boolean): Edges {
+function edgesInto({ ops, args, outs }: Program, consumesRune: boolean): Edges {
   const edges: [from: number, to: number][] = [];
   const first = new Int32Array(ops.length + 1);
   for (let pc = 0; pc < ops.length; pc++) {
     const op = ops[pc]!;
-    if (op === OP.match || op === OP.fail || (op === OP.rune) !== reading) continue;
+    if (op === OP.match || op === OP.fail || (op === OP.rune) !== consumesRune) continue;
     edges.push([pc, outs[pc]!]);
     if (op === OP.split) edges.push([pc, args[pc]!]);
   }
@@ -42,10 +42,10 @@ function edgesInto({ ops, args, outs }: Program, reading: boolean): Edges {
 }
 
 /** Returns the members of a set that have a predecessor in `edges`. */
-function targetsIn(reach: InstructionSet, { first }: Edges): Int32Array {
+function targetsIn(live: InstructionSet, { first }: Edges): Int32Array {
   const targets: number[] = [];
-  for (let word = 0; word < reach.length; word++) {
-    for (let bits = reach[word]!; bits !== 0; bits &= bits - 1) {
+  for (let word = 0; word < live.length; word++) {
+    for (let bits = live[word]!; bits !== 0; bits &= bits - 1) {
       const pc = 32 * word + 31 - Math.clz32(bits & -bits);
       if (first[pc]! < first[pc + 1]!) targets.push(pc);
     }
@@ -53,7 +53,7 @@ function targetsIn(reach: InstructionSet, { first }: Edges): Int32Array {
   return Int32Array.from(targets);
 }
 
-/** Cells of the table, and words that its states take: 4 MiB each. */
+/** The limit on the table's cells, and on the 32-bit words of its states. Each amounts to 4 MiB. */
 const DEFAULT_CAPACITY = 1 << 20;
 /** This many states are kept regardless of size, since clearing more often would not help. */
 const ROWS_MIN = 16;
@@ -62,7 +62,7 @@ export class ReverseDfa {
   /** Incremented when the table is cleared, which invalidates all rows. */
   generation = 0;
   /** The live instructions of each row. Row 0 is empty. */
-  readonly reaches: InstructionSet[] = [new Uint32Array(0)];
+  readonly liveSets: InstructionSet[] = [new Uint32Array(0)];
   readonly #program: Program;
   readonly #budget: StepBudget;
   readonly #classes: RuneClasses;
@@ -71,17 +71,17 @@ export class ReverseDfa {
   readonly #runeEdges: Edges;
   readonly #epsilonEdges: Edges;
   /** Columns per class: one for each lookbehind context that the pattern distinguishes. */
-  readonly #kinds: number;
+  readonly #contextCount: number;
   /**
    * The context column for each preceding class. An extra last class represents the start of the
    * text.
    */
-  readonly #kindByClass: Uint8Array;
-  readonly #afters: Uint8Array;
-  readonly #width: number;
+  readonly #contextByClass: Uint8Array;
+  readonly #charKindByClass: Uint8Array;
+  readonly #columns: number;
   readonly #capacity: number;
   /** The transition table. Row 0 is unused, so that 0 marks a transition not yet computed. */
-  #next: Int32Array;
+  #transitions: Int32Array;
   /** For each row, the members that have a rune-consuming predecessor. */
   readonly #targets: Int32Array[] = [new Int32Array(0)];
   #rows = new Map<string, number>();
@@ -89,7 +89,7 @@ export class ReverseDfa {
   /** The end-of-text row for each context, or 0 if not yet computed. */
   readonly #ends = new Int32Array(4);
   readonly #seen: Uint32Array;
-  #walk = 0;
+  #traversal = 0;
 
   /** `capacity` limits both the table's cells and the words of its states. */
   constructor(program: Program, pattern: string, capacity = DEFAULT_CAPACITY) {
@@ -104,55 +104,60 @@ export class ReverseDfa {
     this.#epsilonEdges = edgesInto(program, false);
     const { count } = this.#classes;
     const hasBeginAssertion = (program.conditions & CONDITION.beginText) !== 0;
-    this.#kinds = looksAround ? 4 : hasBeginAssertion ? 2 : 1;
-    this.#afters = Uint8Array.from({ length: count }, (_, id) =>
-      looksAround ? classifyRune(this.#classes.sample(id)) : BEFORE.other,
+    this.#contextCount = looksAround ? 4 : hasBeginAssertion ? 2 : 1;
+    this.#charKindByClass = Uint8Array.from({ length: count }, (_, classId) =>
+      looksAround ? classifyRune(this.#classes.sample(classId)) : BEFORE.other,
     );
-    this.#kindByClass = Uint8Array.from({ length: count + 1 }, (_, id) =>
-      id === count ? 0 : looksAround ? this.#afters[id]! : this.#kinds - 1,
+    this.#contextByClass = Uint8Array.from({ length: count + 1 }, (_, classId) =>
+      classId === count
+        ? 0
+        : looksAround
+          ? this.#charKindByClass[classId]!
+          : this.#contextCount - 1,
     );
-    this.#width = count * this.#kinds;
+    this.#columns = count * this.#contextCount;
     this.#seen = new Uint32Array(program.ops.length);
-    this.#next = new Int32Array(16 * this.#width);
+    this.#transitions = new Int32Array(16 * this.#columns);
   }
 
-  /** To be called before each text. */
+  /** Resets the step budget. Call it before each text. */
   begin(): void {
     this.#budget.reset();
   }
 
-  /** The row at the end of a text. */
+  /** Returns the table row of the state at the end of the text, where a backward scan starts. */
   rowAtEnd(text: string): number {
-    const kind = this.#kindByClass[this.#classBefore(text, text.length)]!;
-    const existing = this.#ends[kind]!;
+    const context = this.#contextByClass[this.#classBefore(text, text.length)]!;
+    const existing = this.#ends[context]!;
     if (existing !== 0) return existing;
-    const conditions = conditionsAt(this.#getContext(kind), BEFORE.other, true);
+    const conditions = conditionsAt(this.#getContext(context), BEFORE.other, true);
     const row = this.internState(this.#closure([], conditions));
-    this.#ends[kind] = row;
+    this.#ends[context] = row;
     return row;
   }
 
-  /** The row of a set. */
-  internState(reach: InstructionSet): number {
-    const key = stringFromUnits(new Uint16Array(reach.buffer));
+  /** Returns the table row for a set of instructions, adding one if the set is new. */
+  internState(live: InstructionSet): number {
+    const key = stringFromUnits(new Uint16Array(live.buffer));
     const existing = this.#rows.get(key);
     if (existing !== undefined) return existing;
-    const targets = targetsIn(reach, this.#runeEdges);
-    const row = this.reaches.push(reach) - 1;
+    const targets = targetsIn(live, this.#runeEdges);
+    const row = this.liveSets.push(live) - 1;
     this.#targets.push(targets);
-    this.#words += targets.length + 2 * reach.length;
-    if ((row + 1) * this.#width > this.#next.length) this.#next = growArray(this.#next);
+    this.#words += targets.length + 2 * live.length;
+    if ((row + 1) * this.#columns > this.#transitions.length)
+      this.#transitions = growArray(this.#transitions);
     this.#rows.set(key, row);
     return row;
   }
 
   clear(): void {
     this.generation += 1;
-    this.reaches.length = 1;
+    this.liveSets.length = 1;
     this.#targets.length = 1;
     this.#rows = new Map();
     this.#words = 0;
-    this.#next.fill(0);
+    this.#transitions.fill(0);
     this.#ends.fill(0);
   }
 
@@ -166,91 +171,95 @@ export class ReverseDfa {
     rows: Int32Array,
   ): number {
     const { ascii } = this.#classes;
-    const kindByClass = this.#kindByClass;
-    const kinds = this.#kinds;
-    const width = this.#width;
-    let next = this.#next;
+    const contextByClass = this.#contextByClass;
+    const contextCount = this.#contextCount;
+    const columns = this.#columns;
+    let next = this.#transitions;
     let row = first;
     rows[from] = row;
-    let id = this.#classBefore(text, from);
+    let classId = this.#classBefore(text, from);
     let start = from - unitsBefore(text, from);
     for (let at = from; at > until; ) {
       let startBefore = start - 1;
-      let idBefore: number;
+      let previousClassId: number;
       const unit = start > 0 ? text.charCodeAt(startBefore) : 0x80;
-      if (unit < 0x80) idBefore = ascii[unit]!;
+      if (unit < 0x80) previousClassId = ascii[unit]!;
       else {
-        idBefore = this.#classBefore(text, start);
+        previousClassId = this.#classBefore(text, start);
         startBefore = start - unitsBefore(text, start);
       }
-      const kind = kindByClass[idBefore]!;
-      let target = next[row * width + id * kinds + kind]!;
+      const context = contextByClass[previousClassId]!;
+      let target = next[row * columns + classId * contextCount + context]!;
       if (target === 0) {
         if (this.#isFull) return at;
-        target = this.#computeTransition(row, id, kind);
-        next = this.#next;
+        target = this.#computeTransition(row, classId, context);
+        next = this.#transitions;
       }
       if (start < at - 1) rows[at - 1] = 0;
       rows[start] = target;
       row = target;
       at = start;
-      id = idBefore;
+      classId = previousClassId;
       start = startBefore;
     }
     return until;
   }
 
   get #isFull(): boolean {
-    const rows = this.reaches.length;
-    return rows > ROWS_MIN && Math.max(rows * this.#width, this.#words) >= this.#capacity;
+    const rows = this.liveSets.length;
+    return rows > ROWS_MIN && Math.max(rows * this.#columns, this.#words) >= this.#capacity;
   }
 
   /**
    * Computes and caches the transition for a state, the preceding class and that class's context.
    */
-  #computeTransition(row: number, id: number, kind: number): number {
+  #computeTransition(row: number, classId: number, context: number): number {
     const { args } = this.#program;
     const { first, from } = this.#runeEdges;
-    const conditions = conditionsAt(this.#getContext(kind), this.#afters[id]!, false);
+    const conditions = conditionsAt(
+      this.#getContext(context),
+      this.#charKindByClass[classId]!,
+      false,
+    );
     const found: number[] = [];
     const targets = this.#targets[row]!;
     for (let index = 0; index < targets.length; index++) {
       const target = targets[index]!;
       for (let edge = first[target]!; edge < first[target + 1]!; edge++) {
         const pc = from[edge]!;
-        if (this.#accepts[args[pc]!]!.has(id)) found.push(pc);
+        if (this.#accepts[args[pc]!]!.has(classId)) found.push(pc);
       }
     }
     this.#budget.spend(targets.length);
-    const made = this.internState(this.#closure(found, conditions));
-    this.#next[row * this.#width + id * this.#kinds + kind] = made;
-    return made;
+    const newRow = this.internState(this.#closure(found, conditions));
+    this.#transitions[row * this.#columns + classId * this.#contextCount + context] = newRow;
+    return newRow;
   }
 
   /**
    * Returns the reverse ε-closure of the match and the given instructions, under the conditions.
    */
-  #closure(readers: readonly number[], conditions: number): InstructionSet {
+  #closure(runeInstructions: readonly number[], conditions: number): InstructionSet {
     const { ops, args } = this.#program;
     const { first, from } = this.#epsilonEdges;
-    const reach = new Uint32Array((ops.length >> 5) + 1);
-    this.#walk += 1;
+    const live = new Uint32Array((ops.length >> 5) + 1);
+    this.#traversal += 1;
     const stack = [MATCH];
-    for (const pc of readers) stack.push(pc);
+    for (const pc of runeInstructions) stack.push(pc);
     let steps = 0;
     for (let pc = stack.pop(); pc !== undefined; pc = stack.pop()) {
       steps += 1;
-      if (this.#seen[pc] === this.#walk) continue;
-      this.#seen[pc] = this.#walk;
-      reach[pc >> 5]! |= 1 << (pc & 31);
+      if (this.#seen[pc] === this.#traversal) continue;
+      this.#seen[pc] = this.#traversal;
+      live[pc >> 5]! |= 1 << (pc & 31);
       for (let edge = first[pc]!; edge < first[pc + 1]!; edge++) {
         const predecessor = from[edge]!;
         if (ops[predecessor] !== OP.assert || (args[predecessor]! & conditions) !== 0)
           stack.push(predecessor);
       }
     }
-    this.#budget.spend(steps + reach.length);
-    return reach;
+    this.#budget.spend(steps + live.length);
+    return live;
   }
 
   /** The class of the rune before a position, or the extra class at the start. */
@@ -263,8 +272,8 @@ export class ReverseDfa {
     return this.#classes.classify((unit & 0xf800) === 0xd800 ? 0xfffd : unit);
   }
 
-  #getContext(kind: number): number {
-    return this.#kinds === 4 || kind === 0 ? kind : BEFORE.other;
+  #getContext(context: number): number {
+    return this.#contextCount === 4 || context === 0 ? context : BEFORE.other;
   }
 }
 

@@ -8,20 +8,20 @@ import { MAX_RUNE, type Ranges } from "./ranges.ts";
 /** Limits the cost of partitioning: the intervals covered by all sets together. */
 const COVERAGE_MAX = 4 * 1024 * 1024;
 
-/** Bits of "this set holds this class" over all sets: 2 MiB. */
+/** The limit on the total size of the class bitmaps, in bits (2 MiB). */
 const BITS_MAX = 16 * 1024 * 1024;
 
 export class RuneClasses {
   readonly count: number;
-  /** Classes of the runes below 128. */
+  /** A lookup table with the class of each ASCII character. */
   readonly ascii = new Uint16Array(128);
   /** The first rune of each interval, ascending from 0, and the interval's class. */
   readonly #starts: Int32Array;
   readonly #classes: Uint16Array;
-  /** A rune of each class. */
+  /** One representative rune for each class. */
   readonly #samples: number[] = [];
 
-  /** `pattern` is what an error shows. */
+  /** `pattern` is used only in error messages. */
   constructor(sets: readonly Ranges[], pattern: string) {
     const starts = findIntervalStarts(sets);
     const classes = partition(sets, starts, pattern);
@@ -41,7 +41,7 @@ export class RuneClasses {
     for (let rune = 0; rune < 128; rune++) this.ascii[rune] = this.classify(rune);
   }
 
-  /** The class of a rune. */
+  /** Returns the class ID of a rune. */
   classify(rune: number): number {
     return this.#classes[findInterval(this.#starts, rune)]!;
   }

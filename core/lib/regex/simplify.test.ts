@@ -1,4 +1,7 @@
-/** Which patterns take a fast path. Their results are compared with re2js in the tests of queries. */
+/**
+ * Tests which regexes are simplified to string comparisons. The query tests check the results of
+ * those comparisons against re2js.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../../model/errors.ts";
@@ -27,7 +30,7 @@ test("simplifyRegex() turns line filters into substring searches", () => {
   line("foo(ab(cd|ef)|x)", "contains fooabcd or contains fooabef or contains foox");
 });
 
-test("simplifyRegex() leaves the rest to the engine", () => {
+test("simplifyRegex() keeps other patterns as regexes", () => {
   const line = createChecker("line");
   const assertUnchanged = (pattern: string) => line(pattern, `regex ${pattern}`);
   assertUnchanged("^foo");

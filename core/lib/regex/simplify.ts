@@ -1,16 +1,28 @@
-/** Replaces a pattern with string comparisons where they accept exactly the texts that RE2 does. */
+/**
+ * Replaces simple regexes with equivalent but faster string comparisons. The pattern is expanded
+ * into alternatives that are each a literal with an optional `.*` on either side: for example,
+ * `foo(bar|quux).*` becomes a search for "foobar" or "fooquux". Other patterns stay regexes.
+ */
 import { Memo } from "../cache/cache.ts";
 import { type Literal, type Node, runesToString } from "./ast.ts";
 import { parseRegex } from "./parse.ts";
 import { compileRegex, type Regex } from "./regex.ts";
 
-/** A line is searched, and a label value must match as a whole. */
+/**
+ * A line filter may match anywhere in the line, whereas a label filter must match the whole value.
+ */
 export type SimplifyMode = "line" | "label";
 
 interface Filters {
-  /** With `fold` the literal is lower-case ASCII and matches in any case. Every line contains "". */
+  /**
+   * A substring test. If `fold` is set, it ignores case and the literal is lower-case ASCII. An
+   * empty literal always matches.
+   */
   line: { readonly kind: "contains"; readonly literal: string; readonly fold: boolean };
-  /** All but `equals` stand for a literal beside `.*`, so they reject a value that has a newline. */
+  /**
+   * A test of the whole value. `prefix`, `suffix` and `infix` replace a `.*`, which does not match
+   * newlines, so they must reject values that contain one.
+   */
   label: { readonly kind: "equals" | "prefix" | "suffix" | "infix"; readonly literal: string };
 }
 
@@ -27,7 +39,10 @@ export function simplifyRegex<Mode extends SimplifyMode>(
   return cache.get(`${mode} ${pattern}`, () => simplify(pattern)) as Simplified<Mode>[];
 }
 
-/** The parts of a query share one automaton. There are few entries, because one may take megabytes. */
+/**
+ * Lets the subqueries of a query share one compiled regex. The cache is small, because a regex may
+ * take megabytes.
+ */
 const cache = new Memo<Simplified<SimplifyMode>[]>(4);
 
 const NOT_ASCII = /[^\x00-\x7f]/;
@@ -55,7 +70,10 @@ function labelFilters(pattern: string): Simplified<"label">[] {
   });
 }
 
-/** A literal, with `.*` on each open side. */
+/**
+ * One alternative of a pattern: a literal, preceded by `.*` if `openStart` is set and followed by
+ * `.*` if `openEnd` is.
+ */
 interface Branch {
   readonly text: string;
   readonly fold: boolean;
@@ -66,12 +84,18 @@ interface Branch {
 const EMPTY_BRANCH: Branch = { text: "", fold: false, openStart: false, openEnd: false };
 const WILDCARD: Branch = { text: "", fold: false, openStart: true, openEnd: true };
 
-/** Bounds the copies of a prefix, of which every alternative after it gets one. */
+/**
+ * Expanding `prefix(a|b|c)` copies the prefix into every alternative. This limits the total length
+ * of those copies.
+ */
 const PREFIX_CHARS_MAX = 1 << 18;
-/** Nested or repeated `.*` and groups would each copy the list of alternatives. */
-const PARTS_MAX = 4;
+/**
+ * The longest concatenation that is expanded, since each of its elements copies the list of
+ * alternatives.
+ */
+const CONCAT_ELEMENTS_MAX = 4;
 
-/** Alternatives that together match what the node does; undefined if it has no such form. */
+/** Expands a node into equivalent branches, or returns undefined if that is not possible. */
 function toBranches(node: Node): Branch[] | undefined {
   switch (node.kind) {
     case "empty":
@@ -86,27 +110,30 @@ function toBranches(node: Node): Branch[] | undefined {
     case "alternate":
       return allDefined(node.subs.map(toBranches))?.flat();
     case "concat":
-      if (node.subs.length > PARTS_MAX) return undefined;
+      if (node.subs.length > CONCAT_ELEMENTS_MAX) return undefined;
       return node.subs.map(toBranches).reduce(concatenate);
     default:
       return undefined;
   }
 }
 
-/** U+FFFD also matches invalid bytes, and a surrogate matches nothing. */
+/**
+ * Whether a plain comparison finds this literal. In a regex, U+FFFD also matches invalid bytes, and
+ * a surrogate matches nothing.
+ */
 function isVerbatim({ runes }: Literal): boolean {
   return runes.every((rune) => rune !== 0xfffd && (rune < 0xd800 || rune > 0xdfff));
 }
 
 function concatenate(heads?: Branch[], tails?: Branch[]): Branch[] | undefined {
   if (heads === undefined || tails === undefined) return undefined;
-  // After alternatives, more text is faster to find with the automaton and its required literals.
+  // Alternatives followed by more text, such as `(ab|cd)foo`, are faster to match as a regex.
   if (heads.length > 1 && (tails.length > 1 || tails[0]!.text !== "")) return undefined;
   if (heads[0]!.text.length * tails.length > PREFIX_CHARS_MAX) return undefined;
-  return allDefined(heads.flatMap((head) => tails.map((tail) => join(head, tail))));
+  return allDefined(heads.flatMap((head) => tails.map((tail) => joinBranches(head, tail))));
 }
 
-function join(head: Branch, tail: Branch): Branch | undefined {
+function joinBranches(head: Branch, tail: Branch): Branch | undefined {
   if (tail.text === "" && !tail.openEnd) return head;
   if (head.text === "") return { ...tail, openStart: head.openStart || tail.openStart };
   if (tail.text === "") return { ...head, openEnd: true };

@@ -1,4 +1,4 @@
-/** Turns sets of an automaton's instructions into keys of a map. */
+/** Converts the state of a regex DFA, an array of numbers, into a string for use as a Map key. */
 
 /** An argument count that every runtime accepts. */
 const CALL_ARGUMENTS_MAX = 8192;
@@ -11,7 +11,7 @@ export function stringFromUnits(units: Uint16Array): string {
       at === 0 && units.length <= CALL_ARGUMENTS_MAX
         ? units
         : units.subarray(at, at + CALL_ARGUMENTS_MAX);
-    // Spreading would go through an iterator, number by number.
+    // `apply` is faster than spreading, which goes through an iterator.
     text += String.fromCharCode.apply(null, part as unknown as number[]);
   }
   return text;

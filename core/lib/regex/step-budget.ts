@@ -4,14 +4,17 @@
  */
 import { LimitExceeded } from "../../model/errors.ts";
 
-/** Instructions visited while building states for one text: about half a second. */
+/**
+ * The limit on instructions visited while building states for one text. It amounts to about half a
+ * second.
+ */
 const STEPS_MAX = 10_000_000;
 
 export class StepBudget {
   readonly #pattern: string;
   #steps = 0;
 
-  /** `pattern` is what the error shows. */
+  /** `pattern` is used only in the error message. */
   constructor(pattern: string) {
     this.#pattern = pattern;
   }

@@ -1,4 +1,6 @@
-/** The oracle is String.indexOf. */
+/**
+ * Tests the substring search that prefilters regex matches, using String.indexOf as the reference.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -9,12 +11,12 @@ const ENCODER = new TextEncoder();
 test("Needle agrees with String.indexOf within its range", () => {
   const letters = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 24 });
   const needle = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 4 });
-  const property = fc.property(letters, needle, letters, (text, wanted, around) => {
-    const bytes = ENCODER.encode(around + text + around);
-    const start = ENCODER.encode(around).length;
-    const found = text.indexOf(wanted);
+  const property = fc.property(letters, needle, letters, (text, pattern, padding) => {
+    const bytes = ENCODER.encode(padding + text + padding);
+    const start = ENCODER.encode(padding).length;
+    const found = text.indexOf(pattern);
     const offset = found < 0 ? -1 : start + ENCODER.encode(text.slice(0, found)).length;
-    const search = new Needle(ENCODER.encode(wanted));
+    const search = new Needle(ENCODER.encode(pattern));
     assert.equal(search.indexOf(bytes, start, bytes.length - start), offset);
   });
   fc.assert(property, { seed: 21, numRuns: 2000 });

@@ -1,7 +1,7 @@
 /**
- * Boyer-Moore-Horspool search, which skips ahead by the byte under the needle's end. If a needle
- * causes many comparisons and short skips, the search gives up and leaves the rest to the
- * automaton.
+ * A Boyer-Moore-Horspool substring search that finds a regex's required literal before its DFA
+ * runs. If a needle causes too many comparisons, the search gives up and lets the DFA scan the
+ * rest.
  */
 
 /** The comparison budget per byte of the searched range. */

@@ -1,13 +1,16 @@
 /**
- * Unicode classes and the cases of letters. The tables are re2js's, which are Go's: a pattern of one
- * class is compiled there and its ranges read back, so that both engines always agree on them.
+ * Provides Unicode character classes and case folding for regexes. To use the same tables as Go, it
+ * compiles a one-class pattern with re2js and reads the ranges back from the compiled program.
  */
 import { RE2JS } from "re2js";
 import { cleanRanges, hasRune, type Ranges } from "./ranges.ts";
 
-const RANGES = new Map<string, Ranges | undefined>();
+const RANGE_CACHE = new Map<string, Ranges | undefined>();
 
-/** `\p{name}`: a category such as `Lu`, a script such as `Greek`, or `Any`. Undefined when there is none. */
+/**
+ * Returns the ranges of `\p{name}` for a category (`Lu`), a script (`Greek`) or `Any`, or undefined
+ * for an unknown name.
+ */
 export function unicodeClass(name: string, fold: boolean): Ranges | undefined {
   if (!/^\w+$/.test(name)) return undefined;
   return getCachedRanges(`${fold ? "(?i)" : ""}\\p{${name}}`);
@@ -15,7 +18,7 @@ export function unicodeClass(name: string, fold: boolean): Ranges | undefined {
 
 /** Adds all case variants to the ranges. */
 export function foldRanges(ranges: Ranges): Ranges {
-  const guard = GUARDS.find((rune) => [-1, 0, 1].every((near) => !hasRune(ranges, rune + near)));
+  const guard = GUARDS.find((rune) => [-1, 0, 1].every((delta) => !hasRune(ranges, rune + delta)));
   let inside = guard === undefined ? "" : escapeRune(guard);
   for (let index = 0; index < ranges.length; index += 2) {
     inside += `${escapeRune(ranges[index]!)}-${escapeRune(ranges[index + 1]!)}`;
@@ -24,18 +27,21 @@ export function foldRanges(ranges: Ranges): Ranges {
 }
 
 /**
- * Caseless private-use runes. One is added to the class, because re2js would otherwise reduce
- * `[Dd]` to a folded literal without the other case. A class that touches both is more than one
- * letter anyway.
+ * Private-use runes without case variants. One is temporarily added to the class, because re2js
+ * would otherwise reduce `[Dd]` to a literal and hide the other case. A class that is adjacent to
+ * both is too large to be reduced.
  */
 const GUARDS = [0xe000, 0xf000];
 
-const ORBITS = new Map<number, readonly number[]>();
+const VARIANT_CACHE = new Map<number, readonly number[]>();
 
-/** The rune and its other cases, ascending: `k` gives K, k and the Kelvin sign. */
+/**
+ * Returns all case variants of a rune in ascending order. For `k`, these are K, k and the Kelvin
+ * sign.
+ */
 export function getCaseVariants(rune: number): readonly number[] {
   if (rune < 0x80) return ASCII_CASES[rune]!;
-  let cases = ORBITS.get(rune);
+  let cases = VARIANT_CACHE.get(rune);
   if (cases === undefined) {
     const found: number[] = [];
     const ranges = foldRanges([rune, rune]);
@@ -43,7 +49,7 @@ export function getCaseVariants(rune: number): readonly number[] {
       for (let at = ranges[index]!; at <= ranges[index + 1]!; at++) found.push(at);
     }
     cases = found;
-    if (ORBITS.size < ORBITS_MAX) ORBITS.set(rune, cases);
+    if (VARIANT_CACHE.size < VARIANT_CACHE_MAX) VARIANT_CACHE.set(rune, cases);
   }
   return cases;
 }
@@ -57,17 +63,17 @@ const ASCII_CASES = Array.from({ length: 0x80 }, (_, rune) => {
 });
 
 /** A safety limit, above the number of letters that have cases. */
-const ORBITS_MAX = 4096;
-const RANGES_MAX = 1024;
+const VARIANT_CACHE_MAX = 4096;
+const RANGE_CACHE_MAX = 1024;
 
 function escapeRune(rune: number): string {
   return `\\x{${rune.toString(16)}}`;
 }
 
 function getCachedRanges(pattern: string): Ranges | undefined {
-  if (RANGES.has(pattern)) return RANGES.get(pattern);
+  if (RANGE_CACHE.has(pattern)) return RANGE_CACHE.get(pattern);
   const ranges = compileRanges(pattern);
-  if (RANGES.size < RANGES_MAX) RANGES.set(pattern, ranges);
+  if (RANGE_CACHE.size < RANGE_CACHE_MAX) RANGE_CACHE.set(pattern, ranges);
   return ranges;
 }
 

@@ -31,7 +31,7 @@ export function checkType(value: Value, type: TypeName, scope: Scope): Value {
   );
 }
 
-/** `argCount` excludes the piped argument. */
+/** Throws Go's error for a wrong number of arguments. `argCount` excludes the piped argument. */
 export function checkCount(
   { params, rest }: GoFunction,
   name: string,

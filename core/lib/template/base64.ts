@@ -34,7 +34,7 @@ function findInvalidByte(bytes: Uint8Array): number {
     if (!ALPHABET.includes(char)) return at;
     groupIndex = (groupIndex + 1) % 4;
   }
-  // The last group is short: Go points to where it began.
+  // If the last group of four is incomplete, Go reports the offset at which it starts.
   return groupIndex === 0 ? -1 : bytes.length - groupIndex;
 }
 

@@ -28,7 +28,7 @@ export const BUILTINS: FunctionTable = {
   js: defineVariadic([], "any", (_, args) => escapeJs(formatArgs(args))),
   urlquery: defineVariadic([], "any", (_, args) => escapeQuery(formatArgs(args))),
   call: defineVariadic(["value"], "value", ([callee]) => {
-    // No value of a template is a function.
+    // Template values are never functions here, so `call` always fails.
     throw new GoError(
       callee === undefined || callee === null
         ? "call of nil"
@@ -84,7 +84,7 @@ function toMapKey(index: Value): string {
   throw new GoError(`value has type ${typeName(index)}; should be string`);
 }
 
-/** An offset within [0, size], as Go checks it. */
+/** Returns the index if it is an integer in [0, size], and throws Go's error otherwise. */
 function checkIndex(index: Value, size: number): number {
   if (index === undefined || index === null) {
     throw new GoError("cannot index slice/array with nil");

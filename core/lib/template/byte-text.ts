@@ -6,9 +6,9 @@
 
 import { rawBytes, rawText } from "../bytes/raw-text.ts";
 
-const LENIENT = new TextDecoder("utf-8", { ignoreBOM: true });
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
-const LONE = /[\udc80-\udcff]/u;
+const ESCAPED_BYTE = /[\udc80-\udcff]/u;
 const ASCII = /^[\0-\x7f]*$/;
 
 function isAscii(text: string): boolean {
@@ -17,7 +17,7 @@ function isAscii(text: string): boolean {
 
 /** Recombines escaped bytes that form a valid rune. */
 export function joinBytes(text: string): string {
-  return LONE.test(text) ? rawText(rawBytes(text)) : text;
+  return ESCAPED_BYTE.test(text) ? rawText(rawBytes(text)) : text;
 }
 
 /** The length in bytes. */
@@ -33,5 +33,5 @@ export function sliceBytes(text: string, start: number, end: number): string {
 
 /** Recombines escaped bytes, and replaces the invalid ones with U+FFFD. */
 export function wellFormed(text: string): string {
-  return LONE.test(text) ? LENIENT.decode(rawBytes(text)) : text;
+  return ESCAPED_BYTE.test(text) ? DECODER.decode(rawBytes(text)) : text;
 }

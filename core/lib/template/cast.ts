@@ -1,4 +1,7 @@
-/** Converts values to numbers as sprig does. A value that is not numeric becomes 0. */
+/**
+ * Converts template values to numbers like Sprig, the Go function library that Loki uses. A value
+ * that is not numeric becomes 0.
+ */
 import { parseGoFloat } from "../go/float.ts";
 import { parseGoInt } from "../go/integer.ts";
 import { Int, type Value } from "./values.ts";

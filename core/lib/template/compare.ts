@@ -1,4 +1,7 @@
-/** eq, ne, lt, le, gt, ge: comparisons of values of one kind. */
+/**
+ * The comparison functions of Go templates: eq, ne, lt, le, gt and ge. As in Go, comparing values
+ * of different kinds is an error.
+ */
 import { compareText } from "../bytes/text.ts";
 import { GoError } from "../go/go-error.ts";
 import { define, defineVariadic, type FunctionTable } from "./functions.ts";

@@ -1,17 +1,20 @@
-/** Arbitrary-precision decimals, in which 0.1 + 0.2 is 0.3, for addf, subf, mulf and divf. */
+/**
+ * Arbitrary-precision decimal arithmetic for the template functions addf, subf, mulf and divf, so
+ * that 0.1 + 0.2 is exactly 0.3.
+ */
 import { formatFloat } from "../go/float.ts";
 import { GoError } from "../go/go-error.ts";
 
-/** value × 10^exponent. */
+/** Represents the number value × 10^exponent. */
 export interface Decimal {
   readonly value: bigint;
   readonly exponent: number;
 }
 
-/** Digits after the point that a quotient keeps. */
+/** The number of decimal places in the result of a division. */
 const QUOTIENT_PLACES = 16;
 
-/** The decimal with the fewest digits that reads back as the number. */
+/** Converts a double to the shortest decimal that parses back to it. */
 export function toDecimal(number: number): Decimal {
   if (!Number.isFinite(number)) {
     throw new GoError(`Cannot create a Decimal from ${formatFloat(number)}`);
@@ -38,7 +41,7 @@ export function multiply(a: Decimal, b: Decimal): Decimal {
   return { value: a.value * b.value, exponent: a.exponent + b.exponent };
 }
 
-/** Rounded to 16 places after the point, halves away from zero. */
+/** Divides and rounds to 16 decimal places, with ties away from zero. */
 export function divide(a: Decimal, b: Decimal): Decimal {
   if (b.value === 0n) throw new GoError("decimal division by 0");
   const shift = a.exponent - b.exponent + QUOTIENT_PLACES;

@@ -1,10 +1,10 @@
-/** Text made safe for HTML, JavaScript and URLs, byte for byte as Go does it. */
+/** Escapes text for HTML, JavaScript and URLs, with exactly the same output as Go. */
 
 import { rawBytes, rawText } from "../bytes/raw-text.ts";
 import { GoError } from "../go/go-error.ts";
 import { quote } from "../go/quote.ts";
 
-const HTML: Readonly<Record<string, string>> = {
+const HTML_ESCAPES: Readonly<Record<string, string>> = {
   "\0": "\ufffd",
   '"': "&#34;",
   "'": "&#39;",
@@ -14,10 +14,10 @@ const HTML: Readonly<Record<string, string>> = {
 };
 
 export function escapeHtml(text: string): string {
-  return text.replace(/[\0"'&<>]/g, (char) => HTML[char]!);
+  return text.replace(/[\0"'&<>]/g, (char) => HTML_ESCAPES[char]!);
 }
 
-const JS: Readonly<Record<string, string>> = {
+const JS_ESCAPES: Readonly<Record<string, string>> = {
   "\\": "\\\\",
   "'": "\\'",
   '"': '\\"',
@@ -29,14 +29,14 @@ const JS: Readonly<Record<string, string>> = {
 
 export function escapeJs(text: string): string {
   return text.replace(/[^ !#-%(-;?-[\]-\x7f]/gu, (char) => {
-    const known = JS[char];
-    if (known !== undefined) return known;
+    const escaped = JS_ESCAPES[char];
+    if (escaped !== undefined) return escaped;
     if (char >= "\x80" && /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(char)) return char;
     return `\\u${char.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}`;
   });
 }
 
-/** url.QueryEscape: a space is +. */
+/** Implements Go's url.QueryEscape, which encodes a space as `+`. */
 export function escapeQuery(text: string): string {
   let out = "";
   for (const byte of rawBytes(text)) {
@@ -48,7 +48,7 @@ export function escapeQuery(text: string): string {
   return out;
 }
 
-/** url.QueryUnescape. Throws GoError: `invalid URL escape "%zz"`. */
+/** Implements Go's url.QueryUnescape. Throws GoError for an invalid escape such as `%zz`. */
 export function unescapeQuery(text: string): string {
   const bad = /%(?![\da-fA-F]{2}).{0,2}/su.exec(text);
   if (bad !== null) throw new GoError(`invalid URL escape ${quote(bad[0])}`);

@@ -1,6 +1,7 @@
 /**
- * Evaluates pipelines like Go's text/template, with the same order, argument types and error
- * messages.
+ * Evaluates the pipelines inside `{{ }}` like Go's text/template, with the same order, argument
+ * types and error messages. Each command's result is piped into the next as its last argument.
+ * `dot` is the current value of `.`.
  */
 
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
@@ -23,9 +24,9 @@ import {
 import type { Scope } from "./scope.ts";
 import { isObject, isTrue, LabelMap, type Value } from "./values.ts";
 
-/** Stands for the last argument of a command that nothing is piped into. */
-const MISSING = Symbol("missing");
-type Final = Value | typeof MISSING;
+/** Marks that no value is piped into a command. */
+const NOT_PIPED = Symbol("missing");
+type PipedValue = Value | typeof NOT_PIPED;
 
 export class Evaluator {
   readonly #scope: Scope;
@@ -38,7 +39,7 @@ export class Evaluator {
 
   pipeline(dot: Value, pipe: PipeNode): Value {
     this.#scope.node = pipe;
-    let value: Final = MISSING;
+    let value: PipedValue = NOT_PIPED;
     for (const command of pipe.commands) {
       value = this.#command(dot, command, value) ?? undefined;
     }
@@ -50,56 +51,61 @@ export class Evaluator {
     return result;
   }
 
-  #command(dot: Value, command: CommandNode, final: Final): Value {
+  #command(dot: Value, command: CommandNode, piped: PipedValue): Value {
     const { args } = command;
     const first = args[0]!;
     switch (first.kind) {
       case "field":
-        return this.#field(dot, first, args, final);
+        return this.#field(dot, first, args, piped);
       case "chain":
-        return this.#chain(dot, first, args, final);
+        return this.#chain(dot, first, args, piped);
       case "variable":
-        return this.#variableChain(dot, first, args, final);
+        return this.#variableChain(dot, first, args, piped);
       case "identifier":
-        return this.#function(dot, first.name, first, command, args, final);
+        return this.#function(dot, first.name, first, command, args, piped);
       case "pipe":
-        this.#checkNoArgs(args, final);
+        this.#checkNoArgs(args, piped);
         return this.pipeline(dot, first);
     }
     this.#scope.node = first;
-    this.#checkNoArgs(args, final);
+    this.#checkNoArgs(args, piped);
     if (first.kind === "nil") throw this.#scope.error("nil is not a command");
     if (first.kind === "dot") return dot;
     return convertConstant("any", first, this.#scope);
   }
 
-  #checkNoArgs(args: readonly ArgNode[], final: Final): void {
-    if (args.length > 1 || final !== MISSING) {
+  #checkNoArgs(args: readonly ArgNode[], piped: PipedValue): void {
+    if (args.length > 1 || piped !== NOT_PIPED) {
       throw this.#scope.error(`can't give argument to non-function ${printNode(args[0]!)}`);
     }
   }
 
-  #field(dot: Value, node: FieldNode, args: readonly ArgNode[], final: Final): Value {
+  #field(dot: Value, node: FieldNode, args: readonly ArgNode[], piped: PipedValue): Value {
     this.#scope.node = node;
-    return this.#fields(dot, dot, { node, names: node.names }, args, final);
+    return this.#fields(dot, dot, { node, names: node.names }, args, piped);
   }
 
-  #chain(dot: Value, node: ChainNode, args: readonly ArgNode[], final: Final): Value {
+  #chain(dot: Value, node: ChainNode, args: readonly ArgNode[], piped: PipedValue): Value {
     this.#scope.node = node;
     if (node.base.kind === "nil") {
       throw this.#scope.error(`indirection through explicit nil in ${printNode(node)}`);
     }
     const base = this.#arg(dot, "any", node.base);
-    return this.#fields(dot, base, { node, names: node.names }, args, final);
+    return this.#fields(dot, base, { node, names: node.names }, args, piped);
   }
 
-  #variableChain(dot: Value, node: VariableNode, args: readonly ArgNode[], final: Final): Value {
+  #variableChain(
+    dot: Value,
+    node: VariableNode,
+    args: readonly ArgNode[],
+    piped: PipedValue,
+  ): Value {
     this.#scope.node = node;
     const { value } = this.#scope.variable(node.names[0]!);
     if (node.names.length > 1) {
-      return this.#fields(dot, value, { node, names: node.names.slice(1) }, args, final);
+      return this.#fields(dot, value, { node, names: node.names.slice(1) }, args, piped);
     }
-    this.#checkNoArgs(args, final);
+    this.#checkNoArgs(args, piped);
     return value;
   }
 
@@ -109,13 +115,13 @@ export class Evaluator {
     receiver: Value,
     { node, names }: { node: AnyNode; names: readonly string[] },
     args: readonly ArgNode[],
-    final: Final,
+    piped: PipedValue,
   ): Value {
     let value = receiver;
     for (let index = 0; index < names.length - 1; index++) {
-      value = this.#member(dot, value, names[index]!, node, NO_ARGS, MISSING);
+      value = this.#member(dot, value, names[index]!, node, NO_ARGS, NOT_PIPED);
     }
-    return this.#member(dot, value, names[names.length - 1]!, node, args, final);
+    return this.#member(dot, value, names[names.length - 1]!, node, args, piped);
   }
 
   #member(
@@ -124,14 +130,14 @@ export class Evaluator {
     name: string,
     node: AnyNode,
     args: readonly ArgNode[],
-    final: Final,
+    piped: PipedValue,
   ): Value {
     if (receiver === undefined) return undefined;
     if (receiver === null) throw this.#scope.error(`nil pointer evaluating interface {}.${name}`);
     const isMap = receiver instanceof LabelMap || isObject(receiver);
     if (!isMap)
-      return this.#invoke(dot, findMethod(receiver, name, this.#scope), name, node, args, final);
-    if (args.length > 1 || final !== MISSING) {
+      return this.#invoke(dot, findMethod(receiver, name, this.#scope), name, node, args, piped);
+    if (args.length > 1 || piped !== NOT_PIPED) {
       throw this.#scope.error(`${name} is not a method but has arguments`);
     }
     // A missing label is "", and a missing key of any other map is nil.
@@ -145,19 +151,24 @@ export class Evaluator {
     node: ArgNode,
     command: AnyNode,
     args: readonly ArgNode[],
-    final: Final,
+    piped: PipedValue,
   ): Value {
     this.#scope.node = node;
-    if (isShortCircuit(name)) return this.#shortCircuit(dot, name, args, final);
+    if (isShortCircuit(name)) return this.#shortCircuit(dot, name, args, piped);
     const callee = (this.#context.find ?? findFunction)(name);
     if (callee === undefined) throw this.#scope.error(`${quote(name)} is not a defined function`);
-    return this.#invoke(dot, callee, name, command, args, final);
+    return this.#invoke(dot, callee, name, command, args, piped);
   }
 
   /** `and` and `or` return the deciding argument without evaluating later ones. */
-  #shortCircuit(dot: Value, name: ShortCircuit, args: readonly ArgNode[], final: Final): Value {
+  #shortCircuit(
+    dot: Value,
+    name: ShortCircuit,
+    args: readonly ArgNode[],
+    piped: PipedValue,
+  ): Value {
     const rest = args.slice(1);
-    if (rest.length === 0 && final === MISSING) {
+    if (rest.length === 0 && piped === NOT_PIPED) {
       throw this.#scope.error(`wrong number of args for ${name}: want at least 1 got 0`);
     }
     let value: Value;
@@ -165,7 +176,7 @@ export class Evaluator {
       value = this.#arg(dot, "value", arg);
       if (isTrue(value) === (name === "or")) return value;
     }
-    return final === MISSING ? value : final;
+    return piped === NOT_PIPED ? value : piped;
   }
 
   #invoke(
@@ -174,19 +185,19 @@ export class Evaluator {
     name: string,
     node: AnyNode,
     args: readonly ArgNode[],
-    final: Final,
+    piped: PipedValue,
   ): Value {
     const argCount = Math.max(args.length - 1, 0);
-    checkCount(callee, name, argCount, final !== MISSING, this.#scope);
+    checkCount(callee, name, argCount, piped !== NOT_PIPED, this.#scope);
     const { params, rest } = callee;
     const values: Value[] = [];
     for (let index = 0; index < argCount; index++) {
       values.push(this.#arg(dot, params[index] ?? rest!, args[index + 1]!));
     }
-    if (final !== MISSING) values.push(checkType(final, params[argCount] ?? rest!, this.#scope));
-    const { effort } = this.#context;
-    effort.step();
-    for (const value of values) if (typeof value === "string") effort.read(value.length);
+    if (piped !== NOT_PIPED) values.push(checkType(piped, params[argCount] ?? rest!, this.#scope));
+    const { budget } = this.#context;
+    budget.step();
+    for (const value of values) if (typeof value === "string") budget.read(value.length);
     let result: Value;
     try {
       result = callee.run(values, this.#context);
@@ -195,7 +206,7 @@ export class Evaluator {
     }
     if (typeof result === "string") {
       checkSize(result.length);
-      effort.step(result.length);
+      budget.step(result.length);
     }
     return result;
   }
@@ -219,19 +230,19 @@ export class Evaluator {
         if (type === "any" || type === "value") return null;
         throw this.#scope.error(`cannot assign nil to ${type}`);
       case "field":
-        return checkType(this.#field(dot, node, NO_ARGS, MISSING), type, this.#scope);
+        return checkType(this.#field(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
       case "variable":
-        return checkType(this.#variableChain(dot, node, NO_ARGS, MISSING), type, this.#scope);
+        return checkType(this.#variableChain(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
       case "pipe":
         return checkType(this.pipeline(dot, node), type, this.#scope);
       case "identifier":
         return checkType(
-          this.#function(dot, node.name, node, node, NO_ARGS, MISSING),
+          this.#function(dot, node.name, node, node, NO_ARGS, NOT_PIPED),
           type,
           this.#scope,
         );
       case "chain":
-        return checkType(this.#chain(dot, node, NO_ARGS, MISSING), type, this.#scope);
+        return checkType(this.#chain(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
       default:
         return convertConstant(type, node, this.#scope);
     }

@@ -1,4 +1,4 @@
-/** Loki's template functions over numbers, and those that make numbers of text. */
+/** Loki's template functions for arithmetic and for parsing numbers, sizes, durations and JSON. */
 import { byteSizeError, parseByteSize } from "../go/byte-size.ts";
 import { goDurationError, goDurationSeconds } from "../go/duration.ts";
 import { GoError } from "../go/go-error.ts";
@@ -35,8 +35,8 @@ export const NUMBER_FUNCTIONS: FunctionTable = {
   ),
   ceil: define(["any"], ([value]) => Math.ceil(toFloat64(value))),
   floor: define(["any"], ([value]) => Math.floor(toFloat64(value))),
-  round: defineVariadic(["any", "int"], "float64", ([value, places], [on = 0.5]) =>
-    round(toFloat64(value), Number(places.value), on),
+  round: defineVariadic(["any", "int"], "float64", ([value, places], [threshold = 0.5]) =>
+    round(toFloat64(value), Number(places.value), threshold),
   ),
   bytes: define(["string"], ([s]) => parseByteSize(s) ?? fail(byteSizeError(s))),
   duration: define(["string"], ([s]) => goDurationSeconds(s) ?? fail(goDurationError(s))),
@@ -51,7 +51,7 @@ function fail(message: string): never {
   throw new GoError(message);
 }
 
-/** 64 bits, wrapped around as Go's arithmetic does. */
+/** Creates an int64, wrapping around on overflow as Go does. */
 function int64(value: bigint): Int {
   return new Int(wrap(value), "int64");
 }
@@ -65,23 +65,23 @@ function divisor(value: Value): bigint {
   return number === 0n ? fail("runtime error: integer divide by zero") : number;
 }
 
-function defineDecimalOp(step: (a: Decimal, b: Decimal) => Decimal): GoFunction {
+function defineDecimalOp(operation: (a: Decimal, b: Decimal) => Decimal): GoFunction {
   return defineVariadic(["any"], "any", ([first], values) =>
-    fold(toDecimal(toFloat64(first)), values, step),
+    fold(toDecimal(toFloat64(first)), values, operation),
   );
 }
 
 function fold(
   start: Decimal,
   values: readonly Value[],
-  step: (a: Decimal, b: Decimal) => Decimal,
+  operation: (a: Decimal, b: Decimal) => Decimal,
 ): number {
   return toNumber(
-    values.reduce<Decimal>((sum, value) => step(sum, toDecimal(toFloat64(value))), start),
+    values.reduce<Decimal>((sum, value) => operation(sum, toDecimal(toFloat64(value))), start),
   );
 }
 
-/** The greatest, or with the sign -1 the least. */
+/** Returns the maximum if `sign` is 1, and the minimum if it is -1. */
 function extreme(first: Value, values: readonly Value[], sign: 1 | -1): bigint {
   return values.map(toInt64).reduce((best, value) => {
     return (sign > 0 ? value > best : value < best) ? value : best;
@@ -89,13 +89,14 @@ function extreme(first: Value, values: readonly Value[], sign: 1 | -1): bigint {
 }
 
 /**
- * Like sprig, rounds up if the remaining fraction reaches `on`, so a negative value rounds down.
+ * Like Sprig, rounds up if the remaining fraction reaches the threshold, so a negative value rounds
+ * down.
  */
-function round(value: number, places: number, on: number): number {
+function round(value: number, places: number, threshold: number): number {
   const power = 10 ** places;
-  const digit = power * value;
-  const fraction = digit - Math.trunc(digit);
-  return (fraction >= on ? Math.ceil(digit) : Math.floor(digit)) / power;
+  const scaled = power * value;
+  const fraction = scaled - Math.trunc(scaled);
+  return (fraction >= threshold ? Math.ceil(scaled) : Math.floor(scaled)) / power;
 }
 
 /** Returns undefined for invalid JSON. */
@@ -112,7 +113,7 @@ function fromJson(text: string): Value {
 /** Matches a number that may overflow a double: a large exponent, or very many digits. */
 const HUGE = /\d[eE]\+?\d{3}|\d{300}/;
 
-/** Go leaves such numbers out. */
+/** Replaces numbers that overflow a double with null, since Go does not decode them. */
 function withoutInfinities(_key: string, value: unknown): unknown {
   return value === Infinity || value === -Infinity ? null : value;
 }

@@ -1,26 +1,32 @@
-/** Replacing and counting matches as Go's regexp does. */
+/**
+ * Counts and replaces regex matches for template functions, like Go's regexp package. The work is
+ * charged to the template's budget.
+ */
 import type { RegexMatch } from "../regex/finder.ts";
 import type { Regex } from "../regex/regex.ts";
 import { checkSize, type TemplateBudget } from "./limits.ts";
 
-export function countMatches(regex: Regex, text: string, effort: TemplateBudget): number {
+export function countMatches(regex: Regex, text: string, budget: TemplateBudget): number {
   let count = 0;
-  for (const _ of findMatches(regex, text, effort)) count += 1;
+  for (const _ of findMatches(regex, text, budget)) count += 1;
   return count;
 }
 
-/** Each match replaced. Unless `literal`, `$1`, `${1}` and `${name}` in the replacement stand for groups. */
+/**
+ * Replaces every match. Unless `literal` is set, `$1`, `${1}` and `${name}` in the replacement
+ * expand to capture groups.
+ */
 export function replaceMatches(
   regex: Regex,
   text: string,
   replacement: string,
-  options: { effort: TemplateBudget; literal?: boolean },
+  options: { budget: TemplateBudget; literal?: boolean },
 ): string {
   const isPlain = options.literal || !replacement.includes("$");
   const parts = isPlain ? [replacement] : parseReplacement(replacement, regex.groupNames);
   let out = "";
   let at = 0;
-  for (const match of findMatches(regex, text, options.effort)) {
+  for (const match of findMatches(regex, text, options.budget)) {
     out += text.slice(at, match.start) + expand(parts, match);
     checkSize(out.length);
     at = match.end;
@@ -28,10 +34,10 @@ export function replaceMatches(
   return at === 0 && out === "" ? text : out + text.slice(at);
 }
 
-function* findMatches(regex: Regex, text: string, effort: TemplateBudget): Generator<RegexMatch> {
-  effort.step(text.length);
+function* findMatches(regex: Regex, text: string, budget: TemplateBudget): Generator<RegexMatch> {
+  budget.step(text.length);
   for (const match of regex.matchAll(text)) {
-    effort.match();
+    budget.match();
     yield match;
   }
 }
@@ -45,7 +51,10 @@ function expand(parts: readonly Part[], { groups }: RegexMatch): string {
   return out;
 }
 
-/** `$name` is as long as possible. An unknown group expands to nothing. */
+/**
+ * Matches a group reference. `$name` takes the longest possible name, and an unknown group expands
+ * to nothing.
+ */
 const REFERENCE = /\$(?:\$|\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/gu;
 
 function parseReplacement(replacement: string, names: readonly string[]): Part[] {

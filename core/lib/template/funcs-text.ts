@@ -16,7 +16,7 @@ import { Int } from "./values.ts";
 export const TEXT_FUNCTIONS: FunctionTable = {
   logLevel: defineVariadic(["string"], "string", ([line], labels) => lineLevel(line, labels)),
   __line__: define([], (_, { row }) => row.line),
-  // Go's own names: the subject comes first.
+  // The functions from Go's strings package take the input string first.
   ToLower: define(["string"], ([s]) => toLower(s)),
   ToUpper: define(["string"], ([s]) => toUpper(s)),
   TrimSpace: define(["string"], ([s]) => trimSpace(s)),
@@ -28,7 +28,7 @@ export const TEXT_FUNCTIONS: FunctionTable = {
   Replace: define(["string", "string", "string", "int"], ([s, old, replacement, count]) =>
     replace(s, old, replacement, Number(count.value)),
   ),
-  // Sprig's names: the subject comes last, so that it can be piped.
+  // The functions from Sprig take the input string last, so that it can be piped.
   lower: define(["string"], ([s]) => toLower(s)),
   upper: define(["string"], ([s]) => toUpper(s)),
   title: define(["string"], ([s]) => toTitle(s)),
@@ -64,7 +64,7 @@ export const TEXT_FUNCTIONS: FunctionTable = {
       replaceMatches(context.regex(pattern), s, replacement, { ...context, literal: true }),
   ),
   count: define(["string", "string"], ([pattern, s], context) => {
-    return new Int(countMatches(context.regex(pattern), s, context.effort));
+    return new Int(countMatches(context.regex(pattern), s, context.budget));
   }),
 };
 
@@ -119,7 +119,7 @@ function repeat(text: string, count: number): string {
   return text.repeat(count);
 }
 
-/** The first bytes, or with a negative count the last. */
+/** Keeps the first `count` bytes, or the last ones if `count` is negative. */
 function trunc(text: string, count: number): string {
   const size = byteSize(text);
   if (count < 0 && size + count > 0) return sliceBytes(text, size + count, size);
@@ -145,7 +145,7 @@ function indent(text: string, spaces: number): string {
   return pad + replace(text, "\n", `\n${pad}`, -1);
 }
 
-/** Cuts or pads to a number of runes. */
+/** Defines a function that truncates or pads a string to a number of runes. */
 function align(
   cut: (runes: string[], count: number) => string[],
   padded: "start" | "end",

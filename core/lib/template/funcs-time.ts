@@ -1,4 +1,6 @@
-/** Loki's template functions over time. The server's own zone is UTC. */
+/**
+ * Loki's template functions for parsing and formatting times. The local time zone is always UTC.
+ */
 import { nsToSeconds, SECOND_NS } from "../go/civil-time.ts";
 import { GoError } from "../go/go-error.ts";
 import { parseDecimal } from "../go/integer.ts";

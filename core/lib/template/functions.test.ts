@@ -1,4 +1,4 @@
-/** Every template function of Loki, with its results. */
+/** Tests that each template function gives the same results and errors as in Loki. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { render } from "./testing/run-template.ts";
@@ -32,7 +32,7 @@ test("__line__ and __timestamp__ come from the row", () => {
   check("now.Sub __timestamp__", "421h17m6.799375804s");
 });
 
-test("text: Go's names take the subject first", () => {
+test("Go's string functions take the input as their first argument", () => {
   check('ToLower "ABC"', "abc");
   check('ToUpper "abc"', "ABC");
   check("TrimSpace .s", "x");
@@ -47,7 +47,7 @@ test("text: Go's names take the subject first", () => {
   check('TrimSuffix "abab" "ab"', "ab");
 });
 
-test("text: sprig's names take the subject last", () => {
+test("Sprig's string functions take the input as their last argument", () => {
   check('"ABC" | lower', "abc");
   check('"abc" | upper', "ABC");
   check('"hello big-World" | title', "Hello Big-World");
@@ -197,7 +197,7 @@ test("int and float64 convert values, and give 0 for invalid input", () => {
   check("float64 637142", "637142");
 });
 
-test("arithmetic on int64 and on decimals", () => {
+test("arithmetic functions compute with int64 or exact decimals", () => {
   check("add 1 2 3", "6");
   check('add "4" 2.9', "6");
   check("sub 5 2", "3");

@@ -22,10 +22,10 @@ export type TypeName = keyof Types;
 export interface CallContext {
   readonly row: TemplateRow;
   /** Limits the work done for the row. */
-  readonly effort: TemplateBudget;
+  readonly budget: TemplateBudget;
   /** Looks up a function by name. The default is Loki's function set. */
   readonly find?: (name: string) => GoFunction | undefined;
-  /** The clock, Unix nanoseconds. */
+  /** Returns the current time in Unix nanoseconds. */
   now(): bigint;
   /** Compiles a pattern. Throws BadRequest with Go's message. */
   regex(pattern: string): Regex;
@@ -58,7 +58,7 @@ export function define<const P extends readonly TypeName[]>(
 export function defineVariadic<const P extends readonly TypeName[], R extends TypeName>(
   params: P,
   rest: R,
-  run: (args: Args<P>, more: readonly Types[R][], context: CallContext) => Value,
+  run: (args: Args<P>, variadicArgs: readonly Types[R][], context: CallContext) => Value,
 ): GoFunction {
   return {
     params,

@@ -1,10 +1,13 @@
-/** The parser's cursor over the lexer's items, with backtracking. */
+/**
+ * The template parser's cursor over the lexer's tokens, which Go calls items. It supports
+ * backtracking and creates errors with line numbers.
+ */
 import { quote } from "../go/quote.ts";
 import { type Item, type ItemKind, isKeyword, lex } from "./lex.ts";
 import { TemplateError } from "./template-error.ts";
 
 export class ItemReader {
-  /** Index of the next item. A parser that looked too far ahead sets it back. */
+  /** The index of the next item. The parser backtracks by resetting it. */
   at = 0;
   /** The line of the current action; 0 outside an action. */
   actionLine = 0;
@@ -56,7 +59,7 @@ export class ItemReader {
     return this.error(item.text + link + started);
   }
 
-  /** `template: line:1: …` */
+  /** Creates a parse error with the template's name and the current line number. */
   error(message: string): TemplateError {
     const { line } = this.#items[this.#furthest]!;
     return new TemplateError(`template: ${this.#name}:${line}: ${message}`);

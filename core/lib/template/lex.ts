@@ -72,7 +72,7 @@ const LEFT = "{{";
 const RIGHT = "}}";
 const SPACE = " \t\r\n";
 
-/** Ends the lexing, and becomes the last item. */
+/** Thrown to stop the lexer. Its message becomes a final error item. */
 class LexError extends Error {}
 
 class ItemCursor {
@@ -98,12 +98,12 @@ class ItemCursor {
     return rune === undefined ? "" : String.fromCodePoint(rune);
   }
 
-  emit(kind: ItemKind, text = this.text): void {
-    this.items.push({ kind, pos: this.#start, text, line: this.#line });
+  emit(kind: ItemKind, itemText = this.text): void {
+    this.items.push({ kind, pos: this.#start, text: itemText, line: this.#line });
     this.ignore();
   }
 
-  /** Begins the next item here. */
+  /** Discards the pending text and starts the next item at the current position. */
   ignore(): void {
     for (; this.#start < this.pos; this.#start++) {
       if (this.input[this.#start] === "\n") this.#line += 1;
@@ -111,11 +111,11 @@ class ItemCursor {
   }
 }
 
-/** All items up to the end or the first error, which is then the last item. */
+/** Returns the template's items. The last one is either EOF or the first error. */
 export function lex(template: string): Item[] {
   const cursor = new ItemCursor(template);
   try {
-    text(cursor);
+    lexTemplate(cursor);
   } catch (error) {
     if (!(error instanceof LexError)) throw error;
     cursor.emit("error", error.message);
@@ -123,8 +123,8 @@ export function lex(template: string): Item[] {
   return cursor.items;
 }
 
-/** Text up to the end, with every action in it. */
-function text(cursor: ItemCursor): void {
+/** Lexes the whole template, alternating between plain text and `{{ }}` actions. */
+function lexTemplate(cursor: ItemCursor): void {
   for (;;) {
     const found = cursor.input.indexOf(LEFT, cursor.pos);
     const end = found < 0 ? cursor.input.length : found;
@@ -172,7 +172,10 @@ function lexComment(cursor: ItemCursor): void {
   lexRightDelim(cursor, { emit: false });
 }
 
-/** Bytes of the right delimiter here, with its trim marker: 0, 2 or 4. */
+/**
+ * Returns the length of the closing delimiter at the cursor: 2 for `}}`, 4 for ` -}}`, or 0 if
+ * there is none.
+ */
 function rightDelimSize(cursor: ItemCursor): number {
   if (cursor.input.startsWith(RIGHT, cursor.pos)) return 2;
   const isMarker = SPACE.includes(cursor.input[cursor.pos] ?? "?");
@@ -193,7 +196,7 @@ function lexRightDelim(cursor: ItemCursor, options: { emit: boolean }): void {
   cursor.ignore();
 }
 
-/** The items inside an action, and its right delimiter. */
+/** Lexes the content of an action and its closing delimiter. */
 function lexAction(cursor: ItemCursor): void {
   let parens = 0;
   while (rightDelimSize(cursor) === 0) {
@@ -218,10 +221,10 @@ function lexSpace(cursor: ItemCursor): void {
   cursor.emit("space");
 }
 
-/** Where the text ends without the white space at its end. */
-function trimmedEnd(text: string, start: number, end: number): number {
+/** Returns the end offset of a range, excluding trailing whitespace. */
+function trimmedEnd(input: string, start: number, end: number): number {
   let stop = end;
-  while (stop > start && SPACE.includes(text[stop - 1]!)) stop -= 1;
+  while (stop > start && SPACE.includes(input[stop - 1]!)) stop -= 1;
   return stop;
 }
 
@@ -277,7 +280,7 @@ function lexDotOrField(cursor: ItemCursor): void {
   }
 }
 
-/** `.name` or `$name`; `$` alone is a name too. */
+/** Lexes `.name` or `$name`. A lone `$` is also a variable. */
 function lexName(cursor: ItemCursor, kind: "field" | "variable"): void {
   cursor.pos += 1;
   skipNameChars(cursor);
@@ -343,7 +346,7 @@ function isNameChar(char: string): boolean {
   return char === "_" || (char !== "" && /^[\p{L}\p{Nd}]$/u.test(char));
 }
 
-/** `U+0025 '%'`, as Go's %#U. */
+/** Formats a character like Go's %#U, such as `U+0025 '%'`. */
 function describe(char: string): string {
   const code = (char.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
   return /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(char) ? `U+${code} '${char}'` : `U+${code}`;

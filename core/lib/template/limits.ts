@@ -11,10 +11,10 @@ const TEXT_MAX = 4 * 1024 * 1024;
 const STEPS_MAX = 300_000;
 
 /** Producing or regex-searching this many characters costs one step. */
-const STEP_TEXT = 64;
+const PRODUCED_CHARS_PER_STEP = 64;
 
 /** Passing this many characters to a function costs one step; most functions only scan them. */
-const STEP_READ = 256;
+const READ_CHARS_PER_STEP = 256;
 
 /** The nesting limit of blocks and template calls, which prevents a stack overflow. */
 const DEPTH_MAX = 200;
@@ -43,18 +43,18 @@ export class TemplateBudget {
   #matches = 0;
   #depth = 0;
   #allowance = 0;
-  #work = 0;
+  #excessWork = 0;
 
   /**
    * Starts a row of `lineSize` bytes. Throws LimitExceeded if earlier rows used up the query's
    * budget.
    */
   begin(lineSize: number): void {
-    this.#work += Math.max(0, this.#steps + this.#matches - this.#allowance);
-    if (this.#work > WORK_MAX) {
+    this.#excessWork += Math.max(0, this.#steps + this.#matches - this.#allowance);
+    if (this.#excessWork > WORK_MAX) {
       throw new LimitExceeded(
         "template_work",
-        `templates take ${this.#work} steps more than ${ROW_ALLOWANCE} a row and one for each byte of its line, ` +
+        `templates take ${this.#excessWork} steps more than ${ROW_ALLOWANCE} a row and one for each byte of its line, ` +
           `the limit template_work is ${WORK_MAX}`,
       );
     }
@@ -65,12 +65,12 @@ export class TemplateBudget {
   }
 
   step(textSize = 0): void {
-    this.#count(1 + Math.floor(textSize / STEP_TEXT));
+    this.#count(1 + Math.floor(textSize / PRODUCED_CHARS_PER_STEP));
   }
 
   /** Charges for text passed to a function. */
   read(textSize: number): void {
-    this.#count(Math.floor(textSize / STEP_READ));
+    this.#count(Math.floor(textSize / READ_CHARS_PER_STEP));
   }
 
   match(): void {

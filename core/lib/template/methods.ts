@@ -18,7 +18,7 @@ import { Int, printValue, Time, typeName, type Value } from "./values.ts";
 /** Methods with several results, which templates cannot call. */
 const RESULT_COUNTS: Readonly<Record<string, number>> = { Clock: 3, Date: 3, ISOWeek: 2, Zone: 2 };
 
-/** The methods of a value by name, each bound to it. */
+/** Returns the methods of a value, bound to that value. */
 function bindMethods(value: Value): FunctionTable {
   if (value instanceof Time) return timeMethods(value);
   if (!(value instanceof Int) || !value.type.startsWith("time.")) return {};
@@ -26,7 +26,7 @@ function bindMethods(value: Value): FunctionTable {
   return value.type === "time.Duration" ? { ...text, ...durationMethods(value.value) } : text;
 }
 
-/** How many results a method has: more than one cannot be called. */
+/** Returns the number of results of a Go method. Templates cannot call one with several. */
 function countResults(value: Value, name: string): number {
   return value instanceof Time && Object.hasOwn(RESULT_COUNTS, name) ? RESULT_COUNTS[name]! : 1;
 }
@@ -36,8 +36,8 @@ function timeMethods({ ns, zone }: Time): FunctionTable {
   const duration = (value: bigint) => new Int(value, "time.Duration");
   return {
     Unix: define([], () => new Int(nsToSeconds(ns), "int64")),
-    UnixMilli: define([], () => new Int(floor(ns, 1_000_000n), "int64")),
-    UnixMicro: define([], () => new Int(floor(ns, 1_000n), "int64")),
+    UnixMilli: define([], () => new Int(floorDivide(ns, 1_000_000n), "int64")),
+    UnixMicro: define([], () => new Int(floorDivide(ns, 1_000n), "int64")),
     UnixNano: define([], () => new Int(BigInt.asIntN(64, ns), "int64")),
     Year: define([], () => new Int(civil().year)),
     Month: define([], () => new Int(civil().month, "time.Month")),
@@ -60,13 +60,13 @@ function timeMethods({ ns, zone }: Time): FunctionTable {
       ["time.Time"],
       ([other]) => new Int(ns < other.ns ? -1 : ns > other.ns ? 1 : 0),
     ),
-    Sub: define(["time.Time"], ([other]) => duration(clamp(ns - other.ns))),
-    Add: define(["time.Duration"], ([more]) => new Time(ns + more.value, zone)),
+    Sub: define(["time.Time"], ([other]) => duration(clampToInt64(ns - other.ns))),
+    Add: define(["time.Duration"], ([delta]) => new Time(ns + delta.value, zone)),
     AddDate: define(["int", "int", "int"], (by) => addDate(new Time(ns, zone), by)),
-    Truncate: define(["time.Duration"], ([to]) => new Time(truncate(ns, to.value), zone)),
+    Truncate: define(["time.Duration"], ([unit]) => new Time(truncate(ns, unit.value), zone)),
     Round: define(
       ["time.Duration"],
-      ([to]) => new Time(truncate(ns + to.value / 2n, to.value), zone),
+      ([unit]) => new Time(truncate(ns + unit.value / 2n, unit.value), zone),
     ),
   };
 }
@@ -84,23 +84,23 @@ function durationMethods(ns: bigint): FunctionTable {
   };
 }
 
-function floor(value: bigint, by: bigint): bigint {
+function floorDivide(value: bigint, by: bigint): bigint {
   const quotient = value / by;
   return value % by < 0n ? quotient - 1n : quotient;
 }
 
-function clamp(ns: bigint): bigint {
+function clampToInt64(ns: bigint): bigint {
   const low = -(2n ** 63n);
   const high = 2n ** 63n - 1n;
   return ns < low ? low : ns > high ? high : ns;
 }
 
 /** Rounds down to a multiple of the duration since Go's zero time. */
-function truncate(ns: bigint, to: bigint): bigint {
-  if (to <= 0n) return ns;
+function truncate(ns: bigint, unit: bigint): bigint {
+  if (unit <= 0n) return ns;
   const since = ns + 62_135_596_800n * SECOND_NS;
-  const rest = since % to;
-  return ns - (rest < 0n ? rest + to : rest);
+  const rest = since % unit;
+  return ns - (rest < 0n ? rest + unit : rest);
 }
 
 /** Days past the end of a month roll over. */

@@ -7,7 +7,9 @@ export interface TextNode {
   readonly text: string;
 }
 
-/** `{{ pipeline }}`: prints its value, unless it declares variables. */
+/**
+ * An action, `{{ pipeline }}`. It prints the pipeline's value unless the pipeline sets variables.
+ */
 export interface ActionNode {
   readonly kind: "action";
   readonly pos: number;
@@ -22,7 +24,7 @@ export interface BranchNode {
   readonly elseList: readonly Node[] | undefined;
 }
 
-/** `{{ template "name" pipeline }}` */
+/** A call of a named template, `{{ template "name" pipeline }}`. */
 export interface TemplateNode {
   readonly kind: "template";
   readonly pos: number;
@@ -37,7 +39,7 @@ export interface LoopNode {
 
 export type Node = TextNode | ActionNode | BranchNode | TemplateNode | LoopNode;
 
-/** `$a, $b := first | second` */
+/** A pipeline with optional variables, such as `$a, $b := first | second`. */
 export interface PipeNode {
   readonly kind: "pipe";
   readonly pos: number;
@@ -53,21 +55,21 @@ export interface CommandNode {
   readonly args: readonly ArgNode[];
 }
 
-/** `$x.a.b`: the first name is the variable's, with its dollar. */
+/** A variable with optional fields. For `$x.a.b`, the names are `$x`, `a` and `b`. */
 export interface VariableNode {
   readonly kind: "variable";
   readonly pos: number;
   readonly names: readonly string[];
 }
 
-/** `.a.b` */
+/** A field access on the current value, such as `.a.b`. */
 export interface FieldNode {
   readonly kind: "field";
   readonly pos: number;
   readonly names: readonly string[];
 }
 
-/** `(pipeline).a.b` */
+/** A field access on another expression, such as `(pipeline).a.b`. */
 export interface ChainNode {
   readonly kind: "chain";
   readonly pos: number;

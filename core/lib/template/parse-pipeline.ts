@@ -33,7 +33,9 @@ export class PipelineParser {
     this.#hasFunction = hasFunction;
   }
 
-  /** Counts a parenthesis or a block until `leave`: they share one limit. */
+  /**
+   * Increases the nesting depth until `leave` is called. Parentheses and blocks share one limit.
+   */
   enter(): void {
     if (++this.#nesting > NESTING_MAX) throw this.#items.error("template nests too deeply");
   }
@@ -60,7 +62,7 @@ export class PipelineParser {
     return { kind: "pipe", pos, isAssign, variables, commands };
   }
 
-  /** `$x :=`, `$x =`, and in a range `$i, $x :=`. */
+  /** Parses a leading `$x :=` or `$x =`, or `$i, $x :=` in a range. */
   #declarations(context: string): { variables: VariableNode[]; isAssign: boolean } {
     const variables: VariableNode[] = [];
     for (;;) {
@@ -68,16 +70,16 @@ export class PipelineParser {
       if (variable.kind !== "variable") return { variables, isAssign: false };
       const start = this.#items.at;
       this.#items.take();
-      const sign = this.#items.peekNonSpace();
-      const isComma = sign.kind === "char" && sign.text === ",";
-      if (sign.kind !== "assign" && sign.kind !== "declare" && !isComma) {
+      const operator = this.#items.peekNonSpace();
+      const isComma = operator.kind === "char" && operator.text === ",";
+      if (operator.kind !== "assign" && operator.kind !== "declare" && !isComma) {
         this.#items.at = start;
         return { variables, isAssign: false };
       }
       this.#items.takeNonSpace();
       variables.push({ kind: "variable", pos: variable.pos, names: [variable.text] });
       this.variables.push(variable.text);
-      if (!isComma) return { variables, isAssign: sign.kind === "assign" };
+      if (!isComma) return { variables, isAssign: operator.kind === "assign" };
       if (context !== "range" || variables.length >= 2) {
         throw this.#items.error(`too many declarations in ${context}`);
       }
@@ -89,7 +91,7 @@ export class PipelineParser {
 
   #checkCommands(commands: readonly CommandNode[], context: string): void {
     if (commands.length === 0) throw this.#items.error(`missing value for ${context}`);
-    // Only the first command may be a value: the others get one as their last argument.
+    // Only the first command may be a plain value, since later ones receive a piped argument.
     const index = commands.findIndex(({ args }, at) => at > 0 && VALUES.has(args[0]!.kind));
     if (index > 0) throw this.#items.error(`non executable command in pipeline stage ${index + 1}`);
   }
@@ -192,7 +194,7 @@ const OPERANDS: ReadonlySet<ItemKind> = new Set([
 
 const VALUES: ReadonlySet<ArgNode["kind"]> = new Set(["bool", "dot", "nil", "number", "string"]);
 
-// Numbers and characters as templates write them: `42`, `0x1F`, `1e3`, `'a'`.
+// The functions below parse number and character literals, such as `42`, `0x1F`, `1e3` and `'a'`.
 
 /** Throws TemplateError for an invalid number. */
 function readNumber({ kind, pos, text }: Item, items: ItemReader): NumberNode {

@@ -70,7 +70,10 @@ class Parser {
     this.#add(name, list);
   }
 
-  /** A template sees no variables but its own, and no loop around it. */
+  /**
+   * Starts a nested template, which cannot see outer variables or loops. Returns the state to
+   * restore.
+   */
   #enterTemplate() {
     const outer = { variables: this.#pipelines.variables, rangeDepth: this.#rangeDepth };
     this.#pipelines.variables = ["$"];
@@ -83,7 +86,9 @@ class Parser {
     this.#rangeDepth = outer.rangeDepth;
   }
 
-  /** A template of white space only may be defined again. */
+  /**
+   * Registers a template. Redefining one is an error, unless either definition is only whitespace.
+   */
   #add(name: string, list: readonly Node[]): void {
     const existing = this.#trees.get(name);
     if (existing === undefined || isBlank(existing)) this.#trees.set(name, list);
@@ -152,7 +157,7 @@ class Parser {
 
   #else(): Terminator {
     const item = this.#items.peekNonSpace();
-    // {{else if}}: the if is left for the branch that this else belongs to.
+    // In `{{else if}}`, the `if` is left for `#elseList` to consume.
     if (item.kind === "if") return { kind: "else", pos: item.pos };
     return { kind: "else", pos: this.#items.expect("rightDelim", "else").pos };
   }
@@ -168,7 +173,7 @@ class Parser {
     return { kind, pos: pipe.pos, pipe, list, elseList };
   }
 
-  /** `{{else if x}}` is `{{else}}{{if x}}` that shares its {{end}}. */
+  /** Parses the else branch. `{{else if x}}` acts as `{{else}}{{if x}}` with a single `{{end}}`. */
   #elseList(kind: BranchNode["kind"]): readonly Node[] {
     if (kind === "if" && this.#items.peek().kind === "if") {
       this.#items.take();

@@ -1,10 +1,10 @@
-/** How Go's fmt writes a float: %e, %f, %g, %x, %b, and %v. */
+/** Formats floats for the template function printf, like Go's verbs %e, %f, %g, %x, %b and %v. */
 import { formatExponent, formatFixed, formatV } from "../go/float.ts";
 import { formatBinaryFloat, formatHexFloat } from "../go/float-binary.ts";
 import { type Digits, roundToDigits, shortestDigits } from "../go/float-digits.ts";
 
 /** An internal flag for the numeric meaning of # (keep the point and zeros), as opposed to %#v. */
-export const POINT = ".";
+export const KEEP_POINT_FLAG = ".";
 
 /** No double has more decimal places, so a higher precision only adds zeros. */
 const PLACES_MAX = 1100;
@@ -38,7 +38,7 @@ export function formatFloatVerb(
     const { digits, exponent } = roundToDigits(magnitude, places + 1);
     text = formatExponent("", digits + zeros, exponent);
   } else text = precision === undefined ? formatV(magnitude) : formatGeneral(magnitude, precision);
-  if (flags.includes(verb === "v" ? POINT : "#")) {
+  if (flags.includes(verb === "v" ? KEEP_POINT_FLAG : "#")) {
     text = withPoint(text, lower === "g" || lower === "v" ? (precision ?? 6) : 0);
   }
   return verb === "E" || verb === "G" ? text.toUpperCase() : text;
@@ -53,7 +53,8 @@ function withPoint(text: string, significant: number): string {
 }
 
 /**
- * Formats %g with `precision` significant digits, using an exponent if they do not reach the point.
+ * Formats %g with `precision` significant digits. Very small values, and those with more integer
+ * digits than that, use an exponent.
  */
 function formatGeneral(magnitude: number, precision: number): string {
   const rounded = roundToDigits(magnitude, Math.min(Math.max(precision, 1), PLACES_MAX));

@@ -1,4 +1,7 @@
-/** Values are from the documentation of Go's package fmt. */
+/**
+ * Tests the template function printf. Expected values come from the documentation of Go's fmt
+ * package.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sprintf } from "./printf.ts";
@@ -8,7 +11,7 @@ const check = (format: string, args: readonly Value[], text: string) =>
   assert.equal(sprintf(format, args), text, format);
 const int = (value: number) => new Int(value);
 
-test("sprintf() pads and cuts text", () => {
+test("sprintf() pads and truncates strings", () => {
   check("%s|%-5s|%5s|%.2s|%5.1s", ["a", "b", "c", "def", "ghi"], "a|b    |    c|de|    g");
   check("%q %x %X % x %#q", ['a"b', "hi", "hi", "hi", "c"], '"a\\"b" 6869 6869 68 69 `c`');
   check("%v %+v %05s", ["a", "b", "é"], "a b 0000é");
@@ -46,7 +49,7 @@ test("sprintf() formats booleans, types, lists, maps and nil", () => {
   check("100%% %v", [undefined], "100% <nil>");
 });
 
-test("sprintf() keeps points and zeros for #, and has no signs for %+v", () => {
+test("sprintf() keeps the decimal point and zeros with the # flag, and adds no sign for %+v", () => {
   check(
     "%+v|%#g|%#.3g|%#d|%+.1v",
     [int(5), 1.5, 1e6, 1.5, 2.5],

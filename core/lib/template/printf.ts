@@ -3,7 +3,7 @@
 import { rawBytes } from "../bytes/raw-text.ts";
 import { quote } from "../go/quote.ts";
 import { checkSize } from "./limits.ts";
-import { formatFloatVerb, POINT } from "./printf-float.ts";
+import { formatFloatVerb, KEEP_POINT_FLAG } from "./printf-float.ts";
 import {
   Int,
   isArray,
@@ -27,7 +27,7 @@ export function sprint(args: readonly Value[]): string {
   return out;
 }
 
-/** Values with spaces between them and a newline at the end. */
+/** Joins the values with spaces and appends a newline. */
 export function sprintln(args: readonly Value[]): string {
   return `${args.map(printValue).join(" ")}\n`;
 }
@@ -43,7 +43,7 @@ class Formatter {
   readonly #format: string;
   readonly #args: readonly Value[];
   #at = 0;
-  #next = 0;
+  #nextArg = 0;
   /** Whether an explicit argument index was used. Unused arguments are then not an error. */
   #reordered = false;
   #badIndex = false;
@@ -65,8 +65,8 @@ class Formatter {
       if (percent >= 0) out += this.#verb();
       checkSize(out.length);
     }
-    if (this.#reordered || this.#next >= this.#args.length) return out;
-    const extra = this.#args.slice(this.#next).map((arg) => {
+    if (this.#reordered || this.#nextArg >= this.#args.length) return out;
+    const extra = this.#args.slice(this.#nextArg).map((arg) => {
       return arg === undefined || arg === null ? "<nil>" : `${typeName(arg)}=${printValue(arg)}`;
     });
     return `${out}%!(EXTRA ${extra.join(", ")})`;
@@ -103,13 +103,13 @@ class Formatter {
   #formatNext(verb: string, spec: Spec): string {
     if (verb === "%") return "%";
     if (this.#badIndex) return `%!${verb}(BADINDEX)`;
-    if (this.#next >= this.#args.length) return `%!${verb}(MISSING)`;
-    // %+v asks for the names of fields, not for signs.
+    if (this.#nextArg >= this.#args.length) return `%!${verb}(MISSING)`;
+    // In Go, %+v prints struct field names and does not force a sign.
     const flags = verb === "v" ? spec.flags.replaceAll("+", "") : spec.flags;
-    return formatArg(verb, this.#args[this.#next++], { ...spec, flags });
+    return formatArg(verb, this.#args[this.#nextArg++], { ...spec, flags });
   }
 
-  /** `[2]`: the argument to take next. */
+  /** Parses an explicit argument index such as `[2]`. */
   #index(): void {
     if (this.#format[this.#at] !== "[") return;
     this.#reordered = true;
@@ -120,23 +120,23 @@ class Formatter {
     this.#at = close < 0 ? this.#at + 1 : close + 1;
     const index = Number(match?.[1] ?? 0);
     if (index < 1 || index > this.#args.length) this.#badIndex = true;
-    else this.#next = index - 1;
+    else this.#nextArg = index - 1;
   }
 
-  /** Digits, or `*` for an argument that is the number. */
-  #number(problem: string): number | undefined {
+  /** Parses a width or precision: either digits, or `*` to take it from the next argument. */
+  #number(errorMarker: string): number | undefined {
     if (this.#format[this.#at] !== "*") {
       return this.#digits();
     }
     this.#at += 1;
-    const arg = this.#args[this.#next++];
+    const arg = this.#args[this.#nextArg++];
     const value = arg instanceof Int ? Number(arg.value) : Number.NaN;
     if (Math.abs(value) <= WIDTH_MAX) return value;
-    this.#error += problem;
+    this.#error += errorMarker;
     return undefined;
   }
 
-  /** A number that grows too large ends the format, as in Go. */
+  /** Parses digits. As in Go, an oversized number discards the rest of the format string. */
   #digits(): number | undefined {
     const digits = this.#match(/\d*/y);
     if (digits === "") return undefined;
@@ -179,7 +179,7 @@ function formatArg(verb: string, arg: Value, spec: Spec): string {
   return formatCollection(verb, arg, spec);
 }
 
-/** Types that have a String method of their own. */
+/** Whether the value's Go type has a String method. */
 function isStringer(arg: Value): boolean {
   if (arg instanceof Time) return true;
   return arg instanceof Int && arg.type.startsWith("time.");
@@ -205,21 +205,23 @@ function formatCollection(verb: string, arg: Value, spec: Spec): string {
  * meaning and does not select %#v.
  */
 function badVerb(verb: string, arg: Value, spec: Spec): string {
-  const flags = spec.flags.replaceAll("#", POINT);
+  const flags = spec.flags.replaceAll("#", KEEP_POINT_FLAG);
   return `%!${verb}(${typeName(arg)}=${formatArg("v", arg, { ...spec, flags })})`;
 }
 
 function formatString(verb: string, text: string, arg: Value, spec: Spec): string {
   const { flags, precision } = spec;
-  const cut = precision === undefined ? text : [...text].slice(0, precision).join("");
+  const truncated = precision === undefined ? text : [...text].slice(0, precision).join("");
   switch (verb) {
     case "v":
-      return pad(flags.includes("#") ? quoted(cut, flags) : cut, spec);
+      return pad(flags.includes("#") ? quoteWithFlags(truncated, flags) : truncated, spec);
     case "s":
-      return pad(cut, spec);
+      return pad(truncated, spec);
     case "q":
       return pad(
-        flags.includes("#") && !cut.includes("`") ? `\`${cut}\`` : quoted(cut, flags),
+        flags.includes("#") && !truncated.includes("`")
+          ? `\`${truncated}\``
+          : quoteWithFlags(truncated, flags),
         spec,
       );
     case "x":
@@ -235,8 +237,8 @@ function formatString(verb: string, text: string, arg: Value, spec: Spec): strin
   }
 }
 
-/** With `+` all is ASCII. */
-function quoted(text: string, flags: string): string {
+/** Quotes a string. The `+` flag also escapes non-ASCII characters. */
+function quoteWithFlags(text: string, flags: string): string {
   const whole = quote(text);
   return flags.includes("+") ? whole.replace(/[^\0-\x7f]/gu, codeEscape) : whole;
 }
@@ -253,17 +255,17 @@ function formatInt(verb: string, arg: Int, spec: Spec): string {
   if (verb === "c" || verb === "q" || verb === "U") return formatRune(verb, arg, spec);
   const base = BASES[verb];
   if (base === undefined) return badVerb(verb, arg, spec);
-  const size = arg.value < 0n ? -arg.value : arg.value;
-  if (spec.precision === 0 && size === 0n) return pad("", { ...spec, flags: "" });
-  let digits = size.toString(base).padStart(spec.precision ?? 0, "0");
+  const magnitude = arg.value < 0n ? -arg.value : arg.value;
+  if (spec.precision === 0 && magnitude === 0n) return pad("", { ...spec, flags: "" });
+  let digits = magnitude.toString(base).padStart(spec.precision ?? 0, "0");
   if (verb === "X") digits = digits.toUpperCase();
-  const isMarked = verb === "o" && digits.startsWith("0");
-  const wantsPrefix = verb === "O" || (spec.flags.includes("#") && !isMarked);
+  const hasOctalPrefix = verb === "o" && digits.startsWith("0");
+  const wantsPrefix = verb === "O" || (spec.flags.includes("#") && !hasOctalPrefix);
   const prefix = wantsPrefix ? (PREFIXES[verb] ?? "") : "";
   const sign = signPrefix(arg.value < 0n, spec.flags);
-  // A precision takes the place of padding with zeros.
-  const zeros = spec.precision === undefined;
-  return padNumber(sign + prefix, digits, spec, zeros);
+  // A precision disables zero padding.
+  const allowZeroPadding = spec.precision === undefined;
+  return padNumber(sign + prefix, digits, spec, allowZeroPadding);
 }
 
 function formatRune(verb: string, arg: Int, spec: Spec): string {
@@ -278,17 +280,17 @@ function formatRune(verb: string, arg: Int, spec: Spec): string {
     const text = spec.flags.includes("#") && isPrinted ? `${code} '${char}'` : code;
     return pad(text, { ...spec, flags: spec.flags.replaceAll("0", "") });
   }
-  const inside = quoted(String.fromCodePoint(rune), spec.flags).slice(1, -1);
+  const inside = quoteWithFlags(String.fromCodePoint(rune), spec.flags).slice(1, -1);
   return pad(rune === 0x27 ? "'\\''" : `'${inside === '\\"' ? '"' : inside}'`, spec);
 }
 
 function formatNumber(verb: string, value: number, spec: Spec): string {
-  const size = formatFloatVerb(verb, Math.abs(value), spec);
-  if (size === undefined) return badVerb(verb, value, spec);
+  const digits = formatFloatVerb(verb, Math.abs(value), spec);
+  if (digits === undefined) return badVerb(verb, value, spec);
   const isNegative = value < 0 || Object.is(value, -0);
-  // Infinity shows its sign always, and never has zeros before it.
+  // Infinity always has a sign and is never zero-padded.
   const sign = value === Infinity ? "+" : signPrefix(isNegative, spec.flags);
-  return padNumber(sign, size, spec, Number.isFinite(value));
+  return padNumber(sign, digits, spec, Number.isFinite(value));
 }
 
 function signPrefix(isNegative: boolean, flags: string): string {
@@ -298,10 +300,10 @@ function signPrefix(isNegative: boolean, flags: string): string {
 }
 
 /** Zeros go between the sign and the digits, spaces around both. */
-function padNumber(sign: string, digits: string, spec: Spec, zeros: boolean): string {
+function padNumber(sign: string, digits: string, spec: Spec, allowZeroPadding: boolean): string {
   const { flags, width = 0 } = spec;
-  const fills = zeros && flags.includes("0") && !flags.includes("-");
-  if (fills) return sign + digits.padStart(width - sign.length, "0");
+  const padsWithZeros = allowZeroPadding && flags.includes("0") && !flags.includes("-");
+  if (padsWithZeros) return sign + digits.padStart(width - sign.length, "0");
   return pad(sign + digits, { ...spec, flags: flags.replaceAll("0", "") });
 }
 

@@ -30,7 +30,7 @@ export function runTemplate(source: Source, data: Value, context: CallContext): 
   return new Execution(source, context).run(data);
 }
 
-/** How a list ended: at its end, or with a break or continue for the loop around it. */
+/** How a list of nodes finished: normally, or with a break or continue for the enclosing loop. */
 type Flow = "done" | "break" | "continue";
 
 class Execution {
@@ -42,7 +42,7 @@ class Execution {
 
   constructor(source: Source, context: CallContext) {
     this.#source = source;
-    this.#budget = context.effort;
+    this.#budget = context.budget;
     this.#scope = new Scope(source);
     this.#eval = new Evaluator(this.#scope, context);
   }
@@ -98,31 +98,31 @@ class Execution {
   }
 
   #branch(dot: Value, { kind, pipe, list, elseList }: BranchNode): Flow {
-    const mark = this.#scope.variables.length;
+    const outerVariableCount = this.#scope.variables.length;
     const value = this.#eval.pipeline(dot, pipe);
     let flow: Flow = "done";
     if (isTrue(value)) flow = this.#list(kind === "with" ? value : dot, list);
     else if (elseList !== undefined) flow = this.#list(dot, elseList);
-    this.#scope.variables.length = mark;
+    this.#scope.variables.length = outerVariableCount;
     return flow;
   }
 
   #range(dot: Value, node: BranchNode): Flow {
-    const mark = this.#scope.variables.length;
+    const outerVariableCount = this.#scope.variables.length;
     const value = this.#eval.pipeline(dot, node.pipe);
-    const inner = this.#scope.variables.length;
+    const loopVariableCount = this.#scope.variables.length;
     let isEmpty = true;
     for (const [index, element] of this.#entries(value, node.pipe)) {
       isEmpty = false;
       this.#budget.step();
       this.#bind(node.pipe, index, element);
       const flow = this.#list(element, node.list);
-      this.#scope.variables.length = inner;
+      this.#scope.variables.length = loopVariableCount;
       if (flow === "break") break;
     }
     let flow: Flow = "done";
     if (isEmpty && node.elseList !== undefined) flow = this.#list(dot, node.elseList);
-    this.#scope.variables.length = mark;
+    this.#scope.variables.length = outerVariableCount;
     return flow;
   }
 
@@ -168,7 +168,7 @@ class Execution {
   }
 }
 
-/** `range 3` goes through 0, 1 and 2. */
+/** Iterates over an integer range. For example, `range 3` yields 0, 1 and 2. */
 function* numbersBelow({ value, type }: Int): Iterable<readonly [Value, Value]> {
   for (let at = 0n; at < value; at++) {
     const number = new Int(at, type);

@@ -41,7 +41,10 @@ export class Scope {
     throw this.error(`undefined variable: ${name}`);
   }
 
-  /** `template: line:1:10: executing "line" at <substr 50 60>: …` */
+  /**
+   * Creates an execution error at the current node, such as `template: line:1:10: executing "line"
+   * at <substr 50 60>: …`.
+   */
   error(reason: string): TemplateError {
     const { name, text } = this.#origin;
     const node = this.node!;

@@ -124,7 +124,7 @@ test("comparisons are typed", () => {
   );
 });
 
-test("the functions and and or short-circuit", () => {
+test("`and` and `or` do not evaluate arguments after the deciding one", () => {
   check("{{ or .a (urldecode `%zz`) }}", "1");
   check("{{ and .empty (urldecode `%zz`) }}|", "|");
   check("{{ .b | and .a }}{{ .b | or .empty }}", "xx");
@@ -264,7 +264,7 @@ test("parse errors have Go's messages", () => {
   );
 });
 
-test("fields are the labels that the template names", () => {
+test("Template.fields lists the labels that the template references", () => {
   const listFields = (text: string) => [...compileTemplate("line", text).fields].sort();
   assert.deepEqual(listFields("{{.a}}-{{ .b | upper }}{{ $.c }}"), ["a", "b", "c"]);
   assert.deepEqual(listFields("{{ if .a }}{{ .b }}{{ else if (or .c .d.e) }}{{ end }}"), [

@@ -1,4 +1,7 @@
-/** Templates of line_format and label_format: `{{.level | ToUpper}}: {{.msg}}`. */
+/**
+ * Compiles the Go templates of LogQL's line_format and label_format stages, such as `{{.level |
+ * ToUpper}}: {{.msg}}`.
+ */
 import { compileRegex, type Regex } from "../regex/regex.ts";
 import { hasFunction } from "./function-table.ts";
 import type { CallContext } from "./functions.ts";
@@ -25,7 +28,7 @@ export interface TemplateOptions {
   /** Returns Unix nanoseconds. By default `now` is the entry's timestamp. */
   readonly now?: () => bigint;
   /** A work budget that several templates share. */
-  readonly effort?: TemplateBudget;
+  readonly budget?: TemplateBudget;
 }
 
 /** `name` appears in error messages. Throws TemplateError with Go's message for invalid syntax. */
@@ -44,8 +47,8 @@ export function compileTemplate(
     fields,
     execute(data, row) {
       const now = options.now ?? (() => row.timeNs);
-      const effort = options.effort ?? new TemplateBudget();
-      const context: CallContext = { row, now, regex, effort };
+      const budget = options.budget ?? new TemplateBudget();
+      const context: CallContext = { row, now, regex, budget };
       return runTemplate(source, new LabelMap(data), context);
     },
   };
@@ -54,7 +57,10 @@ export function compileTemplate(
 /** Literal text, or the name of a label. */
 type Part = { readonly text: string } | { readonly label: string };
 
-/** Most templates are text and `{{.label}}` only: they need no engine. */
+/**
+ * The fast path for templates with only text and `{{.label}}`. Returns undefined if the full
+ * evaluator is needed.
+ */
 function simpleParts(nodes: readonly Node[]): readonly Part[] | undefined {
   const parts: Part[] = [];
   for (const node of nodes) {
@@ -124,7 +130,7 @@ function* listArgFields(arg: ArgNode): Generator<string> {
       yield arg.names[0]!;
       break;
     case "variable":
-      // $ is the labels, so $.a is the label a.
+      // `$` is the label map, so `$.a` refers to the label `a`.
       if (arg.names[0] === "$" && arg.names.length > 1) yield arg.names[1]!;
       break;
     case "chain":

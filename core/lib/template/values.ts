@@ -79,7 +79,7 @@ export function isArray(value: Value): value is JsonArray {
   return Array.isArray(value);
 }
 
-/** A map that fromJson made. */
+/** Whether the value is a plain map, such as a result of fromJson. */
 export function isObject(value: Value): value is JsonObject {
   if (typeof value !== "object" || value === null || isArray(value)) return false;
   return !(value instanceof Int || value instanceof Time || value instanceof LabelMap);
@@ -122,7 +122,7 @@ export function isTrue(value: Value): boolean {
   return isArray(value) ? value.length > 0 : Object.keys(value).length > 0;
 }
 
-/** fmt's %v. */
+/** Formats a value like Go's %v verb. */
 export function printValue(value: Value): string {
   if (value === undefined || value === null) return "<nil>";
   switch (typeof value) {

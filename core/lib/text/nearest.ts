@@ -1,11 +1,14 @@
 /** Finds the known name that is nearest to a mistyped one. */
 
-/** Undefined when nothing is near: more than a third of the letters would have to change. */
-export function nearest(name: string, known: Iterable<string>): string | undefined {
+/**
+ * Returns the candidate with the smallest edit distance, or undefined if more than a third of the
+ * letters would have to change.
+ */
+export function nearest(name: string, candidates: Iterable<string>): string | undefined {
   const normalized = normalize(name);
   let best: string | undefined;
   let bestDistance = Math.floor(Math.max(normalized.length, 3) / 3) + 1;
-  for (const candidate of known) {
+  for (const candidate of candidates) {
     const distance = editDistance(normalized, normalize(candidate), bestDistance);
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
   }
@@ -28,8 +31,8 @@ function editDistance(left: string, right: string, max: number): number {
   for (let i = 1; i <= left.length; i++) {
     const row = [i];
     for (let j = 1; j <= right.length; j++) {
-      const change = last[j - 1]! + (left[i - 1] === right[j - 1] ? 0 : 1);
-      row[j] = Math.min(change, last[j]! + 1, row[j - 1]! + 1);
+      const substitution = last[j - 1]! + (left[i - 1] === right[j - 1] ? 0 : 1);
+      row[j] = Math.min(substitution, last[j]! + 1, row[j - 1]! + 1);
       const swapped = left[i - 1] === right[j - 2] && left[i - 2] === right[j - 1];
       if (i > 1 && j > 1 && swapped) row[j] = Math.min(row[j]!, beforeLast[j - 2]! + 1);
     }

@@ -19,13 +19,16 @@ const READY = 0;
 export const CLEAN = 1;
 /** Decoded verbatim. */
 export const EXACT = 2;
-/** With JSON's escapes; empty when they are broken. */
+/** Contains JSON escapes. An invalid escape makes the value empty. */
 export const JSON_ESCAPED = 3;
 export type ValueForm = typeof CLEAN | typeof EXACT | typeof JSON_ESCAPED;
 
 const START_SIZE = 32;
 
-/** Stores labels by slot, in columns reused for every row. */
+/**
+ * Stores labels in parallel arrays that are reused for every row. A slot is a label's index in
+ * those arrays.
+ */
 export class AddedLabels {
   count = 0;
   #ids = new Int32Array(START_SIZE);
@@ -55,7 +58,10 @@ export class AddedLabels {
     return this.#categories[slot]!;
   }
 
-  /** Whether the value stands in the line as it is, from `start(slot)` to `end(slot)`. */
+  /**
+   * Whether the value is undecoded and has no escapes, so that it is exactly the line's bytes from
+   * `start(slot)` to `end(slot)`.
+   */
   isPlain(slot: number): boolean {
     return this.#forms[slot] === CLEAN || this.#forms[slot] === EXACT;
   }
@@ -73,18 +79,20 @@ export class AddedLabels {
     return this.#values[slot]!;
   }
 
-  /** A hash of the value; `value` was called before. */
+  /** Returns the value's hash. Call `value(slot)` first, which computes it. */
   hash(slot: number): number {
     return this.#hashes[slot]!;
   }
 
-  /** Where the label that is seen under a name came from. */
+  /** Returns where a label came from: STREAM, METADATA or PARSED. */
   getOrigin(id: number): number {
     const slot = this.findSlot(id);
     return slot >= 0 ? this.#categories[slot]! : STREAM;
   }
 
-  /** A hash of the value that `get` gave last for the label; 0 for what the stream gives. */
+  /**
+   * Returns the hash of a label's value, which must already be decoded, or 0 for a stream label.
+   */
   getHash(id: number): number {
     const slot = this.findSlot(id);
     return slot >= 0 ? this.#hashes[slot]! : 0;
@@ -97,18 +105,18 @@ export class AddedLabels {
     return read(this.#text, this.#starts[slot]!, this.#ends[slot]!);
   }
 
-  /** Sets a label, whatever it was. What stages set counts as parsed. */
+  /** Sets or overwrites a label, with the origin PARSED. */
   set(id: number, value: string): void {
     this.setText(id, value, hashText(value), PARSED);
   }
 
-  /** Whether a parser or label_format has set the label: the first to come stays. */
+  /** Whether a parser or `label_format` has already set the label. */
   isParsed(id: number): boolean {
     const slot = this.findSlot(id);
     return slot >= 0 && this.#categories[slot] === PARSED;
   }
 
-  /** Forgets all: the next row has its line in `text`. */
+  /** Removes all labels, to start a new row whose line is in `text`. */
   protected clear(text: Uint8Array): void {
     for (let slot = 0; slot < this.count; slot++) this.#slots[this.#ids[slot]!] = 0;
     this.count = 0;
@@ -123,7 +131,7 @@ export class AddedLabels {
     this.#categories[slot] = category;
   }
 
-  /** What a parser has found in the line. */
+  /** Sets a parsed label to a byte range of the line, which is decoded on first use. */
   protected setBytes(id: number, form: ValueForm, start: number, end: number): void {
     const slot = this.#slotFor(id);
     this.#forms[slot] = form;
@@ -138,7 +146,7 @@ export class AddedLabels {
     return this.#ends[slot]! - start === bytes.length && matchesAt(this.#text, bytes, start);
   }
 
-  /** -1 for a name that was not added. */
+  /** Returns the slot of a name ID, or -1 if that label was not added. */
   protected findSlot(id: number): number {
     return id < this.#slots.length ? this.#slots[id]! - 1 : -1;
   }
@@ -154,7 +162,7 @@ export class AddedLabels {
     return slot;
   }
 
-  /** The last slot moves into the gap. */
+  /** Removes a label by moving the last label into its slot. */
   protected remove(slot: number): void {
     const last = --this.count;
     this.#slots[this.#ids[slot]!] = 0;

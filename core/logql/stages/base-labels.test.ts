@@ -1,3 +1,7 @@
+/**
+ * Tests that looking up a stream's labels stays fast when a query has seen many distinct label
+ * names.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BaseLabels } from "./base-labels.ts";

@@ -1,4 +1,7 @@
-/** A stream's labels, looked up by name ID. */
+/**
+ * Looks up a stream's own labels by the integer IDs that a NameTable assigns to label names.
+ * Pipeline stages add their labels on top of these.
+ */
 import type { Labels } from "../../model/labels.ts";
 import { hashText } from "./decode-text.ts";
 import type { NameTable } from "./name-table.ts";
@@ -37,7 +40,7 @@ export class BaseLabels {
     return this.get(id) !== undefined;
   }
 
-  /** Must be called after names may have been evicted. */
+  /** Clears the cache if the name table has evicted names, which invalidates their IDs. */
   refresh(): void {
     if (this.#generation === this.#names.generation) return;
     this.#generation = this.#names.generation;

@@ -1,4 +1,4 @@
-/** Runs the cases in fixtures/logql/stages. */
+/** Runs the table-driven tests of pipeline stages in fixtures/logql/stages. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -17,18 +17,18 @@ const TIME = 1698462000_000000000n;
 const SEARCH = { search: portableSearch };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test"))) {
-  for (const one of parseCases(file, readFileSync(new URL(file, FOLDER), "utf8"))) {
-    test(`${one.place} ${one.text} ${one.about}`, () => check(one));
+  for (const testCase of parseCases(file, readFileSync(new URL(file, FOLDER), "utf8"))) {
+    test(`${testCase.place} ${testCase.text} ${testCase.about}`, () => check(testCase));
   }
 }
 
-function check(one: Case): void {
-  if (one.fails !== undefined) {
-    assert.throws(() => compile(one), { message: one.fails });
+function check(testCase: Case): void {
+  if (testCase.fails !== undefined) {
+    assert.throws(() => compile(testCase), { message: testCase.fails });
     return;
   }
-  const run = compile(one);
-  for (const line of one.lines) {
+  const run = compile(testCase);
+  for (const line of testCase.lines) {
     const { outcome } = line;
     if (outcome.kind === "fails") {
       const { message } = outcome;
@@ -36,7 +36,7 @@ function check(one: Case): void {
         () => run(line),
         (error: Error) => error.message.startsWith(message),
       );
-    } else assert.equal(run(line), formatExpected(one.stream, line, outcome), line.place);
+    } else assert.equal(run(line), formatExpected(testCase.stream, line, outcome), line.place);
   }
 }
 

@@ -32,7 +32,10 @@ export interface Program {
   readonly work: readonly RowStage[];
 }
 
-/** Replaces a stage that runs row by row; undefined keeps it. Called in the order of execution. */
+/**
+ * A hook that returns a replacement for a per-row stage, or undefined to keep the stage. It is
+ * called in execution order.
+ */
 export type Substitute = (
   stage: LokiStage,
   context: { readonly hints: ParserHints; readonly names: NameTable },
@@ -46,7 +49,7 @@ interface Context {
   readonly templates: StageTemplateOptions;
 }
 
-/** Throws BadRequest in Loki's words when a stage cannot be built. */
+/** Throws BadRequest with Loki's error message if a stage is invalid. */
 export function compileStages(stages: readonly LokiStage[], context: Context): Program {
   const [first, ...rest] = reorder(stages);
   const filters = compileFilters(first!, context);

@@ -10,12 +10,12 @@ test("decodeText() replaces each invalid byte with U+FFFD", () => {
   const check = (input: Uint8Array, expected: string) =>
     assert.equal(decodeText(input, 0, input.length), expected);
   check(bytes(0x61, 0xff, 0x62), "a\ufffdb");
-  check(bytes(0xe3, 0x81), "\ufffd\ufffd"); // A rune cut off: TextDecoder would join the two.
-  check(bytes(0xed, 0xa0, 0x80), "\ufffd\ufffd\ufffd"); // Half a surrogate pair.
-  check(bytes(0xc0, 0x80), "\ufffd\ufffd"); // A longer form than needed.
+  check(bytes(0xe3, 0x81), "\ufffd\ufffd"); // A truncated sequence gives one U+FFFD per byte.
+  check(bytes(0xed, 0xa0, 0x80), "\ufffd\ufffd\ufffd"); // An encoded surrogate.
+  check(bytes(0xc0, 0x80), "\ufffd\ufffd"); // An overlong encoding.
   check(bytes(0xf4, 0x90, 0x80, 0x80), "\ufffd\ufffd\ufffd\ufffd"); // Past U+10FFFF.
   check(bytes(0xef, 0xbf, 0xbd), "\ufffd");
-  check(bytes(0xef, 0xbb, 0xbf, 0x61), "\ufeffa"); // A byte order mark is text.
+  check(bytes(0xef, 0xbb, 0xbf, 0x61), "\ufeffa"); // A byte order mark is preserved.
 });
 
 test("decodeClean() replaces invalid bytes and U+FFFD with spaces", () => {

@@ -8,7 +8,7 @@ import { runeSize } from "../../lib/bytes/rune.ts";
 const SEED = 0x811c9dc5 | 0;
 const PRIME = 0x01000193;
 
-/** FNV-1a over UTF-16 units. Of ASCII text it is the same as of its bytes. */
+/** Computes FNV-1a over UTF-16 code units. For ASCII text, this equals the hash of its bytes. */
 export function hashText(text: string): number {
   let hash = SEED;
   for (let index = 0; index < text.length; index++) {
@@ -17,7 +17,7 @@ export function hashText(text: string): number {
   return hash;
 }
 
-/** The byte order mark is a character like any other. */
+/** `ignoreBOM` keeps a leading byte order mark in the decoded text. */
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 const ENCODER = new TextEncoder();
 const REPLACEMENT = "\ufffd";
@@ -39,17 +39,17 @@ export function cleanText(text: string): string {
 
 function decodeInvalid(bytes: Uint8Array, start: number, end: number): string {
   let out = "";
-  let plain = start;
+  let validStart = start;
   for (let at = start; at < end; ) {
     const size = runeSize(bytes, at, end);
     if (size > 0) {
       at += size;
       continue;
     }
-    out += DECODER.decode(bytes.subarray(plain, at)) + REPLACEMENT;
-    plain = ++at;
+    out += DECODER.decode(bytes.subarray(validStart, at)) + REPLACEMENT;
+    validStart = ++at;
   }
-  return out + DECODER.decode(bytes.subarray(plain, end));
+  return out + DECODER.decode(bytes.subarray(validStart, end));
 }
 
 /** Writes the text at the start of `target`, which must have three bytes for each UTF-16 unit. */
@@ -65,7 +65,7 @@ const CACHE_SLOTS = 4096;
 export class ValueCache {
   /** Allocated lazily, since most queries parse no values. */
   #texts: (string | undefined)[] | undefined;
-  /** hashText of what clean() or exact() returned last. */
+  /** The `hashText` of the string that `clean` or `exact` last returned. */
   hash = 0;
 
   /** Decodes for json and logfmt: invalid UTF-8 becomes a space. */
@@ -113,15 +113,20 @@ function equalsBytes(text: string, bytes: Uint8Array, start: number, size: numbe
   return true;
 }
 
-/** Building a short string unit by unit is quicker than asking a decoder. */
-const BY_UNIT_MAX = 12;
+/** Up to this length, `String.fromCharCode` is faster than TextDecoder. */
+const SHORT_STRING_MAX = 12;
 
-/** Scratch by length. One call makes a flat string, where concatenation makes a chain of ropes. */
-const UNITS = Array.from({ length: BY_UNIT_MAX + 1 }, (_, size) => new Array<number>(size).fill(0));
+/**
+ * One reusable argument array per string length. A single `fromCharCode` call creates a flat
+ * string, whereas concatenation would create a rope.
+ */
+const CHAR_CODE_BUFFERS = Array.from({ length: SHORT_STRING_MAX + 1 }, (_, size) =>
+  new Array<number>(size).fill(0),
+);
 
 function decodeAscii(bytes: Uint8Array, start: number, end: number): string {
-  if (end - start > BY_UNIT_MAX) return DECODER.decode(bytes.subarray(start, end));
-  const units = UNITS[end - start]!;
+  if (end - start > SHORT_STRING_MAX) return DECODER.decode(bytes.subarray(start, end));
+  const units = CHAR_CODE_BUFFERS[end - start]!;
   for (let at = start; at < end; at++) units[at - start] = bytes[at]!;
   return String.fromCharCode.apply(null, units);
 }

@@ -27,7 +27,10 @@ export class DecolorizeStage implements RowStage {
   }
 }
 
-/** What is left of text[start, end), pieces of it made by `decode`; undefined when there is no escape. */
+/**
+ * Returns text[start, end) without its escape sequences, or undefined if it has none. `decode`
+ * converts each remaining byte range to a string.
+ */
 export function withoutEscapes(
   text: Uint8Array,
   start: number,
@@ -35,20 +38,22 @@ export function withoutEscapes(
   decode: (from: number, to: number) => string,
 ): string | undefined {
   let out = "";
-  let plain = start;
+  let textStart = start;
   for (let at = start; at < end; ) {
-    const past = escapeEnd(text, at, end);
-    if (past < 0) at++;
+    const nextOffset = escapeEnd(text, at, end);
+    if (nextOffset < 0) at++;
     else {
-      out += decode(plain, at);
-      at = past;
-      plain = past;
+      out += decode(textStart, at);
+      at = nextOffset;
+      textStart = nextOffset;
     }
   }
-  return plain === start ? undefined : out + decode(plain, end);
+  return textStart === start ? undefined : out + decode(textStart, end);
 }
 
-/** Offset past the escape that starts at `at`, -1 when none does. */
+/**
+ * Returns the end offset of the escape sequence that starts at `at`, or -1 if none starts there.
+ */
 function escapeEnd(text: Uint8Array, at: number, end: number): number {
   const byte = text[at];
   if (byte === ESC) return bodyEnd(text, at + 1, end);
@@ -56,7 +61,10 @@ function escapeEnd(text: Uint8Array, at: number, end: number): number {
   return bodyEnd(text, at + 2, end);
 }
 
-/** Trying a shorter prefix cannot help: what would be given back fits neither of the two forms. */
+/**
+ * Matches the rest of a sequence: optional prefix characters, then a title or a command. The prefix
+ * is matched greedily, since backtracking could not produce another match.
+ */
 function bodyEnd(text: Uint8Array, start: number, end: number): number {
   let at = start;
   while (at < end && PREFIX[text[at]!]) at++;
@@ -64,7 +72,10 @@ function bodyEnd(text: Uint8Array, start: number, end: number): number {
   return title >= 0 ? title : commandEnd(text, at, end);
 }
 
-/** Letters, digits and semicolons up to a bell. */
+/**
+ * Matches a title sequence: letters, digits and semicolons, terminated by BEL. Returns its end or
+ * -1.
+ */
 function titleEnd(text: Uint8Array, start: number, end: number): number {
   let at = start;
   while (at < end && (isAlphanumeric(text[at]!) || text[at] === SEMICOLON)) at++;
@@ -72,17 +83,18 @@ function titleEnd(text: Uint8Array, start: number, end: number): number {
 }
 
 /**
- * Numbers of up to four digits between semicolons, the first not empty, then one final character. When
- * none follows, the last digit is the final one.
+ * Matches a command such as `1;31m`: optional semicolon-separated numbers of up to four digits,
+ * then a final character. Without a final character, the last digit serves as one. Returns the end
+ * offset or -1.
  */
 function commandEnd(text: Uint8Array, start: number, end: number): number {
   let at = digitsEnd(text, start, end);
   let lastDigit = at - 1;
   if (at > start) {
     while (at < end && text[at] === SEMICOLON) {
-      const past = digitsEnd(text, at + 1, end);
-      if (past > at + 1) lastDigit = past - 1;
-      at = past;
+      const nextOffset = digitsEnd(text, at + 1, end);
+      if (nextOffset > at + 1) lastDigit = nextOffset - 1;
+      at = nextOffset;
     }
   }
   if (at < end && FINAL[text[at]!]) return at + 1;

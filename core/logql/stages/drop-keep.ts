@@ -1,4 +1,7 @@
-/** `| drop a, b="x"` and `| keep …`. Their patterns are anchored. */
+/**
+ * Implements the `drop` and `keep` stages, which remove labels by name or by matcher, as in `| drop
+ * a, b="x"`. A regex matcher must match the whole value.
+ */
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
 import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
@@ -9,7 +12,7 @@ import type { Row, RowStage } from "./row.ts";
 interface LabelSelector {
   readonly name: string;
   readonly id: number;
-  /** What the value must be; undefined when any will do. */
+  /** The condition on the label's value, or undefined to match any value. */
   readonly matcher: CompiledMatcher | undefined;
 }
 
@@ -38,11 +41,11 @@ export class DropStage implements RowStage {
 export class KeepStage implements RowStage {
   readonly labelsOnly = true;
   readonly #selectors: ReadonlyMap<number, readonly LabelSelector[]>;
-  readonly #preserve: number;
+  readonly #preserveErrorId: number;
 
   constructor(stage: NamesStage, names: NameTable) {
     this.#selectors = groupById(compileSelectors(stage, names));
-    this.#preserve = names.id(PRESERVE);
+    this.#preserveErrorId = names.id(PRESERVE);
   }
 
   run({ labels }: Row): boolean {
@@ -54,7 +57,7 @@ export class KeepStage implements RowStage {
   }
 
   #dropUnlessKept(labels: LabelBuilder, id: number): void {
-    if (id === this.#preserve) return;
+    if (id === this.#preserveErrorId) return;
     const value = labels.get(id);
     if (value === undefined) return;
     const selectors = this.#selectors.get(id);

@@ -1,4 +1,7 @@
-/** Explains an empty result by finding the stage that dropped the last sampled lines. */
+/**
+ * Explains why a log query returned nothing. It runs sample lines through the pipeline and finds
+ * the stage after which none is left.
+ */
 
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block, Entry } from "../../model/block.ts";
@@ -12,7 +15,7 @@ import { compilePipeline } from "./pipeline.ts";
 import { isExtensionStage } from "./reorder.ts";
 
 export interface DroppingStage {
-  /** As Loki prints it. */
+  /** The stage as LogQL text. */
   readonly stage: string;
   /** The number of lines that reached the stage. */
   readonly before: number;

@@ -1,4 +1,7 @@
-/** Finding bytes within one line. Whole blocks are searched through the ByteSearch port instead. */
+/**
+ * Substring search within a single line. It uses a naive scan, and switches to a linear-time
+ * algorithm after too many partial matches. Whole blocks are searched through ByteSearch instead.
+ */
 import { findLinear, WASTED_COMPARISONS_MAX } from "../../lib/bytes/linear-search.ts";
 
 /** Offset of the first `needle` in [from, end), or -1. An empty needle is found at `from`. */
@@ -19,7 +22,7 @@ export function findBytes(text: Uint8Array, needle: Uint8Array, from: number, en
   return -1;
 }
 
-/** Whether the needle stands at `at`; the caller knows that it fits. */
+/** Whether `needle` occurs at offset `at`. The caller must check the bounds. */
 export function matchesAt(text: Uint8Array, needle: Uint8Array, at: number): boolean {
   for (let index = 0; index < needle.length; index++) {
     if (text[at + index] !== needle[index]) return false;
@@ -27,7 +30,7 @@ export function matchesAt(text: Uint8Array, needle: Uint8Array, at: number): boo
   return true;
 }
 
-/** ASCII letters in lower case, all other bytes as they are. */
+/** A lookup table that lowercases ASCII letters and leaves other bytes unchanged. */
 export const FOLD = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte,
 );

@@ -1,4 +1,7 @@
-/** Runs the recorded log queries directly through compilePipeline(). */
+/**
+ * Runs log queries recorded from Loki directly through compilePipeline(), and compares the results
+ * with Loki's responses.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +21,7 @@ import { compilePipeline } from "./pipeline.ts";
 import { blockOf, type TestEntry } from "./testing/blocks.ts";
 
 const OPTIONS = {
-  /** A busy machine is no failure. */
+  /** A generous timeout, so that the tests pass on a busy machine. */
   timeout: 120_000,
 };
 
@@ -55,9 +58,9 @@ function checkAll(recordings: readonly Recording[], corpus: readonly StreamBlock
     count++;
     const actual = run(expr, recording, corpus);
     const expected = [recording, ...(recording.alt ? [{ ...recording, ...recording.alt }] : [])];
-    const isRecorded = expected.some((one) => isSame(actual, one));
+    const isRecorded = expected.some((response) => isSame(actual, response));
     if (isRecorded === KNOWN_LOKI_BUGS.has(recording.id))
-      failures.push(difference(actual, recording));
+      failures.push(describeDifference(actual, recording));
   }
   assert.ok(count > 0);
   assert.deepEqual(failures, []);
@@ -90,9 +93,9 @@ function run(
         line: matched.line(index),
       }));
     });
-    const inTime = lines.filter(({ time }) => time >= start! && time < end!);
-    inTime.sort((a, b) => (backward ? -1 : 1) * (a.time < b.time ? -1 : 1));
-    const chosen = inTime.slice(0, Number(params.limit ?? 100));
+    const inRange = lines.filter(({ time }) => time >= start! && time < end!);
+    inRange.sort((a, b) => (backward ? -1 : 1) * (a.time < b.time ? -1 : 1));
+    const chosen = inRange.slice(0, Number(params.limit ?? 100));
     const streams = new Map<object, Streams>();
     for (const { time, set, line } of chosen) {
       const stream = streams.get(set) ?? { stream: toObject(set.labels), values: [] };
@@ -123,19 +126,22 @@ function normalize(streams: Streams[] | string): unknown {
   return keyed.sort(([a], [b]) => (a! < b! ? -1 : 1));
 }
 
-function difference(actual: Streams[] | string, recording: Recording): string {
-  const g = JSON.stringify(normalize(actual));
-  const w = JSON.stringify(normalize(getExpected(recording)));
+function describeDifference(actual: Streams[] | string, recording: Recording): string {
+  const actualJson = JSON.stringify(normalize(actual));
+  const expectedJson = JSON.stringify(normalize(getExpected(recording)));
   let at = 0;
-  while (g[at] === w[at] && at < w.length) at++;
-  return `${recording.id} ${recording.params.query}\n given …${g.slice(Math.max(0, at - 60), at + 120)}\n want  …${w.slice(Math.max(0, at - 60), at + 120)}`;
+  while (actualJson[at] === expectedJson[at] && at < expectedJson.length) at++;
+  return `${recording.id} ${recording.params.query}\n given …${actualJson.slice(Math.max(0, at - 60), at + 120)}\n want  …${expectedJson.slice(Math.max(0, at - 60), at + 120)}`;
 }
 
 function readRecordings(name: "answers.json" | "answers-3x.json"): Recording[] {
   return JSON.parse(readFileSync(join(GOLDEN, name), "utf8")) as Recording[];
 }
 
-/** The corpus as one block a stream. With metadata it is the corpus as Loki 3 was given it. */
+/**
+ * Loads the corpus as one block per stream. `metadata` adds the structured metadata that was pushed
+ * for the Loki 3 recordings.
+ */
 function readCorpus(options: { metadata: boolean }): StreamBlock[] {
   const text = gunzipSync(readFileSync(join(GOLDEN, "corpus.jsonl.gz"))).toString();
   const streams = new Map<string, { labels: Record<string, string>; entries: TestEntry[] }>();

@@ -1,4 +1,6 @@
-/** Pathological lines must be processed in linear time and without deep recursion. */
+/**
+ * Tests that pipeline stages process pathological lines in linear time and without deep recursion.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";

@@ -1,6 +1,7 @@
 /**
- * `| json a="b.c[0]"`: one lenient pass that descends only along the requested paths. Malformed
- * JSON elsewhere is ignored.
+ * Implements the `json` stage with path expressions, as in `| json a="b.c[0]"`. It makes one
+ * lenient pass over the line and descends only along the requested paths, so malformed JSON
+ * elsewhere is ignored.
  */
 import type { Extraction } from "../syntax/ast-stages.ts";
 import { cleanText, decodeClean } from "./decode-text.ts";
@@ -33,7 +34,7 @@ import type { Row, RowStage } from "./row.ts";
 interface PathNode {
   readonly fields: Map<string, PathNode>;
   readonly elements: Map<number, PathNode>;
-  /** The extractions whose value is here. */
+  /** The indexes of the extractions whose path ends at this node. */
   readonly targets: number[];
 }
 
@@ -104,8 +105,8 @@ export class JsonExpressionStage implements RowStage {
       at = skipSpace(text, keyEnd + 1, end);
       if (at >= end || text[at] !== COLON) continue;
       at = skipSpace(text, at + 1, end);
-      const inner = key === undefined ? undefined : node.fields.get(key);
-      at = inner === undefined ? this.#skipValue(at) : this.#visitValue(inner, at);
+      const child = key === undefined ? undefined : node.fields.get(key);
+      at = child === undefined ? this.#skipValue(at) : this.#visitValue(child, at);
     }
     return at;
   }
@@ -117,12 +118,12 @@ export class JsonExpressionStage implements RowStage {
     let at = skipSpace(text, start, end);
     for (let index = 0; at < end && this.#remaining > 0; index++) {
       if (text[at] === CLOSE_ARRAY) return at + 1;
-      const inner = node.elements.get(index);
+      const child = node.elements.get(index);
       // A malformed element is not an error, but the rest of the array is skipped.
-      if (inner !== undefined && inner.targets.length > 0 && !this.#isValue(at)) {
+      if (child !== undefined && child.targets.length > 0 && !this.#isValue(at)) {
         return this.#skipValue(start - 1);
       }
-      const next = inner === undefined ? this.#skipValue(at) : this.#visitValue(inner, at);
+      const next = child === undefined ? this.#skipValue(at) : this.#visitValue(child, at);
       at = skipSpace(text, next === at ? tokenEnd(text, at, end) : next, end);
       if (text[at] === CLOSE_ARRAY) return at + 1;
       if (text[at] !== COMMA) return end;
@@ -167,8 +168,8 @@ export class JsonExpressionStage implements RowStage {
       return (closing < 0 ? ~closing : closing) + 1;
     }
     if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) return at;
-    const past = blockEnd(this.#text, at, this.#end);
-    return past < 0 ? this.#end : past;
+    const valueEnd = blockEnd(this.#text, at, this.#end);
+    return valueEnd < 0 ? this.#end : valueEnd;
   }
 
   #capture(targets: readonly number[], at: number): void {
@@ -193,15 +194,17 @@ export class JsonExpressionStage implements RowStage {
       return cleanText(unescapeText(text, at + 1, ~closing) ?? "");
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      const past = blockEnd(text, at, end);
+      const valueEnd = blockEnd(text, at, end);
       const isObject = first === OPEN_OBJECT;
-      if (past < 0) return this.#fail(isObject ? JSON_DETAILS.object : JSON_DETAILS.array);
-      return isObject ? decodeClean(text, at, past) : cleanText(unescapeText(text, at, past) ?? "");
+      if (valueEnd < 0) return this.#fail(isObject ? JSON_DETAILS.object : JSON_DETAILS.array);
+      return isObject
+        ? decodeClean(text, at, valueEnd)
+        : cleanText(unescapeText(text, at, valueEnd) ?? "");
     }
-    const past = tokenEnd(text, at, end);
-    const kind = tokenKind(text, at, past);
+    const valueEnd = tokenEnd(text, at, end);
+    const kind = tokenKind(text, at, valueEnd);
     if (kind === TOKEN_UNKNOWN) return this.#fail(JSON_DETAILS.unknown);
-    return kind === TOKEN_NULL ? "" : decodeClean(text, at, past);
+    return kind === TOKEN_NULL ? "" : decodeClean(text, at, valueEnd);
   }
 
   #fail(details: string): string {

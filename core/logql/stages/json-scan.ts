@@ -35,8 +35,9 @@ export function skipSpace(text: Uint8Array, at: number, end: number): number {
 }
 
 /**
- * Offset of the quote that closes the string whose content starts at `at`, NO_END when there is none; the
- * complement of the offset when the string has escapes.
+ * Returns the offset of the closing quote of the string whose content starts at `at`. If the string
+ * contains escapes, the offset is returned as its bitwise complement. Returns NO_END if the string
+ * is unterminated.
  */
 export function stringEnd(text: Uint8Array, at: number, end: number): number {
   while (at < end) {
@@ -60,7 +61,10 @@ function escapedEnd(text: Uint8Array, at: number, end: number): number {
   return NO_END;
 }
 
-/** Offset past the bracket that closes the one at `at`, -1 when there is none. Only brackets of that kind count. */
+/**
+ * Returns the end offset of the object or array that opens at `at`, or -1 if it is unterminated.
+ * Only brackets of the same kind are balanced.
+ */
 export function blockEnd(text: Uint8Array, at: number, end: number): number {
   const open = text[at]!;
   const close = open === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;

@@ -1,4 +1,6 @@
-/** The escapes of JSON strings: `\" \\ \/ \b \f \n \r \t \uXXXX`. */
+/**
+ * Decodes the escape sequences in quoted JSON and logfmt strings: `\" \\ \/ \b \f \n \r \t \uXXXX`.
+ */
 import { hexValue } from "../../lib/bytes/ascii.ts";
 import { decodeText } from "./decode-text.ts";
 
@@ -62,8 +64,8 @@ function unicodeEscapeLength(
   logfmt: boolean,
 ): number {
   if (!isSurrogate(unit)) return 6;
-  const follows = bytes[at + 6] === BACKSLASH && bytes[at + 7] === U && at + 12 <= end;
-  if (isHigh(unit) && follows && isLow(hexUnit(bytes, at + 8, end))) return 12;
+  const hasSecondEscape = bytes[at + 6] === BACKSLASH && bytes[at + 7] === U && at + 12 <= end;
+  if (isHigh(unit) && hasSecondEscape && isLow(hexUnit(bytes, at + 8, end))) return 12;
   return logfmt ? 6 : 0;
 }
 
@@ -87,7 +89,7 @@ function isLow(unit: number): boolean {
   return (unit & 0xfc00) === 0xdc00;
 }
 
-/** Four hexadecimal digits, or -1. */
+/** Parses four hexadecimal digits, or returns -1 if they are invalid. */
 function hexUnit(bytes: Uint8Array, at: number, end: number): number {
   if (at + 4 > end) return -1;
   let unit = 0;

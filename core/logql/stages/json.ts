@@ -1,6 +1,7 @@
 /**
- * `| json`: one pass over the bytes of the line's first object. Unneeded fields are skipped; the
- * rest become lazily decoded labels.
+ * Implements the `json` stage without arguments. It makes one pass over the bytes of the line's
+ * first JSON object, skips the fields that the query does not need, and turns the rest into lazily
+ * decoded labels.
  */
 
 import { CLEAN, JSON_ESCAPED, type ValueForm } from "./added-labels.ts";
@@ -41,7 +42,8 @@ export interface JsonOptions {
 export const DEPTH_MAX = 128;
 
 /**
- * Negative results replace an offset: DONE, DROPPED, or the complement of an index into FAILURES.
+ * The parsing methods return the next offset, or a negative status: DONE, DROPPED (a filter
+ * rejected the row), or an error code whose bitwise complement is an index into FAILURES.
  */
 const DONE = -100;
 const DROPPED = -101;
@@ -73,13 +75,13 @@ export class JsonStage implements RowStage {
   #key!: Key;
   /** The key table of the current container, and those of the enclosing ones. */
   #table: KeyTable;
-  readonly #outer: KeyTable[] = [];
+  readonly #outerTables: KeyTable[] = [];
   #depth = 0;
   /** The byte that closes the current container. */
   #closing = CLOSE_OBJECT;
   /** True before the current container's first member. */
   #isFirst = true;
-  /** By depth, the index of the next element; -1 in an object. */
+  /** For each depth, the index of the next array element, or -1 if the container is an object. */
   readonly #elements = new Int32Array(DEPTH_MAX + 1);
   /** The end offset of the container at each depth, found before its members are read. */
   readonly #ends = new Int32Array(DEPTH_MAX + 1);
@@ -179,20 +181,20 @@ export class JsonStage implements RowStage {
     return this.#extract(CLEAN, start, valueEnd, valueEnd);
   }
 
-  #extract(form: ValueForm, start: number, end: number, past: number): number {
+  #extract(form: ValueForm, start: number, end: number, nextOffset: number): number {
     if (!this.#labels.extract(this.#key.id, form, start, end)) return DROPPED;
-    return this.#labels.isComplete ? DONE : past;
+    return this.#labels.isComplete ? DONE : nextOffset;
   }
 
   /** Skips or enters an object or array. */
   #readContainer(text: Uint8Array, start: number, end: number): number {
     const isArray = text[start] === OPEN_ARRAY;
-    const past = blockEnd(text, start, end);
-    if (past < 0) return isArray ? NO_ARRAY : NO_OBJECT;
+    const nextOffset = blockEnd(text, start, end);
+    if (nextOffset < 0) return isArray ? NO_ARRAY : NO_OBJECT;
     const inner = isArray && !this.#arrays ? undefined : this.#key.inner;
-    if (inner === undefined) return past;
-    this.#outer[this.#depth++] = this.#table;
-    this.#enter(inner, isArray ? 0 : -1, past);
+    if (inner === undefined) return nextOffset;
+    this.#outerTables[this.#depth++] = this.#table;
+    this.#enter(inner, isArray ? 0 : -1, nextOffset);
     return start + 1;
   }
 
@@ -206,11 +208,11 @@ export class JsonStage implements RowStage {
   }
 
   #leave(): number {
-    const past = this.#ends[this.#depth]!;
-    this.#table = this.#outer[--this.#depth]!;
+    const nextOffset = this.#ends[this.#depth]!;
+    this.#table = this.#outerTables[--this.#depth]!;
     this.#closing = this.#elements[this.#depth]! < 0 ? CLOSE_OBJECT : CLOSE_ARRAY;
     this.#isFirst = false;
-    return past;
+    return nextOffset;
   }
 
   #newTable(prefix: string, depth: number): KeyTable {
@@ -221,13 +223,13 @@ export class JsonStage implements RowStage {
     const text = unescapeKey(bytes);
     const name = joinNames(prefix, text ?? "");
     const isField = name !== "" && wantsName(this.#hints, name);
-    const isOpen = depth < DEPTH_MAX - 1 && wantsInside(this.#hints, name);
+    const shouldDescend = depth < DEPTH_MAX - 1 && wantsInside(this.#hints, name);
     return {
       bytes,
       id: isField ? this.#names.id(name) : -1,
       wanted: isField,
       isInvalid: text === undefined,
-      inner: isOpen ? this.#newTable(name, depth + 1) : undefined,
+      inner: shouldDescend ? this.#newTable(name, depth + 1) : undefined,
     };
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Caches the label name for each key's bytes, since deriving a name costs far more than a lookup.
- * Lines from one program repeat their key order, so each key also records its successor.
+ * Caches the label name for each raw JSON or logfmt key, since deriving a name costs far more than
+ * a lookup. Lines from one program usually repeat their key order, so each key also records its
+ * successor, which predicts the next key.
  */
 
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -15,7 +16,10 @@ export interface Key {
   readonly wanted: boolean;
   /** The key has an invalid escape or invalid UTF-8. */
   readonly isInvalid: boolean;
-  /** The keys inside its value; undefined when nothing in there is wanted. */
+  /**
+   * The table for the keys nested in this key's value, or undefined if the query needs none of
+   * them.
+   */
   readonly inner: KeyTable | undefined;
 }
 
@@ -74,7 +78,7 @@ export class KeyTable {
     return predicted.key;
   }
 
-  /** The key in these bytes. */
+  /** Returns the key for text[start, end), creating it if it is not cached. */
   find(text: Uint8Array, start: number, end: number): Key {
     const predicted = this.#last === undefined ? this.#first : this.#last.successor;
     if (predicted !== undefined && isKey(predicted.key, text, start, end)) {
@@ -89,7 +93,7 @@ export class KeyTable {
     return slot.key;
   }
 
-  /** The key of an element of an array. */
+  /** Returns the key for an array index. */
   element(index: number): Key {
     const digits = utf8(String(index));
     return this.find(digits, 0, digits.length);

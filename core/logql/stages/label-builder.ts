@@ -17,9 +17,12 @@ export interface LabelTest {
 export interface BuilderHints {
   /** 1 for each needed name ID, unless all labels are needed. */
   readonly wanted: Uint8Array;
-  /** Parsers stop when they have found so many; 0 when they read the whole line. */
+  /** Parsers stop after finding this many needed labels. With 0, they read the whole line. */
   readonly wantedCount: number;
-  /** Marks the rows of failed parsers as kept on purpose. */
+  /**
+   * Whether a parser error also sets `__preserve_error__`, so that the row does not fail a metric
+   * query.
+   */
   readonly preserveErrors: boolean;
 }
 
@@ -29,11 +32,11 @@ export type EarlyTests = readonly (LabelTest | undefined)[];
 export class LabelBuilder extends AddedLabels {
   readonly names: NameTable;
   readonly #hints: BuilderHints;
-  readonly #preserve: number;
+  readonly #preserveErrorId: number;
   #base: BaseLabels;
 
   readonly #deleted: number[] = [];
-  #found = 0;
+  #foundCount = 0;
 
   error = "";
   details = "";
@@ -45,7 +48,7 @@ export class LabelBuilder extends AddedLabels {
     this.names = names;
     this.#base = base;
     this.#hints = hints;
-    this.#preserve = names.id(PRESERVE);
+    this.#preserveErrorId = names.id(PRESERVE);
   }
 
   get base(): BaseLabels {
@@ -58,7 +61,7 @@ export class LabelBuilder extends AddedLabels {
 
   /** True once all needed labels are extracted, so that parsers may stop. */
   get isComplete(): boolean {
-    return this.#found === this.#hints.wantedCount && this.#found > 0;
+    return this.#foundCount === this.#hints.wantedCount && this.#foundCount > 0;
   }
 
   /** True when the labels are those of the stream. Error details alone do not count. */
@@ -68,13 +71,13 @@ export class LabelBuilder extends AddedLabels {
 
   /** True if the query requests errors, so that a failed row still counts. */
   get isPreserved(): boolean {
-    return this.get(this.#preserve) === "true";
+    return this.get(this.#preserveErrorId) === "true";
   }
 
   /** Starts a row whose line is in `text`. */
   reset(base: BaseLabels, text: Uint8Array): void {
     this.clear(text);
-    this.#found = 0;
+    this.#foundCount = 0;
     if (this.#deleted.length > 0) this.#deleted.length = 0;
     this.#base = base;
     this.error = "";
@@ -89,8 +92,8 @@ export class LabelBuilder extends AddedLabels {
   }
 
   /**
-   * Whether the label has this value, without making a string of it. `bytes` is the value in UTF-8,
-   * or undefined when only decoding can tell (texts that cleaning may produce).
+   * Whether the label's value equals `text`, avoiding a decode where possible. `bytes` is `text` in
+   * UTF-8, or undefined to force a string comparison.
    */
   equals(id: number, text: string, bytes: Uint8Array | undefined): boolean {
     const slot = this.findSlot(id);
@@ -98,7 +101,10 @@ export class LabelBuilder extends AddedLabels {
     return (this.get(id) ?? "") === text;
   }
 
-  /** Structured metadata: a name that the stream has gets `_extracted`. */
+  /**
+   * Adds a structured metadata label. If the stream has a label of that name, `_extracted` is
+   * appended.
+   */
   setMetadata(id: number, value: string, hash: number): void {
     this.setText(this.#base.has(id) ? this.names.extracted(id) : id, value, hash, METADATA);
   }
@@ -109,7 +115,10 @@ export class LabelBuilder extends AddedLabels {
     if (!this.#deleted.includes(id)) this.#deleted.push(id);
   }
 
-  /** The name under which a parser's label goes: with `_extracted` when stream or metadata have it. */
+  /**
+   * Returns the name ID to use for a parsed label, with `_extracted` appended if the stream or its
+   * metadata already has the name.
+   */
   resolveName(id: number): number {
     if (this.#base.has(id)) return this.names.extracted(id);
     const slot = this.findSlot(id);
@@ -144,11 +153,11 @@ export class LabelBuilder extends AddedLabels {
   fail(error: string, details: string): void {
     this.error = error;
     this.details = details;
-    if (this.#hints.preserveErrors) this.set(this.#preserve, "true");
+    if (this.#hints.preserveErrors) this.set(this.#preserveErrorId, "true");
   }
 
   #passes(id: number): boolean {
-    if (id < this.#hints.wanted.length && this.#hints.wanted[id] === 1) this.#found++;
+    if (id < this.#hints.wanted.length && this.#hints.wanted[id] === 1) this.#foundCount++;
     return this.#passesEarly(id);
   }
 

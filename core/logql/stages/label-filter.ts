@@ -1,4 +1,7 @@
-/** `| level="error" and took > 1s`: conditions on labels. */
+/**
+ * Implements label filter stages, such as `| level="error" and took > 1s`, which compare label
+ * values as strings, numbers, durations, sizes or IP addresses.
+ */
 
 import { utf8 } from "../../lib/bytes/text.ts";
 import { compileIp } from "../../lib/regex/ip.ts";
@@ -98,7 +101,10 @@ class EqualTest implements LabelTest {
   }
 }
 
-/** A missing label drops the row; a value that cannot be read keeps it, with an error. */
+/**
+ * Compares a label with a number, duration or size. A row without the label is dropped. A row with
+ * an unparsable value is kept and gets an error.
+ */
 class QuantityTest implements LabelTest {
   readonly #id: number;
   readonly #op: CompareOp;
@@ -160,7 +166,7 @@ function ipTest({ name, op, pattern }: IpFilter, names: NameTable): LabelTest {
   const isNegated = op === "!=";
   return {
     test(labels) {
-      // Only this filter passes rows with an error untested.
+      // Unlike other filters, `ip()` passes every row that already has an error.
       if (labels.error !== "") return true;
       const value = labels.get(id);
       return value !== undefined && ip.test(value) !== isNegated;

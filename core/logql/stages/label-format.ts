@@ -1,4 +1,7 @@
-/** `| label_format a=b, c="{{ .d }}"`: renames and computes labels. */
+/**
+ * Implements the `label_format` stage, which renames labels (`a=b`) or sets them from templates
+ * (`c="{{ .d }}"`).
+ */
 import type { TemplateData } from "../../lib/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LabelFormat } from "../syntax/ast-stages.ts";
@@ -23,7 +26,7 @@ export class LabelFormatStage implements RowStage {
   readonly labelsOnly: boolean;
   readonly #steps: readonly Step[];
   readonly #templateCount: number;
-  #live: TemplateData | undefined;
+  #liveData: TemplateData | undefined;
 
   constructor(formats: readonly LabelFormat[], names: NameTable, options: StageTemplateOptions) {
     validateNames(formats);
@@ -67,8 +70,8 @@ export class LabelFormatStage implements RowStage {
   /** All templates of the stage see the labels as they were when the first one ran. */
   #getTemplateData(labels: LabelBuilder): TemplateData {
     if (this.#templateCount > 1) return frozenData(labels);
-    this.#live ??= liveData(labels);
-    return this.#live;
+    this.#liveData ??= liveData(labels);
+    return this.#liveData;
   }
 }
 

@@ -32,13 +32,13 @@ export class LabelSetCache {
   readonly #sets: LabelSetInterner;
   readonly #names: NameTable;
   readonly #projection: Projection;
-  readonly #error: number;
-  readonly #details: number;
+  readonly #errorId: number;
+  readonly #detailsId: number;
   readonly #shapes = new Map<number, Shape>();
   readonly #entries = new Map<number, Entry>();
   #lastShape: Shape | undefined;
-  #last: Entry | undefined;
-  #untouched: LabelSet | undefined;
+  #lastEntry: Entry | undefined;
+  #unchangedSet: LabelSet | undefined;
 
   /** The current row's difference: added labels, and deleted names as complemented IDs. */
   #ids = new Int32Array(64);
@@ -54,8 +54,8 @@ export class LabelSetCache {
     this.#sets = sets;
     this.#names = names;
     this.#projection = projection;
-    this.#error = names.id(ERROR);
-    this.#details = names.id(DETAILS);
+    this.#errorId = names.id(ERROR);
+    this.#detailsId = names.id(DETAILS);
   }
 
   /** Must be called when name IDs have been invalidated. */
@@ -63,20 +63,20 @@ export class LabelSetCache {
     this.#shapes.clear();
     this.#entries.clear();
     this.#lastShape = undefined;
-    this.#last = undefined;
+    this.#lastEntry = undefined;
   }
 
   resolve(labels: LabelBuilder): LabelSet {
-    if (labels.isUnchanged && this.#untouched !== undefined) return this.#untouched;
+    if (labels.isUnchanged && this.#unchangedSet !== undefined) return this.#unchangedSet;
     this.#collectDifference(labels);
     const shape = this.#getShape(labels.error !== "");
-    if (this.#last !== undefined && this.#matchesCurrentRow(this.#last, shape))
-      return this.#last.set;
+    if (this.#lastEntry !== undefined && this.#matchesCurrentRow(this.#lastEntry, shape))
+      return this.#lastEntry.set;
     let entry = this.#entries.get(this.#hash);
     while (entry !== undefined && !this.#matchesCurrentRow(entry, shape)) entry = entry.next;
     entry ??= this.#add(shape);
-    this.#last = entry;
-    if (labels.isUnchanged) this.#untouched = entry.set;
+    this.#lastEntry = entry;
+    if (labels.isUnchanged) this.#unchangedSet = entry.set;
     return entry.set;
   }
 
@@ -102,10 +102,10 @@ export class LabelSetCache {
       this.#push(id, value, labels.hash(slot), labels.category(slot));
     }
     for (const id of labels.deleted) this.#push(~id, "", 0, STREAM);
-    if (labels.error !== "") this.#pushError(this.#error, labels.error);
-    // Where the error itself was dropped, a grouping does not keep its details.
+    if (labels.error !== "") this.#pushError(this.#errorId, labels.error);
+    // If `__error__` was dropped, a grouping omits `__error_details__` too.
     if (labels.details !== "" && projection.kind === "all") {
-      this.#pushError(this.#details, labels.details);
+      this.#pushError(this.#detailsId, labels.details);
     }
   }
 
@@ -161,7 +161,10 @@ export class LabelSetCache {
     return this.#sets.intern(hash, labels, shape.categories);
   }
 
-  /** Values that the stream gives to a grouping come without a hash. */
+  /**
+   * Returns a value's hash. Stream labels selected by a `by` grouping have no stored hash, so it is
+   * computed here.
+   */
   #valueHash(source: number): number {
     return this.#origins[source] === STREAM
       ? hashText(this.#values[source]!)

@@ -33,7 +33,7 @@ export class LabelSet {
     return this.#key;
   }
 
-  /** Labels of the stream that no stage took away or changed. */
+  /** The stream labels that no stage removed or changed. */
   get stream(): Labels {
     return this.#filterByCategory(STREAM);
   }
@@ -55,11 +55,11 @@ export class LabelSet {
 
   /** Compares the labels and, if given, the categories. */
   equals(labels: Labels, categories: Uint8Array | undefined): boolean {
-    const own = this.labels;
-    if (own === labels) return true;
-    if (own.length !== labels.length) return false;
-    for (let index = 0; index < own.length; index++) {
-      const a = own[index]!;
+    const current = this.labels;
+    if (current === labels) return true;
+    if (current.length !== labels.length) return false;
+    for (let index = 0; index < current.length; index++) {
+      const a = current[index]!;
       const b = labels[index]!;
       if (a !== b && (a[1] !== b[1] || a[0] !== b[0])) return false;
       if (categories !== undefined && this.#categories[index] !== categories[index]) return false;

@@ -1,4 +1,7 @@
-/** Equal labels must intern to one object, however they were produced. */
+/**
+ * Tests that a pipeline interns equal label sets to one object, and tracks where each label came
+ * from.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -15,7 +18,7 @@ interface TestStream {
   readonly lines: readonly { line: string; metadata?: Labels }[];
 }
 
-/** The label sets of the lines of some streams, in order. */
+/** Runs the query over the streams and returns the label set of each matching line, in order. */
 function collectLabelSets(
   query: string,
   streams: readonly TestStream[],

@@ -1,4 +1,7 @@
-/** `|= "a"`, `!~ "b|c"`, `|> "<_> d"`, `|= ip("10.0.0.0/8")`: conditions on lines. */
+/**
+ * Compiles line filters into byte-level tests. A filter matches a substring (`|= "a"`), a regex
+ * (`|~ "b|c"`), a pattern (`|> "<_> d"`) or an address (`|= ip("10.0.0.0/8")`), and may be negated.
+ */
 
 import { rawBytes } from "../../lib/bytes/raw-text.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -19,7 +22,7 @@ import { anyOf } from "./multi-literal.ts";
 import { PatternFilter } from "./pattern-filter.ts";
 import type { Row, RowStage } from "./row.ts";
 
-/** A test, and whether its lines are the ones to keep. */
+/** A line passes if the result of `test` equals `wanted`, which is false for a negated filter. */
 export interface LineFilter {
   readonly test: LineTest;
   readonly wanted: boolean;
@@ -93,7 +96,10 @@ function patternTest(pattern: string, search: ByteSearch): LineTest {
 /** Shorter literals occur in too many lines to be useful prefilters. */
 const SELECTIVE_LENGTH_MIN = 3;
 
-/** Each block search costs about as much as running the pattern on one line in fifty. */
+/**
+ * The maximum number of literal prefilters per regex. Each costs about 2% of running the regex on
+ * every line.
+ */
 const SEARCHES_MAX = 2;
 
 /** Tests for the literals that a line must contain before the pattern is run on it. */
@@ -123,13 +129,18 @@ function simplifiedTest(filter: Simplified<"line">, search: ByteSearch): LineTes
   return new BytesTest((text, start, end) => regex.testBytes(text, start, end), required);
 }
 
-/** The Kelvin sign and the long s are the only other characters that fold to ASCII letters. */
+/**
+ * The Kelvin sign and the long s are the only non-ASCII characters that case-fold to ASCII letters.
+ */
 const FOLDED_LETTERS = [
   { letter: "\u212a", ascii: "k" },
   { letter: "\u017f", ascii: "s" },
 ];
 
-/** FoldedTest compares bytes, so the rare lines with such a letter are tested again with it replaced. */
+/**
+ * FoldedTest folds only ASCII. This adds a test for the rare lines that contain one of
+ * FOLDED_LETTERS, which retries them with the ASCII equivalent.
+ */
 function foldedLetterTests(tests: readonly LineTest[], search: ByteSearch): LineTest[] {
   const folded = tests.filter((test) => test instanceof FoldedTest);
   const letters = FOLDED_LETTERS.filter(({ ascii }) =>

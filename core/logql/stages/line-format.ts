@@ -1,4 +1,7 @@
-/** `| line_format "{{ .msg }}"`: a new line from the labels. */
+/**
+ * Implements the `line_format` stage, which replaces the line with the output of a template such as
+ * `{{ .msg }}`.
+ */
 import type { TemplateData } from "../../lib/template/values.ts";
 import type { Row, RowStage } from "./row.ts";
 import {

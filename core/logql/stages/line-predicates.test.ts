@@ -1,4 +1,7 @@
-/** Compares block search with line-by-line search. */
+/**
+ * Tests that searching a whole block at once finds the same lines as searching each line
+ * separately.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -26,7 +29,7 @@ function blockOfLines(lines: readonly string[], filler: string): Block {
   );
 }
 
-test("a needle between lines, or across their ends, is not found", () => {
+test("a match in the bytes between lines, or across a line boundary, is ignored", () => {
   const check = (lines: string[], needle: string, expected: number[]) =>
     assert.deepEqual(selectRows(contains(needle), blockOfLines(lines, "ab")), expected);
   check(["x", "ab", "", "b", "xab"], "ab", [1, 4]);

@@ -1,4 +1,7 @@
-/** `| logfmt [flags] a="key", b`: extracts selected keys under the given label names. */
+/**
+ * Implements the `logfmt` stage with arguments, as in `| logfmt a="key", b`, which extracts only
+ * the listed keys under the given label names.
+ */
 import type { Extraction } from "../syntax/ast-stages.ts";
 import { cleanText, decodeClean } from "./decode-text.ts";
 import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
@@ -22,7 +25,8 @@ export class LogfmtExpressionStage implements RowStage {
   constructor(extractions: readonly Extraction[], names: NameTable, options: { strict: boolean }) {
     this.#strict = options.strict;
     this.#ids = extractions.map(({ name }) => names.id(name));
-    // A key that is itself one of the names goes to that name, unless an expression claims it.
+    // A key equal to a target label's name also sets that label, unless an expression maps the key
+    // elsewhere.
     const targets = new Map(extractions.map(({ name }) => [name, names.id(name)]));
     for (const { name, path } of extractions) {
       targets.set(sanitizeName(parseLogfmtKey(path)), names.id(name));
@@ -53,7 +57,9 @@ export class LogfmtExpressionStage implements RowStage {
     return true;
   }
 
-  /** A name that the stream or the metadata has is left alone until its key is found. */
+  /**
+   * Initializes the target labels to "", except those that collide with a stream or metadata label.
+   */
   #setEmpty(labels: LabelBuilder): void {
     for (const id of this.#ids) if (labels.resolveName(id) === id) labels.set(id, "");
   }

@@ -10,7 +10,7 @@ const BACKSLASH = 0x5c;
 
 export class LogfmtScanner {
   #text: Uint8Array = new Uint8Array(0);
-  #origin = 0;
+  #lineStart = 0;
   #at = 0;
   #end = 0;
   keyStart = 0;
@@ -25,7 +25,7 @@ export class LogfmtScanner {
 
   start(text: Uint8Array, start: number, end: number): void {
     this.#text = text;
-    this.#origin = start;
+    this.#lineStart = start;
     this.#at = start;
     this.#end = end;
   }
@@ -76,7 +76,7 @@ export class LogfmtScanner {
   unescape(): string | undefined {
     const { valueStart, valueEnd } = this;
     const text = unescapeText(this.#text, valueStart, valueEnd, { logfmt: true });
-    // Only the value is lost: the next pair begins behind the closing quote, with or without a space.
+    // Unlike `fail`, do not skip ahead: the next pair starts right after the closing quote.
     if (text === undefined) this.error = this.#formatError("invalid quoted value");
     return text;
   }
@@ -104,7 +104,7 @@ export class LogfmtScanner {
     this.#at = at;
   }
 
-  /** What follows the closing quote is the next key, even without a space. */
+  /** Scans a quoted value. The next key may follow the closing quote without a space. */
   #scanQuoted(start: number): void {
     const text = this.#text;
     const end = this.#end;
@@ -129,7 +129,7 @@ export class LogfmtScanner {
   }
 
   #formatError(reason: string): string {
-    return `logfmt syntax error at pos ${this.#at - this.#origin + 1} : ${reason}`;
+    return `logfmt syntax error at pos ${this.#at - this.#lineStart + 1} : ${reason}`;
   }
 
   #unexpected(char: string): boolean {

@@ -1,4 +1,7 @@
-/** `| logfmt [--strict] [--keep-empty]`. */
+/**
+ * Implements the `logfmt` stage without a key list, which turns the line's `key=value` pairs into
+ * labels.
+ */
 
 import { CLEAN } from "./added-labels.ts";
 import { cleanText, decodeText } from "./decode-text.ts";
@@ -15,7 +18,7 @@ export const LOGFMT_ERROR = "LogfmtParserErr";
 export interface LogfmtOptions {
   /** Stops at the first error and reports it. Otherwise invalid pairs are skipped. */
   readonly strict: boolean;
-  /** Keys without a value become labels without a value. */
+  /** Keys without a value become empty labels instead of being skipped. */
   readonly keepEmpty: boolean;
 }
 

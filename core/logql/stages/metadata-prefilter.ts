@@ -1,7 +1,7 @@
 /**
- * Prefilters by the structured metadata that a query requires, as in `| trace_id="4bf9"`. Until a
- * stage creates labels, they come from the stream or metadata, so rows and whole chunks without the
- * value can be skipped.
+ * Speeds up filters such as `| trace_id="4bf9"`. Before any parser has run, a label can come only
+ * from the stream or from structured metadata. Rows whose metadata lacks the value can therefore be
+ * skipped without building their labels.
  */
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";

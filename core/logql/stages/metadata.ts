@@ -1,4 +1,7 @@
-/** Structured metadata of a row as labels. */
+/**
+ * Adds a row's structured metadata to its labels. A block stores metadata as pairs of symbols,
+ * which are indexes into a table of strings.
+ */
 import { metadataName, storedNameTest } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import { hashText } from "./decode-text.ts";
@@ -18,14 +21,14 @@ export class MetadataReader {
   #generation = 0;
   /** The name ID of each symbol. */
   #ids = new Int32Array(0);
-  /** By symbol, the hash of its text; 0 when not known. */
+  /** The cached hash of each symbol's text, or 0 if it has not been computed. */
   #hashes = new Int32Array(0);
 
   /** If set, only these names and the error labels are read. */
-  readonly #only: ReadonlySet<string> | undefined;
+  readonly #wantedNames: ReadonlySet<string> | undefined;
 
-  constructor(only?: ReadonlySet<string>) {
-    this.#only = only;
+  constructor(wantedNames?: ReadonlySet<string>) {
+    this.#wantedNames = wantedNames;
   }
 
   /** Adds the metadata of row `index` to the labels. */
@@ -42,7 +45,8 @@ export class MetadataReader {
       isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
     }
     if (!isAnyRenamed) return;
-    // A pair sent as `x_extracted` wins over an `x` that was renamed to it, in whatever order they came.
+    // Add the other pairs again, so that an explicit `x_extracted` overrides an `x` that was
+    // renamed to it.
     for (let pair = firsts[index]!; pair < last; pair++) {
       if (!this.#isRenamed(pairs[2 * pair]!, labels))
         this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
@@ -107,7 +111,7 @@ export class MetadataReader {
       if (stored === "") id = NO_LABEL;
       else if (name === ERROR) id = IS_ERROR;
       else if (name === DETAILS) id = IS_DETAILS;
-      else id = this.#only?.has(name) === false ? NO_LABEL : labels.names.id(name);
+      else id = this.#wantedNames?.has(name) === false ? NO_LABEL : labels.names.id(name);
       this.#ids[symbol] = id;
     }
     return id;

@@ -1,3 +1,4 @@
+/** Tests the single-pass search for any of several literals in a line. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -9,9 +10,9 @@ import { anyOf } from "./multi-literal.ts";
 const contains = (text: string) => new ContainsTest(portableSearch, utf8(text));
 
 /** Tests a line surrounded by unrelated bytes. */
-function passes(test: LineTest, line: string, around = "ab"): boolean {
-  const text = utf8(around + line + around);
-  return test.test(text, around.length, text.length - around.length);
+function passes(test: LineTest, line: string, padding = "ab"): boolean {
+  const text = utf8(padding + line + padding);
+  return test.test(text, padding.length, text.length - padding.length);
 }
 
 test("a multi-string search matches exactly when one of its strings does", () => {
@@ -25,13 +26,13 @@ test("a multi-string search matches exactly when one of its strings does", () =>
       Array.from({ length: count }, () => word(letters, shortest + random.int(0, 4)));
     const exact = words("abBé\0", random.int(0, 60));
     const folded = words("abc", random.int(1, 5));
-    const any = anyOf([...exact.map(contains), ...folded.map((text) => new FoldedTest(text))]);
+    const combined = anyOf([...exact.map(contains), ...folded.map((text) => new FoldedTest(text))]);
     for (let round = 0; round < 20; round++) {
       const line = word("abcABé\0", random.int(0, 30));
       const want =
         exact.some((text) => line.includes(text)) ||
         folded.some((text) => line.toLowerCase().includes(text));
-      assert.equal(passes(any, line), want, `seed ${seed}: ${line}`);
+      assert.equal(passes(combined, line), want, `seed ${seed}: ${line}`);
       seen.add(want);
     }
   }
@@ -47,11 +48,11 @@ test("strings are tried individually only after many long partial matches", () =
     }
   }
   const texts = Array.from({ length: 100 }, (_, number) => `${"a".repeat(500)}${number}!`);
-  const any = anyOf(texts.map((text) => new Counted(portableSearch, utf8(text))));
+  const combined = anyOf(texts.map((text) => new Counted(portableSearch, utf8(text))));
   assert.deepEqual(
-    [passes(any, `x ${texts[42]} y`), passes(any, "aaaa 7!"), tries],
+    [passes(combined, `x ${texts[42]} y`), passes(combined, "aaaa 7!"), tries],
     [true, false, 0],
   );
-  assert.ok(passes(any, `${"a".repeat(5000)}99!`));
+  assert.ok(passes(combined, `${"a".repeat(5000)}99!`));
   assert.equal(tries, 100);
 });

@@ -8,19 +8,22 @@ import { AnyTest, ContainsTest, FoldedTest, type LineTest, markEach } from "./li
 
 const IDENTITY = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 const HASH_BITS = 16;
-const WIDTH_MAX = 4;
-/** The comparison budget per line byte, since every position could be a long partial match. */
-const COMPARED_MAX = 64;
+const PREFIX_LENGTH_MAX = 4;
+/**
+ * After this many byte comparisons per byte of the line, the search falls back to one pass per
+ * literal. This bounds the cost of long partial matches.
+ */
+const COMPARISONS_PER_BYTE_MAX = 64;
 
 class MultiLiteralTest implements LineTest {
   /**
-   * Sorted and prefix-free, so only the greatest needle not above the text at a position can match
-   * there.
+   * The literals in sorted order. None is a prefix of another, so a binary search finds the only
+   * one that can match at a position.
    */
   readonly #needles: Uint8Array[] = [];
   readonly #fold: Uint8Array;
   /** The prefix length in bytes. */
-  readonly #width: number;
+  readonly #prefixLength: number;
   readonly #prefixes = new Uint8Array(1 << HASH_BITS);
   readonly #fallback: LineTest;
   #compared = 0;
@@ -34,9 +37,14 @@ class MultiLiteralTest implements LineTest {
       if (last === undefined || this.#compare(last, needle, 0, needle.length) !== 0)
         this.#needles.push(needle);
     }
-    this.#width = this.#needles.reduce((least, { length }) => Math.min(least, length), WIDTH_MAX);
+    this.#prefixLength = this.#needles.reduce(
+      (least, { length }) => Math.min(least, length),
+      PREFIX_LENGTH_MAX,
+    );
     for (const needle of this.#needles) {
-      const prefix = needle.subarray(0, this.#width).reduce((all, byte) => (all << 8) | byte, 0);
+      const prefix = needle
+        .subarray(0, this.#prefixLength)
+        .reduce((all, byte) => (all << 8) | byte, 0);
       this.#prefixes[hashPrefix(prefix)] = 1;
     }
   }
@@ -44,14 +52,14 @@ class MultiLiteralTest implements LineTest {
   test(text: Uint8Array, start: number, end: number): boolean {
     const fold = this.#fold;
     const prefixes = this.#prefixes;
-    const width = this.#width;
-    const mask = -1 >>> (8 * (WIDTH_MAX - width));
+    const prefixLength = this.#prefixLength;
+    const mask = -1 >>> (8 * (PREFIX_LENGTH_MAX - prefixLength));
     this.#compared = 0;
-    for (let at = start, last = 0; at < end; at++) {
-      last = ((last << 8) | fold[text[at]!]!) & mask;
-      if (prefixes[hashPrefix(last)] === 0 || at + 1 - width < start) continue;
-      if (this.#matchesAt(text, at + 1 - width, end)) return true;
-      if (this.#compared > COMPARED_MAX * (end - start))
+    for (let at = start, recentBytes = 0; at < end; at++) {
+      recentBytes = ((recentBytes << 8) | fold[text[at]!]!) & mask;
+      if (prefixes[hashPrefix(recentBytes)] === 0 || at + 1 - prefixLength < start) continue;
+      if (this.#matchesAt(text, at + 1 - prefixLength, end)) return true;
+      if (this.#compared > COMPARISONS_PER_BYTE_MAX * (end - start))
         return this.#fallback.test(text, start, end);
     }
     return false;
@@ -76,10 +84,10 @@ class MultiLiteralTest implements LineTest {
   #compare(needle: Uint8Array, text: Uint8Array, at: number, end: number): number {
     const fold = this.#fold;
     const size = Math.min(needle.length, end - at);
-    let same = 0;
-    while (same < size && needle[same] === fold[text[at + same]!]) same++;
-    this.#compared += same;
-    return same < size ? needle[same]! - fold[text[at + same]!]! : needle.length - size;
+    let matched = 0;
+    while (matched < size && needle[matched] === fold[text[at + matched]!]) matched++;
+    this.#compared += matched;
+    return matched < size ? needle[matched]! - fold[text[at + matched]!]! : needle.length - size;
   }
 }
 
@@ -93,15 +101,18 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-// Combines alternative line tests, searching for many literals in one pass.
-
 /**
- * The runtime's search for one string is about twenty times faster than our loop, but is
- * case-sensitive only.
+ * The minimum numbers of case-sensitive and case-insensitive literals for a combined search. The
+ * first is higher because the runtime's native search, which is case-sensitive, is about twenty
+ * times faster per pass.
  */
 const EXACT_MIN = 16;
 const FOLDED_MIN = 2;
 
+/**
+ * Returns a test that matches if any of `tests` does, combining literal searches where that is
+ * faster.
+ */
 export function anyOf(tests: readonly LineTest[]): LineTest {
   const exact = tests.filter((test) => test instanceof ContainsTest);
   const folded = tests.filter((test) => test instanceof FoldedTest);

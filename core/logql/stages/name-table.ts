@@ -4,7 +4,7 @@
  */
 import { hashText } from "./decode-text.ts";
 
-/** What parsers append to a name that the stream or the structured metadata has already. */
+/** The suffix for a parsed label whose name collides with a stream or metadata label. */
 const EXTRACTED = "_extracted";
 
 /** Strips the `_extracted` suffix. */

@@ -1,4 +1,7 @@
-/** Compares the byte fast paths with the full Go-compatible parsers. */
+/**
+ * Compares the fast byte-level parsers of numbers, durations and sizes with the full Go-compatible
+ * parsers.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,7 +1,7 @@
 /**
- * Parses common numbers, durations and sizes (`12`, `0.063`, `59.08ms`, `347MB`) from bytes,
- * without creating a string. Results are identical to those of the full parsers, to which NaN
- * defers.
+ * Parses common numbers, durations and sizes (`12`, `0.063`, `59.08ms`, `347MB`) directly from
+ * bytes, without creating a string. Each function returns either the same value as the full parser,
+ * or NaN to tell the caller to use the full parser.
  */
 
 const DOT = 0x2e;
@@ -23,7 +23,9 @@ let wholePart = 0;
 let places = 0;
 let unitStart = 0;
 
-/** Digits with at most one point among them. False when there are none, or too many. */
+/**
+ * Scans a decimal number into the variables above. Returns false if it has no digits or too many.
+ */
 function scan(bytes: Uint8Array, start: number, end: number): boolean {
   let value = 0;
   let point = -1;
@@ -61,7 +63,7 @@ const S = 0x73;
 const H = 0x68;
 const WHOLE_MAX = 1e9;
 
-/** Seconds of a duration with one unit. */
+/** Parses a duration with a single unit, such as `59.08ms`, into seconds. */
 export function parseSecondsFast(bytes: Uint8Array, start: number, end: number): number {
   if (!scan(bytes, start, end)) return Number.NaN;
   const unit = parseDurationUnit(bytes, unitStart, end);
@@ -90,7 +92,7 @@ function parseDurationUnit(bytes: Uint8Array, start: number, end: number): numbe
     if (first === U) return 1e3;
     return first === N ? 1 : 0;
   }
-  // The micro sign and the Greek letter.
+  // Accept both the micro sign (U+00B5) and the Greek letter mu (U+03BC).
   const second = bytes[start + 1];
   const isMicro = (first === 0xc2 && second === 0xb5) || (first === 0xce && second === 0xbc);
   return size === 3 && isMicro ? 1e3 : 0;
@@ -98,7 +100,7 @@ function parseDurationUnit(bytes: Uint8Array, start: number, end: number): numbe
 
 const SIZE_PREFIXES = "kmgtpe";
 
-/** Bytes of a size. */
+/** Parses a size such as `347MB` into bytes. */
 export function parseSizeFast(bytes: Uint8Array, start: number, end: number): number {
   if (!scan(bytes, start, end)) return Number.NaN;
   const unit = parseSizeUnit(bytes, unitStart, end);

@@ -30,11 +30,14 @@ export interface ParserHints {
 /** The only fields that can affect a result, as found by the planner. */
 export interface UsedFields {
   readonly names: ReadonlySet<string>;
-  /** Nothing depends on the rest of a line once all of them are found. */
+  /** Whether a parser may stop as soon as it has found all of `names`. */
   readonly stopsEarly: boolean;
 }
 
-/** Log queries extract everything. Unlike `metricHints`, `used` saves work without changing a result. */
+/**
+ * Returns hints that never change a result, unlike `metricHints`. Parsers extract every field, or
+ * only the `used` fields if those are given.
+ */
 export function logHints(stages: readonly Stage[], used?: UsedFields): ParserHints {
   return {
     skip: false,
@@ -50,9 +53,9 @@ export function logHints(stages: readonly Stage[], used?: UsedFields): ParserHin
 export interface MetricHintInput {
   readonly stages: readonly Stage[];
   readonly unwrap?: Unwrap | undefined;
-  /** Undefined for samples with all labels; `by ()` for samples with none. */
+  /** The labels that samples keep. Undefined keeps all of them. */
   readonly grouping: Grouping | undefined;
-  /** The fields of the templates of a stage. */
+  /** Returns the labels that a stage's templates reference. */
   readonly getTemplateFields: (stage: Stage) => readonly string[];
 }
 
@@ -68,8 +71,9 @@ export function metricHints(input: MetricHintInput): ParserHints {
     stopsEarly: true,
     skipsObjects: true,
     preserveErrors: wanted.has(ERROR),
-    // Loki applies no early filters here, so ours must be invisible. That excludes unpack, which
-    // keeps the last duplicate key, and ip(), whose result depends on later errors.
+    // Loki applies no early filters in this case, so they must not affect the result. That rules
+    // out `unpack`, which keeps the last duplicate key, and `ip()`, whose result depends on later
+    // errors.
     early: (parser) =>
       new Map(
         [...early(parser)].filter(([, { kind }]) => parser.kind !== "unpack" && kind !== "ip"),
@@ -111,7 +115,7 @@ function withBareNames(names: ReadonlySet<string>): Set<string> {
 function earlyFilters(stages: readonly Stage[], parser: Stage): Map<string, LabelFilter> {
   const early = new Map<string, LabelFilter>();
   const changed = new Set<string>();
-  /** What `keep` lets through; undefined when all. */
+  /** The labels that survive the `keep` stages so far, or undefined if there was none. */
   let kept: Set<string> | undefined;
   for (const stage of stages.slice(stages.indexOf(parser) + 1)) {
     if (stage.kind === "label-filter") {
@@ -131,7 +135,7 @@ function earlyFilters(stages: readonly Stage[], parser: Stage): Map<string, Labe
   return early;
 }
 
-/** The labels that a stage may change though a parser has set them. */
+/** Returns the labels that a stage may overwrite or remove after a parser has set them. */
 function changedNames(stage: Stage): string[] {
   switch (stage.kind) {
     case "label-format":

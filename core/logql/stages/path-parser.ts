@@ -4,9 +4,12 @@
  */
 import { BadRequest } from "../../model/errors.ts";
 
-/** A field by its name, an element of an array by its index. */
+/** One step of a JSON path: a field name or an array index. */
 export type PathStep = string | number;
 
+/**
+ * The token names that appear in Loki's errors. LSB and RSB are the left and right square brackets.
+ */
 type TokenKind = "DOT" | "LSB" | "RSB" | "STRING" | "FIELD" | "KEY" | "INDEX" | "$end";
 
 interface Token {
@@ -33,15 +36,15 @@ const PUNCTUATION: Readonly<Record<string, TokenKind>> = { ".": "DOT", "[": "LSB
 
 class PathParser {
   readonly #text: string;
-  readonly #word: TokenKind;
+  readonly #wordKind: TokenKind;
   #at = 0;
   #token: Token = END;
   /** An unrecognized character. A syntax error takes precedence over it. */
-  #unknown: string | undefined;
+  #unknownChar: string | undefined;
 
   constructor(text: string, word: TokenKind) {
     this.#text = text;
-    this.#word = word;
+    this.#wordKind = word;
     this.#advance();
   }
 
@@ -92,7 +95,8 @@ class PathParser {
 
   #finish(): void {
     if (this.#token.kind !== "$end") throw this.#unexpected();
-    if (this.#unknown !== undefined) throw this.#createError(`unexpected char ${this.#unknown}`);
+    if (this.#unknownChar !== undefined)
+      throw this.#createError(`unexpected char ${this.#unknownChar}`);
   }
 
   #unexpected(...expected: TokenKind[]): BadRequest {
@@ -111,18 +115,19 @@ class PathParser {
 
   #scan(): Token {
     const word = this.#consume(WORD);
-    if (word !== undefined) return { kind: this.#word, text: word };
+    if (word !== undefined) return { kind: this.#wordKind, text: word };
     const quoted = this.#consume(QUOTED);
     if (quoted !== undefined) return { kind: "STRING", text: quoted };
     const index = this.#consume(INDEX);
     if (index !== undefined) return { kind: "INDEX", text: index };
     const char = [...this.#text.slice(this.#at, this.#at + 2)][0];
-    const sign = char === undefined || this.#word === "KEY" ? undefined : PUNCTUATION[char];
-    if (sign !== undefined) {
+    const punctuation =
+      char === undefined || this.#wordKind === "KEY" ? undefined : PUNCTUATION[char];
+    if (punctuation !== undefined) {
       this.#at++;
-      return { kind: sign, text: char! };
+      return { kind: punctuation, text: char! };
     }
-    this.#unknown = char;
+    this.#unknownChar = char;
     return END;
   }
 

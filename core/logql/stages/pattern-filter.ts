@@ -1,6 +1,6 @@
 /**
- * `|> "a <_> b"` and `!>`: matches the pattern's literals in order, each at its first occurrence,
- * without backtracking.
+ * Implements the pattern line filters `|>` and `!>`, as in `|> "a <_> b"`. The pattern's literals
+ * are matched in order, each at its first occurrence, without backtracking.
  */
 import { BadRequest } from "../../model/errors.ts";
 import { findBytes } from "./find-bytes.ts";
@@ -22,7 +22,7 @@ export class PatternFilter {
     this.#isEmpty = parts.length === 0;
   }
 
-  /** The longest literal: a line without it does not match. */
+  /** The longest literal, which every matching line contains. */
   get required(): Uint8Array | undefined {
     return [...this.#literals].sort((a, b) => b.length - a.length)[0];
   }
@@ -30,13 +30,14 @@ export class PatternFilter {
   test(text: Uint8Array, start: number, end: number): boolean {
     if (start === end || this.#isEmpty) return start === end && this.#isEmpty;
     let at = start;
-    // A wildcard stands for at least one byte. A literal in front may be found anywhere.
-    let distance = this.#startsWithWildcard ? 1 : 0;
+    // A wildcard must match at least one byte. A leading literal is not anchored to the start of
+    // the line.
+    let minGap = this.#startsWithWildcard ? 1 : 0;
     for (const literal of this.#literals) {
       const found = findBytes(text, literal, at, end);
-      if (found < 0 || found - at < distance) return false;
+      if (found < 0 || found - at < minGap) return false;
       at = found + literal.length;
-      distance = 1;
+      minGap = 1;
     }
     return this.#endsWithWildcard ? at < end : at === end;
   }

@@ -1,11 +1,14 @@
-/** The parts of a pattern expression as bytes. The text itself is read in core/logql/syntax. */
+/**
+ * Converts a pattern expression such as `<ip> - <_>` to a list of captures and UTF-8 literals, for
+ * the `pattern` stage and the `|>` filter.
+ */
 
 import { utf8 } from "../../lib/bytes/text.ts";
 import { captureName, splitPattern } from "../syntax/pattern-text.ts";
 
 export type PatternPart =
   | { readonly kind: "literal"; readonly bytes: Uint8Array }
-  /** Without a name when it is `<_>`. */
+  /** `name` is undefined for the wildcard `<_>`. */
   | { readonly kind: "capture"; readonly name: string | undefined };
 
 export function patternParts(pattern: string): PatternPart[] {

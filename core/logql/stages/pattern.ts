@@ -1,4 +1,7 @@
-/** `| pattern "<ip> - <user> …"`. */
+/**
+ * Implements the `pattern` stage, as in `| pattern "<ip> - <user>"`. Each capture takes the text up
+ * to the next literal and becomes a label.
+ */
 
 import { EXACT } from "./added-labels.ts";
 import { findBytes } from "./find-bytes.ts";
@@ -12,7 +15,7 @@ import type { Row, RowStage } from "./row.ts";
 interface Step {
   /** The ID of the label name, or -1 if the label is not needed. */
   readonly id: number;
-  /** Undefined when it takes the rest of the line. */
+  /** The literal that ends the capture, or undefined if the capture takes the rest of the line. */
   readonly until: Uint8Array | undefined;
 }
 

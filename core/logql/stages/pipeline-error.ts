@@ -4,7 +4,10 @@ import { BadRequest } from "../../model/errors.ts";
 export class PipelineError extends BadRequest {
   override readonly name = "PipelineError";
 
-  /** `kind` is the value of `__error__`, `series` the printed labels of the line, errors and all. */
+  /**
+   * `kind` is the value of `__error__`. `series` is the line's printed labels, including the error
+   * labels.
+   */
   constructor(kind: string, series: string) {
     super(
       `pipeline error: '${kind}' for series: '${series}'.\n` +

@@ -31,7 +31,9 @@ export interface RunOptions {
   readonly backward?: boolean;
 }
 
-/** Throws BadRequest in Loki's words when a stage cannot be built. */
+/**
+ * Compiles a log query's stages. Throws BadRequest with Loki's error message if a stage is invalid.
+ */
 export function compilePipeline(log: LogExpr, options: PipelineOptions): Pipeline {
   const { stages, tail } = splitTail(log.stages);
   const runner = new StageRunner(new NameTable(), stages, logHints(stages), options);
@@ -84,7 +86,10 @@ class StreamPipeline {
       : this.#runEach(block, selection, options);
   }
 
-  /** Rows without their own labels all get the same result, so only one is processed. */
+  /**
+   * Fast path: if the stages read only labels and no row has metadata, the result of one row
+   * applies to all.
+   */
   #runOnce(block: Block, selection: Selection, options: RunOptions): MatchedRows {
     const labels = this.#process(block, selection.row(0));
     if (labels === undefined) return new MatchedRows(block, NO_ROWS, []);

@@ -30,8 +30,8 @@ export class Prefilter {
   readonly #test: BlockTest;
   #symbols: readonly string[] | undefined;
   #isInMetadata = false;
-  #seen = 0;
-  #kept = 0;
+  #rowsTested = 0;
+  #rowsPassed = 0;
 
   constructor(name: string, id: number, test: BlockTest) {
     this.#isName = storedNameTest(new Set([name, bareName(name)]));
@@ -41,16 +41,19 @@ export class Prefilter {
 
   narrow(block: Block, selection: Selection, base: BaseLabels): void {
     if (this.#isDisabled || base.has(this.#id) || this.#isMetadata(block)) return;
-    this.#seen += selection.count;
+    this.#rowsTested += selection.count;
     selection.narrow(block, this.#test, true);
-    this.#kept += selection.count;
+    this.#rowsPassed += selection.count;
   }
 
   get #isDisabled(): boolean {
-    return this.#seen > TRIAL_ROWS && this.#kept > PASS_RATIO_MAX * this.#seen;
+    return this.#rowsTested > TRIAL_ROWS && this.#rowsPassed > PASS_RATIO_MAX * this.#rowsTested;
   }
 
-  /** Whether the value may come from structured metadata, under its own name or one that clashed. */
+  /**
+   * Whether the block's structured metadata could supply the label, with or without the
+   * `_extracted` suffix.
+   */
   #isMetadata({ metadata }: Block): boolean {
     if (metadata === undefined) return false;
     if (metadata.symbols !== this.#symbols) {
@@ -83,7 +86,7 @@ export function createPrefilters(
   return prefilters;
 }
 
-/** A label whose value holds one of these texts in every row that passes. */
+/** A row can pass only if the value of the label `name` contains one of `literals`. */
 interface RequiredLiterals {
   readonly name: string;
   readonly literals: readonly string[];
@@ -100,7 +103,7 @@ function findRequiredLiterals(filter: LabelFilter): RequiredLiterals[] {
   return [{ name, literals: simplifyRegex(value, "label").flatMap(getLiterals) }];
 }
 
-/** A matching value contains one of these. Every value contains "". */
+/** Returns literals of which a matching value must contain one, or `[""]` if none is known. */
 function getLiterals(filter: Simplified<"label">): readonly string[] {
   return filter.kind === "regex" ? (filter.regex.literalSets()[0] ?? [""]) : [filter.literal];
 }

@@ -1,4 +1,6 @@
-/** The three kinds of values that can be compared and unwrapped: numbers, durations, sizes. */
+/**
+ * Parses label values as numbers, durations or byte sizes, for numeric label filters and `unwrap`.
+ */
 import { byteSizeError, parseByteSize } from "../../lib/go/byte-size.ts";
 import { goDurationError, goDurationSeconds } from "../../lib/go/duration.ts";
 import { floatError, parseGoFloat } from "../../lib/go/float.ts";
@@ -6,7 +8,7 @@ import type { LabelBuilder } from "./label-builder.ts";
 import { parseFloatFast, parseSecondsFast, parseSizeFast } from "./number-fast-path.ts";
 
 export interface Quantity {
-  /** The fast path on bytes. NaN means that `read` must decide. */
+  /** Parses common forms directly from bytes. Returns NaN if the caller must use `read` instead. */
   readonly quick: (bytes: Uint8Array, start: number, end: number) => number;
   /** Returns undefined for invalid text. */
   readonly read: (text: string) => number | undefined;
@@ -16,7 +18,7 @@ export interface Quantity {
 
 export const QUANTITIES: Readonly<Record<"number" | "duration" | "bytes", Quantity>> = {
   number: { quick: parseFloatFast, read: parseGoFloat, error: floatError },
-  /** Seconds. */
+  /** Durations are parsed to seconds. */
   duration: { quick: parseSecondsFast, read: goDurationSeconds, error: goDurationError },
   bytes: { quick: parseSizeFast, read: parseByteSize, error: byteSizeError },
 };

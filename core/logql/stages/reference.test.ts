@@ -24,7 +24,7 @@ const STREAM: Labels = [
   ["app", "x"],
   ["p", "s"],
 ];
-const ID = { labels: STREAM, fingerprint: 1n };
+const STREAM_ID = { labels: STREAM, fingerprint: 1n };
 
 const word = fc.constantFrom(
   "a",
@@ -109,9 +109,11 @@ const ansi = fc
 
 const packed = fc
   .tuple(jsonObject(text.map((content) => `"${content}"`)), fc.boolean())
-  .map(([object, has]) => (has ? object.replace("{", '{"_entry":"a=1 b=error",') : object));
+  .map(([object, hasEntry]) =>
+    hasEntry ? object.replace("{", '{"_entry":"a=1 b=error",') : object,
+  );
 
-/** A line, sometimes with its end cut off or a character knocked out. */
+/** Generates a line, sometimes truncated or with one character removed. */
 const line = fc
   .tuple(fc.oneof(jsonObject(value), logfmt, ansi, packed), fc.nat(9), fc.nat(200))
   .map(([whole, damage, position]) => {
@@ -244,7 +246,7 @@ test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, (
       const sum = parseQuery(`sum by (${names}) (count_over_time(${query} [1m]))`);
       assert.ok(sum.kind === "vector-aggregation");
       const samples = compileExtractor(pushGrouping(sum)!, { search: portableSearch })
-        .forStream(ID)
+        .forStream(STREAM_ID)
         .run(blockOf(rows), { first: 0, end: rows.length });
       const actual = Array.from({ length: samples.count }, (_, index) => {
         const set = "labels" in samples.labels ? samples.labels : samples.labels[index]!;
@@ -268,7 +270,7 @@ function run(
   range = { first: 0, end: block.rows },
   options: RunOptions = {},
 ): string[] {
-  const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(ID);
+  const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(STREAM_ID);
   const matched = pipeline.run(block, range, options);
   return Array.from({ length: matched.count }, (_, index) => {
     const line = matched.line(index);
@@ -280,7 +282,7 @@ function formatRow(row: number, labels: Labels, line: string): string {
   return `${row} ${printLabels(labels)} ${JSON.stringify(line)}`;
 }
 
-/** The same lines, the last one first in the text. */
+/** Returns a block with the same rows, but with their bytes stored in reverse row order. */
 function scattered(block: Block): Block {
   const { rows, starts, ends } = block;
   const lines = Array.from({ length: rows }, (_, row) => block.text.slice(starts[row], ends[row]));

@@ -1,4 +1,7 @@
-/** `| regexp "(?P<name>…)"`: labels from the named groups of the leftmost match. */
+/**
+ * Implements the `regexp` stage, which turns the named groups (`(?P<name>…)`) of the leftmost match
+ * into labels.
+ */
 import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
 import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
@@ -11,7 +14,7 @@ export class RegexpStage implements RowStage {
   /** The label name ID of each group, or -1 if it is not needed. */
   readonly #ids: readonly number[];
   readonly #isUnused: boolean;
-  #didMatch = false;
+  #previousLineMatched = false;
 
   constructor(pattern: string, hints: ParserHints, names: NameTable) {
     this.#regex = compileRegex(pattern);
@@ -24,10 +27,12 @@ export class RegexpStage implements RowStage {
   run(row: Row): boolean {
     if (this.#isUnused) return true;
     row.load();
-    // The test saves decoding a line that does not match. After a match, the next line probably does.
-    if (!this.#didMatch && !this.#regex.testBytes(row.text, row.start, row.end)) return true;
+    // Test the raw bytes first, to avoid decoding a line that does not match. Skip that test if the
+    // previous line matched, since this one probably does too.
+    if (!this.#previousLineMatched && !this.#regex.testBytes(row.text, row.start, row.end))
+      return true;
     const groups = this.#regex.exec(row.line);
-    this.#didMatch = groups !== undefined;
+    this.#previousLineMatched = groups !== undefined;
     if (groups === undefined) return true;
     for (let group = 1; group < this.#ids.length; group++) {
       const id = this.#ids[group]!;

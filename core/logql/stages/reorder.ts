@@ -1,6 +1,7 @@
 /**
- * Moves line filters ahead of stages that do not change the line. As in Loki, they also move ahead
- * of `decolorize`, although it does.
+ * Moves line filters ahead of stages that do not change the line, so that lines are dropped before
+ * they are parsed. As in Loki, filters also move ahead of `decolorize`, even though it changes the
+ * line.
  */
 import type { ExtensionStage, LineFilterStage, Stage } from "../syntax/ast-stages.ts";
 import { TRAITS } from "./traits.ts";
@@ -8,7 +9,10 @@ import { TRAITS } from "./traits.ts";
 export type LokiStage = Exclude<Stage, ExtensionStage>;
 export type WorkStage = Exclude<LokiStage, LineFilterStage>;
 
-/** Some line filters, and the stages that come after them. */
+/**
+ * A part of a pipeline that ends where the line is replaced. Its line filters run first, followed
+ * by the other stages in `work`.
+ */
 export interface StageGroup {
   readonly filters: readonly LineFilterStage[];
   readonly work: readonly WorkStage[];

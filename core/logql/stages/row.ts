@@ -1,4 +1,7 @@
-/** The row that stages work on: its line, which they may change, its labels, and its time. */
+/**
+ * The mutable row that pipeline stages operate on: a line, its labels and its timestamp. One Row
+ * object is reused for all lines of a query.
+ */
 import { utf8Size } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { BaseLabels } from "./base-labels.ts";
@@ -6,9 +9,9 @@ import { decodeText, encodeInto } from "./decode-text.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { MetadataReader } from "./metadata.ts";
 
-/** One operator on one row. */
+/** A compiled pipeline stage that processes one row at a time. */
 export interface RowStage {
-  /** False drops the row. */
+  /** Returns false to drop the row. */
   run(row: Row): boolean;
   /** True if the stage reads only labels, so that rows with equal labels get the same result. */
   readonly labelsOnly: boolean;
@@ -22,9 +25,9 @@ export class Row {
   text: Uint8Array = new Uint8Array(0);
   start = 0;
   end = 0;
-  /** True when the line is no longer that of the block. */
+  /** True if a stage has replaced the line. */
   changed = false;
-  /** Bytes of the line as it is stored. */
+  /** The size in bytes of the original line. */
   storedSize = 0;
   readonly #metadata = new MetadataReader();
   #line: string | undefined;

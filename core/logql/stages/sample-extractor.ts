@@ -34,15 +34,23 @@ import { UnwrapValue } from "./unwrap.ts";
 type InWindow = (block: Block, row: number) => boolean;
 
 export interface ExtractorOptions extends StageRunnerOptions {
-  /** Without it every row counts, and its error ends the query. */
+  /**
+   * Tells whether a row is inside a query window. Errors in other rows are ignored. By default, any
+   * row's error fails the query.
+   */
   readonly counts?: InWindow;
-  /** A row that failed in a stage gives a sample all the same: the failure is in its labels. */
+  /**
+   * If true, a row with a pipeline error yields a sample with error labels instead of failing the
+   * query.
+   */
   readonly keepsFailures?: boolean;
   /** The labels that samples keep, in place of the aggregation's grouping. Parsers are not affected. */
   readonly output?: Grouping | undefined;
-  /** No other structured metadata affects a row, unless it ends with an error. */
+  /** If set, only this structured metadata is read, except for rows that end up with an error. */
   readonly metadataNames?: ReadonlySet<string> | undefined;
-  /** Narrows the parsers of an aggregation that would extract everything. */
+  /**
+   * Restricts parsers to these fields, for an aggregation that would otherwise extract all of them.
+   */
   readonly usedFields?: UsedFields | undefined;
 }
 
@@ -65,7 +73,7 @@ export function pushGrouping(outer: VectorAggregation): RangeAggregation | undef
   return { ...inner, grouping: outer.grouping ?? { without: false, names: [] } };
 }
 
-/** Throws BadRequest in Loki's words when a stage cannot be built. */
+/** Throws BadRequest with Loki's error message if a stage is invalid. */
 export function compileExtractor(
   aggregation: RangeAggregation,
   options: ExtractorOptions,
@@ -73,16 +81,17 @@ export function compileExtractor(
   return new Extractor(aggregation, options);
 }
 
-type Value = "one" | "bytes" | UnwrapValue;
+/** The source of a sample's value: the constant 1, the line's size, or an unwrapped label. */
+type ValueSource = "one" | "bytes" | UnwrapValue;
 
 export class Extractor {
   readonly #runner: StageRunner;
   readonly #projection: Projection;
-  readonly #value: Value;
+  readonly #value: ValueSource;
   readonly #metadata: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
-  readonly #projected: MetadataReader | undefined;
+  readonly #metadataReader: MetadataReader | undefined;
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
 
   constructor(aggregation: RangeAggregation, options: ExtractorOptions) {
@@ -98,7 +107,7 @@ export class Extractor {
     this.#runner = new StageRunner(names, stages, hints, options);
     const onlyFilters = stages.every(({ kind }) => TRAITS[kind].isFilter);
     this.#metadata = new MetadataRelevance(onlyFilters ? hints.wanted : undefined);
-    this.#projected = options.metadataNames && new MetadataReader(options.metadataNames);
+    this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#isInWindow = options.counts ?? (() => true);
     this.#keepsFailures = options.keepsFailures ?? false;
   }
@@ -110,7 +119,7 @@ export class Extractor {
       extractor = new StreamExtractor(this.#runner, state, {
         value: this.#value,
         metadata: this.#metadata,
-        projected: this.#projected,
+        projected: this.#metadataReader,
         counts: this.#isInWindow,
         keepsFailures: this.#keepsFailures,
       });
@@ -121,7 +130,7 @@ export class Extractor {
 }
 
 interface ExtractorDeps {
-  readonly value: Value;
+  readonly value: ValueSource;
   readonly metadata: MetadataRelevance;
   readonly projected: MetadataReader | undefined;
   readonly counts: InWindow;
@@ -131,8 +140,8 @@ interface ExtractorDeps {
 export class StreamExtractor {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
-  readonly #projected: MetadataReader | undefined;
-  readonly #value: Value;
+  readonly #metadataReader: MetadataReader | undefined;
+  readonly #value: ValueSource;
   readonly #metadata: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
@@ -144,7 +153,7 @@ export class StreamExtractor {
   ) {
     this.#runner = runner;
     this.#state = state;
-    this.#projected = projected;
+    this.#metadataReader = projected;
     this.#value = value;
     this.#metadata = metadata;
     this.#isInWindow = counts;
@@ -156,7 +165,7 @@ export class StreamExtractor {
     return this.#runner.steps;
   }
 
-  /** Throws PipelineError for a row that failed in a stage and would count. */
+  /** Throws PipelineError if a row inside a query window has a pipeline error. */
   run(block: Block, rows: RowRange): Samples {
     this.#runner.trim();
     this.#state.refresh();
@@ -175,7 +184,7 @@ export class StreamExtractor {
    */
   #runDistinct(block: Block, selection: Selection, value: "one" | "bytes"): Samples | undefined {
     const { metadata } = block;
-    const reader = this.#projected;
+    const reader = this.#metadataReader;
     if (!this.#runner.labelsOnly || metadata === undefined || reader === undefined)
       return undefined;
     const builder = this.#runner.row.labels;
@@ -194,7 +203,7 @@ export class StreamExtractor {
     return { count, rows, labels, values: value === "one" ? ones(count) : lineSizes(block, rows) };
   }
 
-  /** Rows without their own labels all get the same result, so only one is processed. */
+  /** Fast path: if the stages read only stream labels, the result of one row applies to all. */
   #runOnce(block: Block, selection: Selection, value: "one" | "bytes"): Samples {
     const { row } = this.#runner;
     if (!this.#runner.process(block, selection.row(0), this.#state.base)) return NO_SAMPLES;
@@ -206,22 +215,22 @@ export class StreamExtractor {
     return { count: rows.length, rows, labels, values };
   }
 
-  #runEach(block: Block, selection: Selection, value: Value): Samples {
+  #runEach(block: Block, selection: Selection, value: ValueSource): Samples {
     const { row } = this.#runner;
     const rows = new Uint32Array(selection.count);
     const values = new Float64Array(selection.count);
     const labels: LabelSet[] = [];
     for (let step = 0; step < selection.count; step++) {
       const index = selection.row(step);
-      if (!this.#runner.process(block, index, this.#state.base, this.#projected)) continue;
+      if (!this.#runner.process(block, index, this.#state.base, this.#metadataReader)) continue;
       const number = sampleValue(row, value);
       if (number === undefined) continue;
       if (
         row.labels.error !== "" &&
-        this.#projected !== undefined &&
+        this.#metadataReader !== undefined &&
         block.metadata !== undefined
       ) {
-        // A row with an error keeps all its labels.
+        // A row with an error keeps all its labels, so process it again with its full metadata.
         this.#runner.process(block, index, this.#state.base);
         sampleValue(row, value);
       }
@@ -261,12 +270,12 @@ function keepLabelled(
   return labels;
 }
 
-/** Whether a stage failed with a row whose error the query does not ask for. */
+/** Whether the row has an error that the query does not explicitly preserve. */
 function hasFailed({ labels }: Row): boolean {
   return labels.error !== "" && !labels.isPreserved;
 }
 
-function sampleValue(row: Row, value: Value): number | undefined {
+function sampleValue(row: Row, value: ValueSource): number | undefined {
   if (value === "one") return 1;
   return value === "bytes" ? row.lineSize() : value.read(row);
 }

@@ -8,14 +8,14 @@ export interface Samples {
   readonly count: number;
   /** Indexes into the block, ascending. */
   readonly rows: Uint32Array;
-  /** One for each sample, or one for all. */
+  /** One label set per sample, or a single set that all samples share. */
   readonly labels: readonly LabelSet[] | LabelSet;
   readonly values: Float64Array;
 }
 
 let ONES = new Float64Array(1024).fill(1);
 
-/** A view of shared memory: the values of a count are all the same. */
+/** Returns `count` ones, as a view of a shared array that must not be modified. */
 export function ones(count: number): Float64Array {
   if (count > ONES.length) ONES = new Float64Array(2 * count).fill(1);
   return ONES.subarray(0, count);

@@ -12,8 +12,9 @@ export function sanitizeName(name: string): string {
 }
 
 /**
- * The name of a nested field: its object's name, `_`, and its own. A segment that is blank is left
- * out, as Loki 3 does. Only the first character of the whole name must not be a digit.
+ * Builds the label name of a nested field by joining the parent's name and the field's name with
+ * `_`. A blank name is skipped, as in Loki 3. A result that would start with a digit gets a leading
+ * `_`.
  */
 export function joinNames(prefix: string, name: string): string {
   const trimmed = trimSpace(name);

@@ -1,4 +1,7 @@
-/** A selection vector: the remaining rows of a block, ascending. Stages only remove rows. */
+/**
+ * A selection vector: the ascending indexes of the rows in a block that have passed the filters so
+ * far.
+ */
 import type { Block } from "../../model/block.ts";
 
 export class Selection {
@@ -11,7 +14,7 @@ export class Selection {
     this.#marks = new Uint8Array(0);
   }
 
-  /** All rows of [first, end). */
+  /** Resets the selection to the rows [first, end). */
   fill(first: number, end: number): void {
     this.count = Math.max(0, end - first);
     if (this.#rows.length < this.count) {
@@ -53,7 +56,7 @@ export class Selection {
   }
 }
 
-/** A condition on lines that looks at a block at once. */
+/** A condition that is evaluated for many rows of a block in one call. */
 export interface BlockTest {
   /** Sets `marks[i]` to 1 for each `rows[i]` that passes, and leaves the others alone. Rows ascend. */
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void;

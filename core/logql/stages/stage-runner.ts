@@ -26,11 +26,14 @@ import { GrowthLimiter } from "./template-growth.ts";
 
 export interface StageRunnerOptions {
   readonly search: ByteSearch;
-  /** The clock of the templates, Unix nanoseconds. Without it `now` is the time of the row. */
+  /**
+   * Returns the time for `now` in templates, in Unix nanoseconds. By default, the row's timestamp
+   * is used.
+   */
   readonly now?: () => bigint;
   /** Distinguishes equal labels of different origins (stream, metadata or parsed). */
   readonly categorize?: boolean;
-  /** Memory that the different label sets of the query may take. */
+  /** The memory limit for the query's distinct label sets. */
   readonly labelBytesMax?: number;
   readonly substitute?: Substitute;
 }
@@ -49,7 +52,7 @@ export class StageRunner {
   readonly names: NameTable;
   readonly row: Row;
   readonly sets: LabelSetInterner;
-  /** Stages that look at rows one by one. */
+  /** The stages that run once per row, after the block-level filters. */
   readonly work: readonly RowStage[];
   /** The approximate number of operations per row. */
   readonly steps: number;
@@ -59,7 +62,7 @@ export class StageRunner {
   readonly #prefilters: readonly (Prefilter | MetadataPrefilter)[];
   readonly #selection = new Selection();
   /** Counts the templates' work on the current row. */
-  readonly #effort = new TemplateBudget();
+  readonly #templateBudget = new TemplateBudget();
 
   constructor(
     names: NameTable,
@@ -73,7 +76,7 @@ export class StageRunner {
       substitute: options.substitute,
       templates: {
         growth: new GrowthLimiter(),
-        effort: this.#effort,
+        budget: this.#templateBudget,
         ...(options.now === undefined ? {} : { now: options.now }),
       },
       hints,
@@ -114,7 +117,7 @@ export class StageRunner {
     return selection;
   }
 
-  /** Runs the other stages on one row. False when one of them drops it. */
+  /** Runs the per-row stages on one row. Returns false if a stage drops it. */
   process(block: Block, index: number, base: BaseLabels, metadata?: MetadataReader): boolean {
     this.row.reset(block, index, base, metadata);
     return this.runStages();
@@ -122,7 +125,7 @@ export class StageRunner {
 
   /** Like `process`, for a row that the caller has set up. */
   runStages(): boolean {
-    this.#effort.begin(this.row.storedSize);
+    this.#templateBudget.begin(this.row.storedSize);
     for (const stage of this.work) if (!stage.run(this.row)) return false;
     return true;
   }
@@ -155,9 +158,7 @@ export class StreamState {
   }
 }
 
-// Estimates the work of a stage on a row, so that long work can be interrupted in time.
-
-/** Counts one for each operation on the line or its labels. */
+/** Estimates a stage's operations per row, so that callers can size their batches. */
 function estimateStageCost(stage: LokiStage): number {
   switch (stage.kind) {
     case "line-filter":

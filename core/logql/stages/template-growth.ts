@@ -4,7 +4,7 @@
  */
 import { LimitExceeded } from "../../model/errors.ts";
 
-/** UTF-16 units of all rows together. */
+/** The limit on output beyond the per-row allowance, in UTF-16 units summed over all rows. */
 const GROWTH_MAX = 2 * 1024 * 1024;
 
 /** The output always allowed per row, in addition to four times the line size. */
@@ -13,11 +13,14 @@ const ROW_ALLOWANCE = 1024;
 export class GrowthLimiter {
   #excess = 0;
 
-  /** Counts a text made of a line of `lineSize` bytes. Throws LimitExceeded when it is too much. */
+  /**
+   * Records a template's output for an input line of `lineSize` bytes. Throws LimitExceeded once
+   * the total excess is over the limit.
+   */
   count(text: string, lineSize: number): void {
-    const more = text.length - ROW_ALLOWANCE - 4 * lineSize;
-    if (more <= 0) return;
-    this.#excess += more;
+    const excess = text.length - ROW_ALLOWANCE - 4 * lineSize;
+    if (excess <= 0) return;
+    this.#excess += excess;
     if (this.#excess > GROWTH_MAX) {
       throw new LimitExceeded(
         "template_growth",

@@ -1,4 +1,7 @@
-/** Templates over the labels of a row: `{{ .level | ToUpper }}`. */
+/**
+ * Runs Go templates such as `{{ .level | ToUpper }}` against a row's labels, for the `line_format`
+ * and `label_format` stages.
+ */
 import {
   compileTemplate,
   type Template,

@@ -17,9 +17,12 @@ export interface StageTraits {
   readonly readsLine?: true;
   /** Replaces the line that later filters see. */
   readonly replacesLine?: true;
-  /** Neither makes labels nor changes the line. */
+  /** Neither adds labels nor changes the line. */
   readonly isNeutral?: true;
-  /** Leaves labels of the stream as they are, so the index can answer filters on them that come later. */
+  /**
+   * Never changes or removes stream labels, so later filters on them can be pushed down to the
+   * index.
+   */
   readonly keepsStreamLabels?: true;
 }
 
@@ -33,7 +36,7 @@ export const TRAITS: Readonly<Record<Stage["kind"], StageTraits>> = {
   unpack: { isParser: true, readsLine: true, replacesLine: true, keepsStreamLabels: true },
   "line-format": { replacesLine: true, keepsStreamLabels: true },
   "label-format": {},
-  // It changes the line, but later filters still see the original, as in Loki.
+  // `decolorize` changes the line, but later line filters still see the original, as in Loki.
   decolorize: { keepsStreamLabels: true },
   drop: { isNeutral: true },
   keep: { isNeutral: true },

@@ -1,4 +1,7 @@
-/** `| unpack`: the line and labels that Promtail packed into a JSON object. */
+/**
+ * Implements the `unpack` stage, which reverses Promtail's `pack` stage. The line is a JSON object
+ * whose `_entry` member is the original line, and whose other string members become labels.
+ */
 
 import { cleanText, decodeClean } from "./decode-text.ts";
 import {
@@ -93,9 +96,9 @@ export class UnpackStage implements RowStage {
       at = skipSpace(text, at + 1, end);
       if (at >= end) return JSON_DETAILS.malformed;
 
-      const past = this.#readValue(key, text, at, end);
-      if (typeof past === "string") return past;
-      at = skipSpace(text, past, end);
+      const valueEnd = this.#readValue(key, text, at, end);
+      if (typeof valueEnd === "string") return valueEnd;
+      at = skipSpace(text, valueEnd, end);
       if (at >= end) return JSON_DETAILS.array;
       if (text[at] === CLOSE_OBJECT) return undefined;
       if (text[at] !== COMMA) return JSON_DETAILS.object;
@@ -104,7 +107,7 @@ export class UnpackStage implements RowStage {
     }
   }
 
-  /** Offset past the value, or the text of an error. */
+  /** Returns the offset after the value, or an error message. */
   #readValue(key: Key, text: Uint8Array, at: number, end: number): number | string {
     const first = text[at];
     if (first === QUOTE) {
@@ -117,12 +120,12 @@ export class UnpackStage implements RowStage {
       return (closing < 0 ? ~closing : closing) + 1;
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      const past = blockEnd(text, at, end);
-      if (past >= 0) return past;
+      const valueEnd = blockEnd(text, at, end);
+      if (valueEnd >= 0) return valueEnd;
       return first === OPEN_OBJECT ? JSON_DETAILS.object : JSON_DETAILS.array;
     }
-    const past = tokenEnd(text, at, end);
-    return tokenKind(text, at, past) === TOKEN_UNKNOWN ? JSON_DETAILS.unknown : past;
+    const valueEnd = tokenEnd(text, at, end);
+    return tokenKind(text, at, valueEnd) === TOKEN_UNKNOWN ? JSON_DETAILS.unknown : valueEnd;
   }
 
   #collect(id: number, value: string): void {

@@ -1,4 +1,7 @@
-/** `| unwrap duration(took) | __error__=""`: the value of a sample from a label. */
+/**
+ * Implements `unwrap`, which takes a sample's value from a label, as in `| unwrap duration(took)`.
+ * It also applies the label filters that follow.
+ */
 import type { Unwrap } from "../syntax/ast.ts";
 import type { LabelTest } from "./label-builder.ts";
 import { compileLabelFilter } from "./label-filter.ts";

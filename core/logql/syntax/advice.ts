@@ -19,7 +19,7 @@ import {
 
 /** `message` is the local or server error. Returns undefined if the mistake cannot be located. */
 export function getQueryAdvice(query: string, message: string): Advice | undefined {
-  // Files and standard input take a query without its selector.
+  // Queries over files or standard input may omit the selector, so add a placeholder.
   const selector = /^\s*[|!]/.test(query) ? '{a="b"} ' : "";
   const text = selector + query;
   const found = new Diagnosis(
@@ -46,8 +46,8 @@ const STAGES =
   "json logfmt regexp pattern unpack line_format label_format unwrap decolorize drop keep distinct".split(
     " ",
   );
-const CALLS = [...FUNCTIONS.keys(), ...EXTENSION_FUNCTIONS.keys()];
-const RANGED = /^(rate|rate_counter|bytes_rate|\w+_over_time)$/i;
+const FUNCTION_NAMES = [...FUNCTIONS.keys(), ...EXTENSION_FUNCTIONS.keys()];
+const RANGE_FUNCTION = /^(rate|rate_counter|bytes_rate|\w+_over_time)$/i;
 const AGGREGATES = /^(sum|avg|max|min|count|stddev|stdvar|topk|bottomk|sort|sort_desc)$/i;
 const PROMQL_EQUIVALENTS: Readonly<Record<string, string>> = {
   increase: "count_over_time",
@@ -64,14 +64,14 @@ class Diagnosis {
   readonly #offset: number | undefined;
   readonly #tokens: readonly Token[];
   /** The index of the token at the error, or -1. */
-  readonly #at: number;
+  readonly #errorIndex: number;
 
   constructor(text: string, { message, offset }: Pick<ParseError, "message" | "offset">) {
     this.#text = text;
     this.#message = message;
     this.#offset = offset;
     this.#tokens = lex(text, { approxTopk: true }).tokens;
-    this.#at = this.#tokens.findIndex((token) => token.offset === offset);
+    this.#errorIndex = this.#tokens.findIndex((token) => token.offset === offset);
   }
 
   advice(): Advice | undefined {
@@ -94,20 +94,20 @@ class Diagnosis {
   }
 
   #token(distance: number): Token | undefined {
-    return this.#at < 0 ? undefined : this.#tokens[this.#at + distance];
+    return this.#errorIndex < 0 ? undefined : this.#tokens[this.#errorIndex + distance];
   }
 
   /** Finds a confusable character at the error, or the last one before it outside strings. */
   #checkConfusable(offset: number): Advice | undefined {
     const stray = this.#tokens
-      .slice(0, this.#at < 0 ? undefined : this.#at + 1)
+      .slice(0, this.#errorIndex < 0 ? undefined : this.#errorIndex + 1)
       .findLast(({ kind, text }) => kind === IDENTIFIER && describeConfusable(text) !== undefined);
     const start = stray?.offset ?? offset;
     const char = String.fromCodePoint(this.#text.codePointAt(start) ?? 0x20);
     const name = describeConfusable(char);
     if (name === undefined) return undefined;
-    const signs = /one character for (\S+)/.exec(name)?.[1];
-    if (signs !== undefined) return this.#mark(start, `write ${signs}`);
+    const replacement = /one character for (\S+)/.exec(name)?.[1];
+    if (replacement !== undefined) return this.#mark(start, `write ${replacement}`);
     const fix = isConfusableQuote(char)
       ? 'use double quotes, "…"'
       : isConfusableSpace(char)
@@ -158,7 +158,7 @@ class Diagnosis {
     return { start: offset, end: offset + word.length, fix: `use double quotes: "${word}"` };
   }
 
-  /** `[5]`, `[5 m]`, or no range at all. */
+  /** Handles a missing range, or a malformed one such as `[5]` or `[5 m]`. */
   #checkRange(offset: number): Advice | undefined {
     if (/duration|unit "/.test(this.#message)) {
       const inner = /^\[([^\]]*)\]?/.exec(this.#text.slice(offset));
@@ -169,20 +169,23 @@ class Diagnosis {
     }
     const call = this.#openCall();
     if (call === undefined || !/unexpected (\)|\$end|,)/.test(this.#message)) return undefined;
-    const since = this.#tokens.slice(this.#tokens.indexOf(call), this.#at);
-    if (since.some(({ kind }) => kind === RANGE)) return undefined;
-    if (RANGED.test(call.text)) {
+    const callTokens = this.#tokens.slice(this.#tokens.indexOf(call), this.#errorIndex);
+    if (callTokens.some(({ kind }) => kind === RANGE)) return undefined;
+    if (RANGE_FUNCTION.test(call.text)) {
       return this.#mark(offset, `${call.text} needs a range such as [5m] here`);
     }
-    if (!AGGREGATES.test(call.text) || since.at(-1)?.kind === OPEN) return undefined;
+    if (!AGGREGATES.test(call.text) || callTokens.at(-1)?.kind === OPEN) return undefined;
     const fix = `takes numbers, not lines: ${call.text}(count_over_time({…} [5m]))`;
     return this.#mark(call.offset, fix);
   }
 
-  /** The function whose parenthesis is still open where the error is. */
+  /**
+   * Returns the token before the innermost parenthesis that is still open at the error, usually a
+   * function name.
+   */
   #openCall(): Token | undefined {
     let closed = 0;
-    for (let index = this.#at - 1; index > 0; index--) {
+    for (let index = this.#errorIndex - 1; index > 0; index--) {
       const { text, kind } = this.#tokens[index]!;
       if (text === ")" && kind === tokenKind(")")) closed++;
       else if (kind === OPEN && closed-- === 0) return this.#tokens[index - 1];
@@ -192,7 +195,7 @@ class Diagnosis {
 
   /** Handles an unknown word where a stage or function is expected. */
   #checkWord(): Advice | undefined {
-    const [before, last, here, next] = [-2, -1, 0, 1].map((distance) => this.#token(distance));
+    const [before, last, current, next] = [-2, -1, 0, 1].map((distance) => this.#token(distance));
     const isAdjacent =
       before?.kind === NUMBER && before.offset + before.text.length === last?.offset;
     if (isAdjacent && last?.kind === IDENTIFIER) {
@@ -207,30 +210,30 @@ class Diagnosis {
         : `unknown stage; a label filter needs a comparison: ${last.text}="…"`;
       return this.#mark(last.offset, fix);
     }
-    if (here?.kind !== IDENTIFIER) return undefined;
+    if (current?.kind !== IDENTIFIER) return undefined;
     if (next?.kind === OPEN) {
-      const name = here.text.toLowerCase();
+      const name = current.text.toLowerCase();
       const suggestion = Object.hasOwn(PROMQL_EQUIVALENTS, name)
         ? PROMQL_EQUIVALENTS[name]
-        : nearest(here.text, CALLS);
-      return this.#mark(here.offset, suggestion && `did you mean ${suggestion}?`);
+        : nearest(current.text, FUNCTION_NAMES);
+      return this.#mark(current.offset, suggestion && `did you mean ${suggestion}?`);
     }
     for (const [word, label] of [
-      [last, here],
+      [last, current],
       [next, this.#token(2)],
     ] as const) {
       if (!/^(by|without)$/i.test(word?.text ?? "") || label?.kind !== IDENTIFIER) continue;
       const fix = `put labels in parentheses: ${word!.text} (${label.text})`;
       return this.#mark(label.offset, fix);
     }
-    if (this.#at > 0) return undefined;
+    if (this.#errorIndex > 0) return undefined;
     const fix = /^[\w.]+\s*(=~|!=|!~|=)\s*["`]/.test(this.#text)
       ? `put the stream selector in braces: {${this.#text.trim()}}`
       : 'a query begins with a stream selector, such as {app="x"}';
-    return this.#mark(here.offset, fix);
+    return this.#mark(current.offset, fix);
   }
 
-  /** The query ends too early. */
+  /** Handles a query that ends too early. */
   #checkEnd(): Advice | undefined {
     if (TOKEN_NAMES[this.#token(0)?.kind ?? -1] !== "$end") return undefined;
     const count = (name: string) =>

@@ -1,4 +1,4 @@
-/** Arithmetic and comparison of two numbers, as Loki does them. */
+/** Evaluates LogQL's arithmetic and comparison operators on two numbers, with Loki's semantics. */
 import type { BinaryOp } from "./ast.ts";
 
 export type SetOp = "and" | "or" | "unless";
@@ -13,7 +13,7 @@ export function isComparison(op: BinaryOp): op is ComparisonOp {
   return op in COMPARE;
 }
 
-/** `left op right`; a comparison gives 1 or 0. */
+/** Evaluates `left op right`. A comparison returns 1 or 0. */
 export function calculate(op: NumberOp, left: number, right: number): number {
   return isComparison(op) ? Number(COMPARE[op](left, right)) : ARITHMETIC[op](left, right);
 }
@@ -44,7 +44,7 @@ const ARITHMETIC: Readonly<Record<ArithmeticOp, (left: number, right: number) =>
   "^": power,
 };
 
-/** IEEE 754 pow: unlike JavaScript's, 1 to any power is 1, and so is -1 to an infinite one. */
+/** Follows IEEE 754, in which `1 ^ NaN` and `±1 ^ ±Inf` are 1. JavaScript returns NaN for those. */
 function power(base: number, exponent: number): number {
   if (base === 1) return 1;
   if (base === -1 && Math.abs(exponent) === Number.POSITIVE_INFINITY) return 1;

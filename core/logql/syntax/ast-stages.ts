@@ -41,7 +41,7 @@ export type ParserStage =
   | { readonly kind: "pattern"; readonly pattern: string }
   | { readonly kind: "unpack" };
 
-/** `name="path"`; a bare name stands for `name="name"`. */
+/** A parser argument of the form `name="path"`. A bare name is short for `name="name"`. */
 export interface Extraction {
   readonly name: string;
   readonly path: string;
@@ -63,14 +63,14 @@ export type LabelFilter =
       readonly op: CompareOp;
       readonly value: number;
     }
-  /** Nanoseconds. */
+  /** `value` is in nanoseconds. */
   | {
       readonly kind: "duration";
       readonly name: string;
       readonly op: CompareOp;
       readonly value: bigint;
     }
-  /** Bytes. */
+  /** `value` is in bytes. */
   | {
       readonly kind: "bytes";
       readonly name: string;
@@ -94,7 +94,10 @@ export interface LabelFormatStage {
   readonly formats: readonly LabelFormat[];
 }
 
-/** `name=source` renames, `name="template"` computes. */
+/**
+ * One `label_format` argument: `name=source` renames a label, and `name="template"` sets it from a
+ * template.
+ */
 export type LabelFormat =
   | { readonly kind: "rename"; readonly name: string; readonly source: string }
   | { readonly kind: "template"; readonly name: string; readonly template: string };
@@ -103,7 +106,7 @@ export interface DecolorizeStage {
   readonly kind: "decolorize";
 }
 
-/** `| drop a, b="x"` and `| keep …`: a bare name has no matcher. */
+/** A `drop` or `keep` stage, such as `| drop a, b="x"`. A bare name has no matcher. */
 export interface NamesStage {
   readonly kind: "drop" | "keep";
   readonly names: readonly { readonly name: string; readonly matcher?: Matcher }[];

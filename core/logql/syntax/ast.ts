@@ -10,7 +10,7 @@ export type Expr = LogExpr | MetricExpr;
 
 // ---- Log queries ----
 
-/** `{app="x"} |= "a" | json` */
+/** A stream selector with a pipeline, such as `{app="x"} |= "a" | json`. */
 export interface LogExpr {
   readonly kind: "log";
   readonly matchers: readonly Matcher[];
@@ -45,7 +45,7 @@ export type RangeOp =
   | "last_over_time"
   | "absent_over_time";
 
-/** Whether the sample of a line is its size. */
+/** Whether the aggregation uses each line's size in bytes as its sample. */
 export function countsBytes(op: RangeOp): boolean {
   return op === "bytes_over_time" || op === "bytes_rate";
 }
@@ -53,13 +53,16 @@ export function countsBytes(op: RangeOp): boolean {
 export interface RangeAggregation {
   readonly kind: "range";
   readonly op: RangeOp;
-  /** φ of `quantile_over_time`. */
+  /** The quantile of `quantile_over_time`. */
   readonly parameter?: number;
   readonly range: LogRange;
   readonly grouping?: Grouping;
 }
 
-/** `{app="x"} | json | unwrap bytes(size) | size > 1 [5m] offset 1h` */
+/**
+ * The argument of a range aggregation, such as `{app="x"} | json | unwrap bytes(size) [5m] offset
+ * 1h`.
+ */
 export interface LogRange {
   readonly log: LogExpr;
   readonly unwrap?: Unwrap;
@@ -72,10 +75,11 @@ export interface LogRange {
 export interface Unwrap {
   readonly name: string;
   readonly conversion?: "bytes" | "duration" | "duration_seconds";
-  /** The label filters after it, as in `| unwrap x | __error__=""`. */
+  /** The label filters that follow `unwrap`, as in `| unwrap x | __error__=""`. */
   readonly filters: readonly LabelFilter[];
 }
 
+/** A `by (…)` or `without (…)` clause. */
 export interface Grouping {
   readonly without: boolean;
   readonly names: readonly string[];
@@ -133,6 +137,10 @@ export interface BinaryExpr {
   readonly matching?: VectorMatching;
 }
 
+/**
+ * An `on (…)` or `ignoring (…)` clause, with the cardinality that `group_left` or `group_right`
+ * sets.
+ */
 export interface VectorMatching {
   readonly on: boolean;
   readonly names: readonly string[];
@@ -160,7 +168,10 @@ export interface LabelReplaceExpr {
   readonly pattern: string;
 }
 
-/** `variants(count_over_time(…), rate(…)) of ({app="x"} [5m])` (3.x). */
+/**
+ * A multi-variant query of Loki 3.x, such as `variants(count_over_time(…), rate(…)) of ({app="x"}
+ * [5m])`.
+ */
 export interface VariantsExpr {
   readonly kind: "variants";
   readonly variants: readonly MetricExpr[];

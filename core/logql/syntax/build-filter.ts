@@ -69,10 +69,13 @@ function buildComparison(name: string, opText: string, quantity: ParseNode): Lab
   }
 }
 
-/** The value of `sign? number`. */
-export function buildNumber(number: ParseNode, what: string): number {
+/**
+ * Returns the value of a number with an optional sign. The second argument names the literal in
+ * error messages.
+ */
+export function buildNumber(number: ParseNode, description: string): number {
   const [sign, digits] = getChildren(number) as [ParseNode, ParseNode];
-  const value = readNumber(getText(digits), what);
+  const value = readNumber(getText(digits), description);
   const minus = optional(sign);
   return minus !== undefined && getText(minus) === "-" ? -value : value;
 }

@@ -56,7 +56,7 @@ function buildFilterText(text: ParseNode, op: LineFilterOp): { match: string; ip
   return { match: op.endsWith("=") ? getRawText(alternative) : getText(alternative), ip: false };
 }
 
-/** `pipe` is a case of the rule of that name. */
+/** Builds a stage that starts with `|`, from one alternative of the grammar's `pipe` rule. */
 function buildPipe(pipe: ParseNode): Stage {
   const second = pipe.node.numChildren > 1 ? getChild(pipe, 1) : pipe;
   switch (getRule(pipe)) {

@@ -106,7 +106,10 @@ function buildRangeAggregation(call: ParseNode): MetricExpr {
   };
 }
 
-/** The grouping stands before the parenthesis or after it; `call` is the case of the rule. */
+/**
+ * Handles both `sum by (a) (…)` and `sum(…) by (a)`, which are separate alternatives in the
+ * grammar.
+ */
 function buildVectorAggregation(call: ParseNode): MetricExpr {
   const children = getChildren(call);
   const grouping =
@@ -124,7 +127,10 @@ function buildVectorAggregation(call: ParseNode): MetricExpr {
   };
 }
 
-/** `approx_count_distinct(user, … [1h]) by (zone)` is short for counting one series per user and zone. */
+/**
+ * Expands `approx_count_distinct(user, … [1h]) by (zone)` to `count by (zone) (sum by (zone, user)
+ * (count_over_time(…)))`.
+ */
 function buildDistinctCount(call: ParseNode): MetricExpr {
   const name = getText(getChild(call, 2));
   const range = buildRange(getChild(call, 4));
@@ -164,7 +170,7 @@ function buildGrouping(grouping: ParseNode | undefined): { grouping?: Grouping }
   return { grouping: { without, names: buildNames(names) } };
 }
 
-/** `sum by ()` is `sum`. */
+/** Normalizes `sum by ()` to `sum`. */
 function dropEmptyGrouping(fields: { grouping?: Grouping }): { grouping?: Grouping } {
   const { grouping } = fields;
   return grouping?.without === false && grouping.names.length === 0 ? {} : fields;
@@ -199,13 +205,13 @@ function bareLog(selector: ParseNode): LogExpr {
 
 function createLogRange(log: LogExpr, window: ParseNode, unwrap: ParseNode): LogRange {
   const [range, offset] = getChildren(window) as [ParseNode, ParseNode];
-  const shift = optional(offset);
+  const offsetNode = optional(offset);
   const node = optional(unwrap);
   return {
     log,
     ...(node && { unwrap: buildUnwrap(node) }),
     range: parsePromDuration(getText(range)),
-    offset: shift === undefined ? 0n : readDuration(getText(getChild(shift, 1)))!,
+    offset: offsetNode === undefined ? 0n : readDuration(getText(getChild(offsetNode, 1)))!,
   };
 }
 

@@ -1,4 +1,7 @@
-/** Names characters that look like others or are invisible, and get into queries by accident. */
+/**
+ * Describes invisible or look-alike Unicode characters, such as curly quotes, that get pasted into
+ * queries by accident. Parse error advice uses these descriptions.
+ */
 
 const NAMES: Readonly<Record<string, string>> = {
   "\u00a0": "a no-break space",

@@ -5,12 +5,15 @@ import type { SourcePosition } from "../../model/source-position.ts";
 /** Loki's position for an error without a location. */
 const NO_POSITION: SourcePosition = { line: 0, column: 0 };
 
-/** `parse error at line 1, col 2: …`, or `parse error : …` for what is wrong with the query as a whole. */
+/**
+ * The message is `parse error at line 1, col 2: …`, or `parse error : …` if the error has no
+ * position.
+ */
 export class ParseError extends BadRequest {
   override readonly name = "ParseError";
   readonly line: number;
   readonly column: number;
-  /** Where in the text it is, in UTF-16 units; undefined when it is the query as a whole. */
+  /** The error's offset in the query in UTF-16 units, or undefined if it has no position. */
   readonly offset: number | undefined;
 
   constructor(

@@ -1,7 +1,7 @@
 /**
- * Mostly invalid input must yield a tree or a BadRequest. The Ohm parser, which builds trees, and
- * the LALR tables, which produce messages, must accept the same token sequences. `TEST_ROUNDS=30`
- * runs more cases.
+ * Fuzzes the query parser. Any input must produce either an AST or a BadRequest. The Ohm parser,
+ * which builds the AST, and the LALR tables, which produce error messages, must accept the same
+ * token sequences. `TEST_ROUNDS=30` runs more cases.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -66,12 +66,13 @@ function checkOne(text: string): void {
   const isSyntaxError =
     message?.includes("syntax error") === true && !/pattern parser/.test(message);
   if (isAccepted) assert.equal(isSyntaxError, false, `only the tables take it: ${message}`);
-  // Loki reads what follows `|= "x" or` as an alternative; a query there fails with a semantic
-  // error.
-  else assert.notEqual(message, undefined, "only the grammar takes it");
+  // Any error is enough here. For example, Loki reads a query after `|= "x" or` as another filter
+  // operand, whereas the grammar rejects it with a semantic error.
+  else
+    assert.notEqual(message, undefined, "the grammar accepts a query that the LALR tables reject");
 }
 
-/** Undefined when the text is a query. */
+/** Returns the error message, or undefined if the text parses. */
 function getParseError(text: string): string | undefined {
   try {
     parseQuery(text);

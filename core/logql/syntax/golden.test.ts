@@ -33,7 +33,7 @@ test("parseQuery() agrees with every recorded response", () => {
     const query = recording.params["query"] as string;
     const got = getParseError(query);
     const expected = [recording, ...(recording.alt ? [recording.alt] : [])].map(getRecordedError);
-    const isNul = query.startsWith("\0"); // Loki's column there is of the query before.
+    const isNul = query.startsWith("\0"); // Loki reports a stale column for this error.
     const same = isNul ? got?.endsWith("invalid character NUL") : expected.includes(got);
     assert.ok(same, `${recording.id}: got ${got}, want ${expected.join(" or ")}`);
     if (got === undefined)

@@ -1,11 +1,16 @@
-/** Expected tokens are from Loki; the errors are in fixtures/logql-parse/lexical-errors.test. */
+/**
+ * Tests that the lexer produces the same tokens as Loki's. Lexical errors are tested in
+ * fixtures/logql-parse/lexical-errors.test.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LexOptions } from "./lexer.ts";
 import { lex } from "./lexer.ts";
 import { TOKEN_NAMES } from "./tokens.ts";
 
-/** `IDENTIFIER:a = STRING:b`; tokens that are their own text, or stand for one word, by name only. */
+/**
+ * Formats the tokens as in `IDENTIFIER:a = STRING:b`. Keywords and punctuation appear by name only.
+ */
 function formatTokens(text: string, options: LexOptions = {}): string {
   const { tokens, error } = lex(text, options);
   assert.equal(error, undefined, text);

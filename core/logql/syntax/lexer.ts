@@ -1,6 +1,6 @@
 /**
- * The LogQL lexer. It adds keywords, two-character operators, durations, sizes, ranges and flags to
- * the tokens of Go's text/scanner. A token ends at the scanner's next character.
+ * The LogQL lexer. It builds on scanner.ts, which mimics Go's text/scanner, and adds keywords,
+ * two-character operators, durations, sizes, ranges and flags.
  */
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { GoError } from "../../lib/go/go-error.ts";
@@ -24,13 +24,10 @@ import {
   tokenKind,
 } from "./tokens.ts";
 
-// A word is a keyword, a function, an extension stage or an identifier, sometimes depending on what
-// follows it.
-
 export interface LexOptions {
   /** Lexes like Loki 2.9.1, without later syntax, to reproduce its error texts. */
   readonly plain?: boolean;
-  /** `approx_topk` is a function word. */
+  /** Recognizes `approx_topk` as a function. */
   readonly approxTopk?: boolean;
 }
 
@@ -38,16 +35,20 @@ const PIPE = tokenKind("|");
 const APPROX_TOPK = tokenKind("APPROX_TOPK");
 
 /**
- * A parenthesis, optionally after a grouping. Loki allows only whitespace before it; CALL also
- * allows comments.
+ * Matches what follows a function name: `(`, optionally preceded by `by` or `without`. Loki 2.9.1
+ * allows only whitespace in between; CALL also allows comments.
  */
 const PLAIN_CALL = /\s*(?:(?:by|without)\s*)?\(/uy;
-// Each comment can end in one place only, so nothing is tried twice.
+// Matches whitespace and comments. A comment can end in only one place, which prevents
+// backtracking.
 const GAP = String.raw`(?:\s|(?:#|//)[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*`;
 const CALL = new RegExp(String.raw`${GAP}(?:(?:by|without)${GAP})?\(`, "iuy");
 const COMPARISON = /\s*[=<>]/uy;
 
-/** Extension stages, each with a lookahead that cannot follow an identifier in Loki. */
+/**
+ * The keywords of extension stages. Each counts only if it is followed by `before`, text that would
+ * be a syntax error in Loki.
+ */
 const STAGE_WORDS: ReadonlyMap<string, { readonly kind: TokenKind; readonly before: RegExp }> =
   new Map([
     ["distinct", { kind: tokenKind("distinct"), before: /\s+[\p{L}_]/uy }],
@@ -62,7 +63,10 @@ const ORDER_WORDS: ReadonlyMap<string, TokenKind> = new Map([
   ["desc", tokenKind("desc")],
 ]);
 
-/** Classifies the word that the scanner has just read. */
+/**
+ * Classifies the word just scanned as a keyword, function, extension stage or identifier, depending
+ * on its context.
+ */
 function classifyWord(
   scanner: TextScanner,
   previous: TokenKind | undefined,
@@ -72,7 +76,7 @@ function classifyWord(
   const key = plain ? word : word.toLowerCase();
   const reserved = RESERVED.get(key);
   if (reserved !== undefined) {
-    // In 2.9.1 `Pattern` is a name: it stays one where a name is compared.
+    // Keywords are case-sensitive in Loki 2.9.1, so `Pattern="x"` must remain a label comparison.
     return key !== word && follows(scanner, COMPARISON) ? IDENTIFIER : reserved;
   }
   const call = FUNCTIONS.get(key) ?? (plain ? undefined : EXTENSION_FUNCTIONS.get(key));
@@ -179,7 +183,7 @@ class Lexer {
     return this.#token(STRING, text);
   }
 
-  /** Undefined after a comment. */
+  /** Scans punctuation, a range or a flag. Returns undefined after skipping a `#` comment. */
   #scanOther(): Token | undefined {
     const char = this.#scanner.lexeme();
     if (char === "#") {
@@ -205,7 +209,7 @@ class Lexer {
     while (this.#scanner.char !== "\n" && this.#scanner.char !== "") this.#scanner.skip(1);
   }
 
-  /** `[5m]`, taken as it stands up to the bracket. */
+  /** Scans a range such as `[5m]`, taking all text up to the closing bracket as the duration. */
   #scanRange(): Token {
     const start = this.#scanner.index;
     const end = this.#scanner.text.indexOf("]", start);
@@ -225,7 +229,7 @@ class Lexer {
     return this.#token(RANGE, text);
   }
 
-  /** A flag or a negative duration; undefined when the minus is an operator. */
+  /** Scans a flag or a negative duration. Returns undefined if the minus is an operator. */
   #scanMinus(): TokenKind | undefined {
     if (this.#scanner.char === "-") {
       const letters = this.#lookAhead(LETTERS);

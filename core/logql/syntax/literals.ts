@@ -35,8 +35,8 @@ export function readInteger(text: string): number | undefined {
 }
 
 /**
- * `description` appears in Loki's error text: `literal as a float`, `float` or `vectorExpr as a
- * float`.
+ * Parses a number or throws ParseError. `description` is inserted in the error message; Loki uses
+ * `float`, `literal as a float` or `vectorExpr as a float`.
  */
 export function readNumber(text: string, description: string): number {
   const value = parseGoFloat(text) ?? readInteger(text);

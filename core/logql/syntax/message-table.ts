@@ -8,7 +8,10 @@ import { END, TOKEN_NAMES, type Token } from "./tokens.ts";
 export interface ParseFailure {
   /** The index of the unexpected token. */
   readonly index: number;
-  /** The acceptable tokens; empty if there are more than a message lists. */
+  /**
+   * The token kinds that would have been valid, or an empty list if there are more than
+   * MAX_EXPECTED.
+   */
   readonly expected: readonly number[];
 }
 
@@ -25,7 +28,7 @@ export class MessageTable {
     this.#states = states;
   }
 
-  /** Undefined when every token could be read. */
+  /** Returns the first syntax error, or undefined if all tokens are accepted. */
   run(tokens: readonly Token[]): ParseFailure | undefined {
     return this.#read(tokens, [0]);
   }
@@ -74,7 +77,7 @@ export class MessageTable {
   }
 }
 
-/** The number after the key in `1>20 7>8`. */
+/** Looks up an entry in a space-separated list. For the list `1>20 7>8`, the key `7>` returns 8. */
 function lookUp(list: string, key: string): number | undefined {
   const start = ` ${list}`.indexOf(` ${key}`);
   return start < 0 ? undefined : Number.parseInt(list.slice(start + key.length), 10);

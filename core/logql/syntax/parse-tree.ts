@@ -1,11 +1,11 @@
 /**
- * Accessors for the ohm-js parse tree. Its input has one character per token, so offsets are token
- * indexes.
+ * Accessors for the ohm-js parse tree. The grammar's input encodes each token as one character, so
+ * source offsets in the tree are token indexes.
  */
 import type { Node } from "ohm-js";
 import type { Token } from "./tokens.ts";
 
-/** What the builders read: a node of the parse tree and the tokens of the whole query. */
+/** A parse tree node, together with the tokens of the whole query. */
 export interface ParseNode {
   readonly node: Node;
   readonly tokens: readonly Token[];
@@ -19,7 +19,7 @@ export function getChild(parsed: ParseNode, index: number): ParseNode {
   return { node: parsed.node.child(index), tokens: parsed.tokens };
 }
 
-/** The one child of `x?`, undefined when it is not there. */
+/** Returns the child of an optional (`x?`) node, or undefined if it is absent. */
 export function optional(parsed: ParseNode): ParseNode | undefined {
   return parsed.node.children.length === 0 ? undefined : getChild(parsed, 0);
 }
@@ -32,7 +32,7 @@ export function getItems(list: ParseNode): ParseNode[] {
   return [getChild(list, 0), ...getChildren(getChild(list, 2))];
 }
 
-/** The rule of a node, or of its one child where the rule is a choice: `stage_line` for `stage`. */
+/** Returns the name of the grammar rule that produced the node, such as `stage_line`. */
 export function getRule(parsed: ParseNode): string {
   return parsed.node.ctorName;
 }

@@ -27,7 +27,7 @@ test("parseQuery() accepts nesting up to the limit and rejects more", () => {
   assert.ok(parseQuery(filters));
 });
 
-test("parseQuery() bounds chains, whose trees are deep", () => {
+test("parseQuery() limits the AST depth of operator chains", () => {
   const chain = (count: number) => Array(count).fill("vector(1)").join("+");
   assert.ok(parseQuery(chain(1000)));
   assertRejected(chain(1001), " : query nests too deep (1001 > 1000)");
@@ -51,7 +51,7 @@ test("parseQuery() bounds the stages of a pipeline", () => {
 
 test("parseQuery() bounds the bytes of a query", () => {
   assertRejected("x".repeat(131_072), " : input size too long (131072 > 131072)");
-  // Three bytes each: what counts are bytes, not characters.
+  // The limit is in bytes, and each euro sign takes three.
   assertRejected(`{a="${"\u20ac".repeat(50_000)}"}`, " : input size too long (150006 > 131072)");
   assert.ok(parseQuery(`{a="${"\u20ac".repeat(40_000)}"}`));
 });

@@ -46,7 +46,7 @@ export function parseQuery(text: string, options: ParseOptions = {}): Expr {
   return expr;
 }
 
-/** A query that returns lines. */
+/** Like `parseQuery`, but rejects metric queries. */
 export function parseLogQuery(text: string, options: ParseOptions = {}): LogExpr {
   const expr = parseQuery(text, options);
   if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
@@ -97,7 +97,7 @@ function parseTree(text: string, options: ParseOptions): Expr {
 
 /** The grammar sees only the kinds of tokens, so queries that differ in names and literals share a match. */
 const matchCache = new Memo<ohm.MatchResult>(64);
-const SHAPE_TOKENS_MAX = 128;
+const CACHED_TOKENS_MAX = 128;
 
 function parseUncached(text: string, options: ParseOptions): Expr {
   const bytes = utf8Size(text);
@@ -112,12 +112,15 @@ function parseUncached(text: string, options: ParseOptions): Expr {
   const { grammar, read } = (parser ??= makeParser());
   const kinds = encodeTokens(lexed);
   const match =
-    kinds.length > SHAPE_TOKENS_MAX
+    kinds.length > CACHED_TOKENS_MAX
       ? grammar.match(kinds)
       : matchCache.get(kinds, () => grammar.match(kinds));
   if (match.failed()) throw syntaxError(text, lexed, options);
-  const stray = lexed.tokens.find(({ kind, text }) => kind === IDENTIFIER && !WORD.test(text));
-  if (stray !== undefined) throw new ParseError(strayReason(stray), stray);
+  const invalidIdentifier = lexed.tokens.find(
+    ({ kind, text }) => kind === IDENTIFIER && !WORD.test(text),
+  );
+  if (invalidIdentifier !== undefined)
+    throw new ParseError(describeInvalidIdentifier(invalidIdentifier), invalidIdentifier);
   const expr = buildQuery({ node: read(match), tokens: lexed.tokens });
   const depth = measureDepth(expr);
   if (depth > MAX_DEPTH) throw new ParseError(`query nests too deep (${depth} > ${MAX_DEPTH})`);
@@ -131,9 +134,10 @@ function parseUncached(text: string, options: ParseOptions): Expr {
 const WORD = /^[\p{L}_]/u;
 
 /**
- * The lexer treats unrecognized input (`;`, `…`, `'a'`) as an identifier, which Loki 2.9.1 accepts.
+ * Builds the error text for input such as `;`, `…` or `'a'`, which the lexer passes on as an
+ * identifier, like Loki 2.9.1.
  */
-function strayReason({ text }: Token): string {
+function describeInvalidIdentifier({ text }: Token): string {
   if (text.startsWith("'")) return "syntax error: unexpected STRING";
   return `syntax error: unexpected character ${quote(text)}`;
 }
@@ -156,7 +160,7 @@ function checkSize(tokens: readonly Token[]): void {
   }
 }
 
-/** The tokens without `$end`, a character each. */
+/** Encodes the tokens, without `$end`, as a string with one character per token. */
 function encodeTokens({ tokens }: Lexed): string {
   return tokens
     .slice(0, -1)
@@ -173,7 +177,7 @@ interface Parser {
 let parser: Parser | undefined;
 
 function makeParser(): Parser {
-  // Ohm's types leave this one function out.
+  // Ohm's type declarations omit `makeRecipe`.
   const { makeRecipe } = ohm as unknown as { makeRecipe(recipe: unknown): ohm.Grammar };
   const grammar = makeRecipe(RECIPE);
   const semantics = grammar.createSemantics();

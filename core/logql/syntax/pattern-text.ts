@@ -1,8 +1,14 @@
-/** The expressions of `| pattern` and `|>`: text, and captures such as `<name>` and `<_>` in it. */
+/**
+ * Splits the expression of a `pattern` stage or `|>` filter into literal text and captures such as
+ * `<name>` and `<_>`.
+ */
 
 const PART = /<[a-zA-Z_][a-zA-Z0-9_]*>|(?:(?!<[a-zA-Z_][a-zA-Z0-9_]*>).)+/gs;
 
-/** Captures with their brackets, and the texts between them. An unfinished `<` is text. */
+/**
+ * Returns the captures, including their brackets, and the literals between them. A `<` that starts
+ * no valid capture is literal text.
+ */
 export function splitPattern(expression: string): string[] {
   return expression.match(PART) ?? [];
 }

@@ -28,12 +28,15 @@ const PRECEDENCE: Readonly<Record<BinaryOp, number>> = {
   "^": 6,
 };
 
-/** `operands[0] operators[0] operands[1] …` by precedence; `^` groups from the right, all others from the left. */
+/**
+ * Builds the tree for `operands[0] operators[0] operands[1] …`. `^` is right-associative, and all
+ * other operators are left-associative.
+ */
 export function foldOperators(operands: readonly Expr[], operators: readonly Operator[]): Expr {
   return fold(operands, operators, combine, (last, next) => bindsFirst(last.op, next.op));
 }
 
-/** Whether in `a last b next c` the operator to the left takes b. */
+/** Whether `a last b next c` groups as `(a last b) next c`. */
 export function bindsFirst(last: BinaryOp, next: BinaryOp): boolean {
   if (last === "^" && next === "^") return false;
   return PRECEDENCE[last] >= PRECEDENCE[next];
@@ -43,8 +46,8 @@ export function bindsFirst(last: BinaryOp, next: BinaryOp): boolean {
 export type Connector = "and" | "or" | "," | "";
 
 /**
- * A comma or adjacency means `and`. Neither has a precedence in Loki's grammar, whose parser then
- * shifts, so filters on both sides group to the right.
+ * Builds the tree for a chain of label filters. A comma or mere adjacency means `and`, but has no
+ * precedence in Loki's grammar, so the filters around it group to the right.
  */
 export function foldFilters(
   filters: readonly LabelFilter[],
@@ -60,7 +63,8 @@ export function foldFilters(
 }
 
 /**
- * Reduces from the left wherever `isLastFirst(last, next)` holds, and the remainder from the right.
+ * The shunting-yard algorithm. `isLastFirst` tells whether the operator on top of the stack applies
+ * before the next one.
  */
 function fold<Item, Connector>(
   items: readonly Item[],
@@ -85,28 +89,28 @@ function fold<Item, Connector>(
 
 function combine(left: Expr, operator: Operator, right: Expr): MetricExpr {
   const { op } = operator;
-  const l = requireMetric(left, "left", op);
-  const r = requireMetric(right, "right", op);
+  const leftMetric = requireMetric(left, "left", op);
+  const rightMetric = requireMetric(right, "right", op);
   if (isSetOp(op)) {
-    rejectLiteral(l, "left", op);
-    rejectLiteral(r, "right", op);
-  } else if (l.kind === "literal" && r.kind === "literal") {
-    return { kind: "literal", value: calculate(op, l.value, r.value) };
+    rejectLiteral(leftMetric, "left", op);
+    rejectLiteral(rightMetric, "right", op);
+  } else if (leftMetric.kind === "literal" && rightMetric.kind === "literal") {
+    return { kind: "literal", value: calculate(op, leftMetric.value, rightMetric.value) };
   }
-  return { kind: "binary", ...operator, left: l, right: r };
+  return { kind: "binary", ...operator, left: leftMetric, right: rightMetric };
 }
 
-function requireMetric(leg: Expr, side: "left" | "right", op: BinaryOp): MetricExpr {
-  if (leg.kind !== "log") return leg;
-  const type = leg.stages.length === 0 ? "MatchersExpr" : "PipelineExpr";
+function requireMetric(operand: Expr, side: "left" | "right", op: BinaryOp): MetricExpr {
+  if (operand.kind !== "log") return operand;
+  const type = operand.stages.length === 0 ? "MatchersExpr" : "PipelineExpr";
   throw new ParseError(
     `unexpected type for ${side} leg of binary operation (${op}): *syntax.${type}`,
   );
 }
 
-function rejectLiteral(leg: MetricExpr, side: "left" | "right", op: BinaryOp): void {
-  if (leg.kind !== "literal") return;
-  const value = leg.value.toFixed(6);
+function rejectLiteral(operand: MetricExpr, side: "left" | "right", op: BinaryOp): void {
+  if (operand.kind !== "literal") return;
+  const value = operand.value.toFixed(6);
   throw new ParseError(
     `unexpected literal for ${side} leg of logical/set binary operation (${op}): ${value}`,
   );

@@ -67,16 +67,17 @@ function formatLines(expr: Expr, level: number): string[] {
 }
 
 /**
- * Loki omits all parentheses here, but those that precedence requires are kept. The one-line form
- * always has them.
+ * Formats one operand of a binary expression. Loki never parenthesizes a multiline operand, but
+ * this does where precedence requires it.
  */
 function formatOperand(expr: BinaryExpr, side: "left" | "right", level: number): string[] {
-  const leg = expr[side];
-  const isMultiline = leg.kind === "binary" && !fits(printExpr(leg));
+  const operand = expr[side];
+  const isMultiline = operand.kind === "binary" && !fits(printExpr(operand));
   const isGrouped =
-    isMultiline && (side === "left" ? !bindsFirst(leg.op, expr.op) : bindsFirst(expr.op, leg.op));
-  if (!isGrouped) return formatLines(leg, level);
-  return [indent("(", level), ...formatLines(leg, level + 1), indent(")", level)];
+    isMultiline &&
+    (side === "left" ? !bindsFirst(operand.op, expr.op) : bindsFirst(expr.op, operand.op));
+  if (!isGrouped) return formatLines(operand, level);
+  return [indent("(", level), ...formatLines(operand, level + 1), indent(")", level)];
 }
 
 function formatCall(head: string, level: number, body: readonly string[]): string[] {
@@ -87,7 +88,7 @@ function parameterLine(parameter: number | undefined, level: number): string[] {
   return parameter === undefined ? [] : [indent(`${formatFloat(parameter)},`, level + 1)];
 }
 
-/** A comma behind the last line of each part but the last. */
+/** Concatenates multiline parts, with a comma at the end of every part except the last. */
 function commaLines(parts: readonly (readonly string[])[]): string[] {
   return parts.flatMap((part, index) =>
     index < parts.length - 1 ? [...part.slice(0, -1), `${part.at(-1)},`] : part,
@@ -101,34 +102,36 @@ function logLines(log: LogExpr, level: number): string[] {
   ];
 }
 
-/** Line filters that follow each other stay together, any other stage is by itself. */
+/** Groups consecutive line filters. Every other stage forms its own group. */
 function groupLineFilters(stages: readonly Stage[]): Stage[][] {
-  const found: Stage[][] = [];
+  const groups: Stage[][] = [];
   for (const stage of stages) {
-    const last = found.at(-1);
+    const last = groups.at(-1);
     const continuesChain = stage.kind === "line-filter" && last?.[0]?.kind === "line-filter";
     if (continuesChain) last!.push(stage);
-    else found.push([stage]);
+    else groups.push([stage]);
   }
-  return found;
+  return groups;
 }
 
 function chainLines(chain: readonly Stage[], level: number): string[] {
-  // Loki leaves this one stage at the margin.
+  // Loki does not indent `decolorize`.
   if (chain[0]!.kind === "decolorize") return [printStage(chain[0]!)];
   const texts = chain.map(printStage);
   const line = texts.join(" ");
   return fits(line) ? [indent(line, level)] : texts.map((text) => indent(text, level));
 }
 
-/** The log query, the unwrap and its filters below it, and the range behind the last of these lines. */
+/**
+ * Formats a log query and its `unwrap` stages, and appends the range and offset to the last line.
+ */
 function rangeLines({ log, unwrap, range, offset }: LogRange, level: number): string[] {
   const body = formatLines(log, level);
   if (unwrap !== undefined) {
     body.push(...printUnwrap(unwrap).map((text) => indent(text, level + 1)));
   }
-  const shift = offset === 0n ? "" : ` offset ${formatOffset(offset)}`;
-  return [...body.slice(0, -1), `${body.at(-1)} [${printPromDuration(range)}]${shift}`];
+  const offsetText = offset === 0n ? "" : ` offset ${formatOffset(offset)}`;
+  return [...body.slice(0, -1), `${body.at(-1)} [${printPromDuration(range)}]${offsetText}`];
 }
 
 /** Uses the Prometheus format unless it would not round-trip: it has no nanoseconds or sign. */

@@ -28,13 +28,13 @@ test("parseQuery() of prettyExpr() is the same tree", () => {
   );
 });
 
-test("printStage() gives a stage as errors quote it", () => {
+test("printStage() prints a stage as Loki's error messages quote it", () => {
   const check = (stages: string) => {
     const tree = parseQuery(`{a="b"} ${stages}`);
     assert.ok(tree.kind === "log");
     assert.equal(tree.stages.map(printStage).join(" "), stages);
   };
-  // From recorded errors: golden data, group bad.
+  // These stages come from errors recorded from Loki.
   check('| line_format "{{.x"');
   check("| label_format a=b,a=c");
   check('| json lvl="level",city="user.geo-city"');

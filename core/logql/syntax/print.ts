@@ -132,7 +132,10 @@ function printFilter(filter: LabelFilter): string {
   }
 }
 
-/** As in Loki, a pattern that it does not rewrite is printed in backticks, unless it contains one. */
+/**
+ * Loki prints a regex in backticks unless it has simplified the regex. Double quotes are also used
+ * if the regex contains a backtick.
+ */
 function printFilterMatcher(matcher: Matcher): string {
   const { name, op, value } = matcher;
   if (op !== "=~" || value.includes("`") || lokiRewrite(value, "label") !== undefined) {
@@ -166,7 +169,7 @@ function printOffset(offset: bigint): string {
   return offset === 0n ? "" : ` offset ${printGoDuration(offset)}`;
 }
 
-/** The unwrap and each filter after it. */
+/** Prints the `unwrap` stage and each filter after it as separate strings. */
 export function printUnwrap({ name, conversion, filters }: Unwrap): string[] {
   const label = conversion === undefined ? name : `${conversion}(${name})`;
   return [`| unwrap ${label}`, ...filters.map((filter) => `| ${printFilter(filter)}`)];
@@ -182,13 +185,16 @@ function printVectorAggregation({ op, parameter, inner, grouping }: VectorAggreg
   return `${op}${printGrouping(grouping, ",")}(${prefix}${printExpr(inner)})`;
 }
 
-/** ` by (a,b)`, with its space, or nothing. */
+/** Prints a clause such as ` by (a,b)` with a leading space, or "" if there is no grouping. */
 export function printGrouping(grouping: Grouping | undefined, comma: string): string {
   if (grouping === undefined) return "";
   return ` ${grouping.without ? "without" : "by"} (${grouping.names.join(comma)})`;
 }
 
-/** `/ on (a) group_left (b)`; without a group a space follows `on (a)`, as Loki has it. */
+/**
+ * Prints an operator with its modifiers, such as `/ on (a) group_left (b)`. As in Loki, `on (a)`
+ * has a trailing space even if nothing follows.
+ */
 export function printOperator({ op, bool, matching, right }: BinaryExpr, comma: string): string {
   const prefix = bool ? `${op} bool` : op;
   if (matching === undefined) return prefix;
@@ -196,7 +202,8 @@ export function printOperator({ op, bool, matching, right }: BinaryExpr, comma: 
   const clause = `${prefix} ${on ? "on" : "ignoring"} (${names.join(comma)}) `;
   if (card === "one-to-one") return clause;
   const side = card === "many-to-one" ? "group_left" : "group_right";
-  // A parenthesis behind the bare word would be read as its list.
+  // Print an explicit `()` if the right operand starts with a parenthesis, which would otherwise
+  // parse as the label list.
   const isBare = include.length === 0 && !printExpr(right).startsWith("(");
   return `${clause}${side}${isBare ? "" : ` (${include.join(comma)})`}`;
 }
@@ -209,7 +216,7 @@ export function printNumber(value: number): string {
   return formatV(value);
 }
 
-/** Six decimals unless they would change the value. */
+/** Prints six decimal places, or the full value if that would lose precision. */
 function printVectorValue(value: number): string {
   const short = formatFixed(value, 6);
   return Number(short) === value ? short : formatFloat(value);

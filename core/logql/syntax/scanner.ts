@@ -1,4 +1,7 @@
-/** Tokenizes like Go's text/scanner, whose error texts and positions Loki exposes. */
+/**
+ * The low-level tokenizer under the LogQL lexer. It mimics Go's text/scanner, whose messages and
+ * positions appear in Loki's parse errors.
+ */
 import type { SourcePosition } from "../../model/source-position.ts";
 
 export type Lexeme = "end" | "word" | "number" | "string" | "raw-string" | "char" | "other";
@@ -55,7 +58,7 @@ export class TextScanner {
     for (; count > 0; count--) this.advance();
   }
 
-  /** Reads the next token past blanks and comments of the kinds that Go has. */
+  /** Skips whitespace and Go-style comments, and reads the next token. */
   scan(): Lexeme {
     this.position = { line: 0, column: this.position.column };
     for (;;) {
@@ -118,7 +121,7 @@ export class TextScanner {
     this.fail("comment not terminated");
   }
 
-  /** Up to the closing quote; gives the number of characters. */
+  /** Reads through the closing quote, and returns the number of characters between the quotes. */
   #scanQuoted(quote: string): number {
     let count = 0;
     for (; this.char !== quote; count++) {
@@ -204,60 +207,63 @@ interface NumberScanner {
   fail(reason: string): void;
 }
 
-/** A number as Go source has it: prefixes, underscores, fraction, exponent. */
-function scanNumber(text: NumberScanner, isFraction: boolean): "number" {
+/**
+ * Scans a number in Go syntax, with an optional base prefix, underscores, fraction and exponent.
+ */
+function scanNumber(scanner: NumberScanner, isFraction: boolean): "number" {
   let prefix = "";
-  if (!isFraction && text.char === "0") {
-    text.advance();
-    const letter = text.char.toLowerCase();
+  if (!isFraction && scanner.char === "0") {
+    scanner.advance();
+    const letter = scanner.char.toLowerCase();
     prefix = "xob".includes(letter) && letter !== "" ? letter : "0";
-    if (prefix !== "0") text.advance();
+    if (prefix !== "0") scanner.advance();
   }
   const name = LITERAL_NAMES[prefix]!;
   const isHex = prefix === "x";
-  const whole = isFraction ? "" : scanDigits(text, isHex);
+  const whole = isFraction ? "" : scanDigits(scanner, isHex);
   let fraction = "";
-  if (!isFraction && text.char === ".") {
-    text.advance();
+  if (!isFraction && scanner.char === ".") {
+    scanner.advance();
     isFraction = true;
   }
   if (isFraction) {
-    if (prefix === "o" || prefix === "b") text.fail(`invalid radix point in ${name}`);
-    fraction = scanDigits(text, isHex);
+    if (prefix === "o" || prefix === "b") scanner.fail(`invalid radix point in ${name}`);
+    fraction = scanDigits(scanner, isHex);
   }
   const hasDigits = prefix === "0" || /[^_]/.test(whole + fraction);
-  if (!hasDigits) text.fail(`${name} has no digits`);
-  const hasExponent = scanExponent(text, prefix);
+  if (!hasDigits) scanner.fail(`${name} has no digits`);
+  const hasExponent = scanExponent(scanner, prefix);
   if (isHex && isFraction && !hasExponent) {
-    text.fail("hexadecimal mantissa requires a 'p' exponent");
+    scanner.fail("hexadecimal mantissa requires a 'p' exponent");
   }
-  const wrong = INVALID_DIGITS[prefix]?.exec(whole);
-  if (wrong && !isFraction && !hasExponent) text.fail(`invalid digit '${wrong[0]}' in ${name}`);
-  if (hasStrayUnderscore(text.lexeme(), prefix)) {
-    text.fail("'_' must separate successive digits");
+  const invalidDigit = INVALID_DIGITS[prefix]?.exec(whole);
+  if (invalidDigit && !isFraction && !hasExponent)
+    scanner.fail(`invalid digit '${invalidDigit[0]}' in ${name}`);
+  if (hasStrayUnderscore(scanner.lexeme(), prefix)) {
+    scanner.fail("'_' must separate successive digits");
   }
   return "number";
 }
 
-function scanExponent(text: NumberScanner, prefix: string): boolean {
-  const letter = text.char.toLowerCase();
+function scanExponent(scanner: NumberScanner, prefix: string): boolean {
+  const letter = scanner.char.toLowerCase();
   if (letter !== "e" && letter !== "p") return false;
   if (letter === "e" && prefix !== "" && prefix !== "0") {
-    text.fail(`'${text.char}' exponent requires decimal mantissa`);
+    scanner.fail(`'${scanner.char}' exponent requires decimal mantissa`);
   } else if (letter === "p" && prefix !== "x") {
-    text.fail(`'${text.char}' exponent requires hexadecimal mantissa`);
+    scanner.fail(`'${scanner.char}' exponent requires hexadecimal mantissa`);
   }
-  text.advance();
-  if (text.char === "+" || text.char === "-") text.advance();
-  if (!/\d/.test(scanDigits(text, false))) text.fail("exponent has no digits");
+  scanner.advance();
+  if (scanner.char === "+" || scanner.char === "-") scanner.advance();
+  if (!/\d/.test(scanDigits(scanner, false))) scanner.fail("exponent has no digits");
   return true;
 }
 
-function scanDigits(text: NumberScanner, isHex: boolean): string {
+function scanDigits(scanner: NumberScanner, isHex: boolean): string {
   const digit = isHex ? /^[0-9a-fA-F_]$/ : /^[0-9_]$/;
-  let read = "";
-  for (; digit.test(text.char); text.advance()) read += text.char;
-  return read;
+  let digits = "";
+  for (; digit.test(scanner.char); scanner.advance()) digits += scanner.char;
+  return digits;
 }
 
 const LITERAL_NAMES: Readonly<Record<string, string>> = {
@@ -270,7 +276,10 @@ const LITERAL_NAMES: Readonly<Record<string, string>> = {
 
 const INVALID_DIGITS: Readonly<Record<string, RegExp>> = { "0": /[89]/, o: /[89]/, b: /[2-9]/ };
 
-/** An underscore stands between two digits, or between a prefix and a digit. */
+/**
+ * Whether an underscore is misplaced. It must be between two digits, or between the base prefix and
+ * a digit.
+ */
 function hasStrayUnderscore(literal: string, prefix: string): boolean {
   if (!literal.includes("_")) return false;
   const digit = prefix === "x" ? "[0-9a-fA-F]" : "[0-9]";

@@ -1,3 +1,7 @@
+/**
+ * Compares the parser's fast path for simple queries with the full grammar. Wrapping a query in
+ * parentheses bypasses the fast path.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";
@@ -5,11 +9,11 @@ import { lex } from "./lexer.ts";
 import { parseQuery } from "./parse.ts";
 import { simpleQuery } from "./simple-query.ts";
 
-test("the fast path agrees with the grammar, which parentheses force", () => {
+test("the fast path and the full grammar parse simple queries identically", () => {
   const random = new Random(3);
   const text = () =>
     random.pick(['"a"', '""', "`.+`", '"é\\n"', '"("', '"\\xff"', '"a" or "b"', "1"]);
-  const outcome = (query: string) => {
+  const tryParse = (query: string) => {
     try {
       return parseQuery(query);
     } catch {
@@ -23,6 +27,6 @@ test("the fast path agrees with the grammar, which parentheses force", () => {
       () => `${random.pick(["|=", "!=", "|~", "!~", "|>"])} ${text()}`,
     );
     const query = `{${random.pick(["a", "filename", "by", "sum"])}${random.pick(["=", "=~", "!="])}${text()}} ${filters.join(" ")}`;
-    assert.deepEqual(outcome(query), outcome(`(${query})`), query);
+    assert.deepEqual(tryParse(query), tryParse(`(${query})`), query);
   }
 });

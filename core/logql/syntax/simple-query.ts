@@ -1,6 +1,7 @@
 /**
- * Fast path for one matcher followed by plain line filters, which is what a text search of files becomes. Starting the
- * general parser takes longer than searching a small file.
+ * A parser fast path for queries with one matcher and a few plain line filters, such as `{a="b"} |=
+ * "c"`. Text searches of local files have this form, and initializing the full parser takes longer
+ * than searching a small file.
  */
 import type { MatchOp } from "../../model/matcher.ts";
 import type { LogExpr } from "./ast.ts";
@@ -18,7 +19,7 @@ const SELECTOR = [
 const FILTERS = ["|=", "!=", "|~", "!~"].map(tokenKind);
 const FILTERS_MAX = 4;
 
-/** Undefined for any other query. */
+/** Returns the AST, or undefined if the query needs the full parser. */
 export function simpleQuery(tokens: readonly Token[]): LogExpr | undefined {
   if (
     !SELECTOR.every((kinds, at) => kinds.includes(tokens[at]?.kind ?? END)) ||

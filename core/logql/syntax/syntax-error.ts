@@ -12,7 +12,10 @@ import { LOKI_TABLE, OUR_TABLE } from "./messages.gen.ts";
 import { IDENTIFIER, STRING, TOKEN_NAMES, type Token, tokenKind } from "./tokens.ts";
 import { checkMatcher } from "./validate-patterns.ts";
 
-/** The error of a query that the grammar does not match. `lexed` is what `lex(text, options)` gave. */
+/**
+ * Builds the error for a query that failed to parse. `lexed` must be the result of `lex(text,
+ * options)`.
+ */
 export function syntaxError(text: string, lexed: Lexed, options: LexOptions): ParseError {
   const ours = firstError(lexed, OUR_TABLE);
   const loki = firstError(lex(text, { ...options, plain: true }), LOKI_TABLE);
@@ -26,14 +29,14 @@ interface FoundError {
 }
 
 function firstError({ tokens, error }: Lexed, tableText: string): FoundError | undefined {
-  const stop = new MessageTable(tableText).run(tokens);
-  const read = stop === undefined ? tokens : tokens.slice(0, stop.index);
-  const found = findInvalidMatcher(read);
-  if (found !== undefined) return found;
-  if (stop !== undefined) {
-    const token = tokens[stop.index]!;
+  const failure = new MessageTable(tableText).run(tokens);
+  const acceptedTokens = failure === undefined ? tokens : tokens.slice(0, failure.index);
+  const matcherError = findInvalidMatcher(acceptedTokens);
+  if (matcherError !== undefined) return matcherError;
+  if (failure !== undefined) {
+    const token = tokens[failure.index]!;
     return {
-      error: new ParseError(formatReason(token, stop.expected), token),
+      error: new ParseError(formatReason(token, failure.expected), token),
       offset: token.offset,
     };
   }
@@ -55,7 +58,10 @@ const REGEX_OPS: ReadonlyMap<number, "=~" | "!~"> = new Map([
   [tokenKind("!~"), "!~"],
 ]);
 
-/** Loki compiles a matcher's pattern as soon as it has read it, before it knows what follows. */
+/**
+ * Finds a matcher with an invalid regex. Loki compiles each regex as soon as it is read, so this
+ * error precedes later syntax errors.
+ */
 function findInvalidMatcher(tokens: readonly Token[]): FoundError | undefined {
   for (let index = 2; index < tokens.length; index++) {
     const [name, operator, value] = tokens.slice(index - 2, index + 1) as [Token, Token, Token];

@@ -9,14 +9,17 @@ export interface Token {
   readonly kind: TokenKind;
   /** The source text. Strings are unquoted, and ranges have no brackets. */
   readonly text: string;
-  /** Where it starts in the query, in UTF-16 units. */
+  /** The token's start offset in the query, in UTF-16 units. */
   readonly offset: number;
-  /** As Loki counts: lines and columns from 1, in code points; line 0 after a look-ahead. */
+  /**
+   * The 1-based position, with columns in code points. As in Loki, the line is 0 for a token that
+   * needed lookahead.
+   */
   readonly line: number;
   readonly column: number;
 }
 
-/** How Loki's messages name the tokens. */
+/** The token names used in Loki's error messages. */
 export const TOKEN_NAMES: readonly string[] = [
   "$end",
   ..."BYTES IDENTIFIER STRING NUMBER PARSER_FLAG DURATION RANGE".split(" "),
@@ -40,7 +43,7 @@ const KINDS: ReadonlyMap<string, TokenKind> = new Map(
   TOKEN_NAMES.map((name, index) => [name, index]),
 );
 
-/** An unknown name is a programming error. */
+/** Returns the kind for a name in TOKEN_NAMES, and throws for any other name. */
 export function tokenKind(name: string): TokenKind {
   const kind = KINDS.get(name);
   if (kind === undefined) throw new RangeError(`no token is named ${name}`);
@@ -59,16 +62,16 @@ export const PUNCTUATION: ReadonlyMap<string, TokenKind> = createTokenTable(
   "{ } ] , . ( ) = =~ !~ != |~ |= | == < <= > >= + - * / % ^".split(" "),
 );
 
-/** Pairs that only 3.x has. */
+/** Operators added in Loki 3.x. */
 export const PUNCTUATION_3X: ReadonlyMap<string, TokenKind> = createTokenTable(["|>", "!>"]);
 
-/** Words that are never names. */
+/** Keywords that cannot be used as label names. */
 export const RESERVED: ReadonlyMap<string, TokenKind> = createTokenTable([
   ..."by without bool unwrap offset on ignoring group_left group_right or and unless".split(" "),
   ..."json regexp logfmt unpack pattern label_format line_format decolorize drop keep".split(" "),
 ]);
 
-/** Words that are names unless a parenthesis, or a grouping with one, follows. */
+/** Function names. They are ordinary identifiers unless followed by `(`, `by (` or `without (`. */
 export const FUNCTIONS: ReadonlyMap<string, TokenKind> = new Map([
   ...createTokenTable(["label_replace", "ip"]),
   ...upperCased(

@@ -18,7 +18,7 @@ export const NO_REAL_MATCHER =
   "queries require at least one regexp or equality matcher that does not have an empty-compatible " +
   'value. For instance, app=~".*" does not meet this requirement, but app=~".+" will';
 
-/** Whether a range aggregation takes the value of an unwrapped label. */
+/** Whether each range aggregation requires, allows or forbids `unwrap`. */
 const UNWRAP: Readonly<Record<RangeOp, "needed" | "allowed" | "forbidden">> = {
   rate: "allowed",
   rate_counter: "needed",
@@ -92,7 +92,10 @@ function checkVectorAggregation({ op, grouping }: VectorAggregation): void {
   if (op === "approx_topk") throw new ParseError(`grouping not allowed for ${op} aggregation`);
 }
 
-/** φ of quantile_over_time; no other range aggregation has a parameter. `text` is as written. */
+/**
+ * Parses the quantile of `quantile_over_time`, and rejects a parameter on any other range
+ * aggregation.
+ */
 export function rangeParameter(op: RangeOp, text: string | undefined): { parameter?: number } {
   if (op !== "quantile_over_time") {
     if (text === undefined) return {};

@@ -1,3 +1,4 @@
+/** Tests the helpers that traverse a query's AST. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseQuery } from "./parse.ts";
@@ -42,7 +43,7 @@ test("collectLabelFilters() finds the filters of stages and unwraps", () => {
   );
 });
 
-test("longestRange() and longestLookback() are zero without a range", () => {
+test("longestRange() and longestLookback() return the maximum, and never less than zero", () => {
   assert.equal(longestRange(QUERY), 5n * MINUTE);
   assert.equal(longestLookback(QUERY), 11n * MINUTE);
   assert.equal(longestRange(parseQuery('{a="b"}')), 0n);

@@ -7,7 +7,7 @@ export function isLogExpr(expr: Expr): expr is LogExpr {
   return expr.kind === "log";
 }
 
-/** The metric queries that a metric query is made of, from left to right. */
+/** Returns the direct children of a metric expression, from left to right. */
 export function getSubexpressions(expr: MetricExpr): readonly MetricExpr[] {
   switch (expr.kind) {
     case "vector-aggregation":
@@ -35,17 +35,17 @@ export function* walk(expr: Expr): Generator<Expr> {
 
 /** The ranges of all range aggregations and of `variants`, from left to right. */
 export function collectRanges(expr: Expr): LogRange[] {
-  return [...walk(expr)].flatMap((part) =>
-    part.kind === "range" ? [part.range] : part.kind === "variants" ? [part.of] : [],
+  return [...walk(expr)].flatMap((node) =>
+    node.kind === "range" ? [node.range] : node.kind === "variants" ? [node.of] : [],
   );
 }
 
-/** The log queries that the query reads, from left to right: itself when it is one. */
+/** Returns the log queries inside an expression, from left to right. A log query returns itself. */
 export function collectLogExprs(expr: Expr): LogExpr[] {
   return isLogExpr(expr) ? [expr] : collectRanges(expr).map(({ log }) => log);
 }
 
-/** The stream selectors of all log queries in it. Empty when the query reads nothing, such as `1+1`. */
+/** Returns the stream selectors of an expression. A query such as `1+1` has none. */
 export function collectSelectors(expr: Expr): (readonly Matcher[])[] {
   return collectLogExprs(expr).map(({ matchers }) => matchers);
 }
@@ -55,15 +55,18 @@ export function longestRange(expr: Expr): bigint {
   return largest(collectRanges(expr).map(({ range }) => range));
 }
 
-/** How far before its end the query reads, in nanoseconds: the longest of range and offset together. */
+/**
+ * Returns the largest range plus offset in nanoseconds, which is how far before its evaluation time
+ * the query reads.
+ */
 export function longestLookback(expr: Expr): bigint {
   return largest(collectRanges(expr).map(({ range, offset }) => range + offset));
 }
 
 function largest(values: readonly bigint[]): bigint {
-  let found = 0n;
-  for (const value of values) if (value > found) found = value;
-  return found;
+  let max = 0n;
+  for (const value of values) if (value > max) max = value;
+  return max;
 }
 
 /**
@@ -74,22 +77,22 @@ export function measureDepth(expr: Expr): number {
   type NestedNode = MetricExpr | LabelFilter;
   let deepest = 1;
   const stack: { part: NestedNode; depth: number }[] = [];
-  const push = (part: NestedNode, depth: number) => stack.push({ part, depth });
+  const push = (node: NestedNode, depth: number) => stack.push({ part: node, depth });
   for (const filter of collectLabelFilters(expr)) push(filter, 1);
   if (expr.kind !== "log") push(expr, 1);
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
-    const { part, depth } = next;
+    const { part: node, depth } = next;
     deepest = Math.max(deepest, depth);
-    for (const child of getNestedNodes(part)) push(child, depth + 1);
+    for (const child of getNestedNodes(node)) push(child, depth + 1);
   }
   return deepest;
 }
 
-function getNestedNodes(part: MetricExpr | LabelFilter): readonly (MetricExpr | LabelFilter)[] {
-  switch (part.kind) {
+function getNestedNodes(node: MetricExpr | LabelFilter): readonly (MetricExpr | LabelFilter)[] {
+  switch (node.kind) {
     case "and":
     case "or":
-      return [part.left, part.right];
+      return [node.left, node.right];
     case "string":
     case "number":
     case "duration":
@@ -97,7 +100,7 @@ function getNestedNodes(part: MetricExpr | LabelFilter): readonly (MetricExpr | 
     case "ip":
       return [];
     default:
-      return getSubexpressions(part);
+      return getSubexpressions(node);
   }
 }
 

@@ -21,8 +21,8 @@ import { partitionSpans, scanRanges } from "./exchange/partition.ts";
 import type { Querier } from "./querier.ts";
 
 const labels = createLabels({ app: "x" });
-const STORED = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
-const COUNT = 'sum(count_over_time({app="x"}[10s]))';
+const INDEXED_LAYOUT = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
+const COUNT_QUERY = 'sum(count_over_time({app="x"}[10s]))';
 
 function generateEntries(gapNs: () => number) {
   // The lines cross a window boundary.
@@ -40,7 +40,13 @@ function generateEntries(gapNs: () => number) {
 
 async function runCount(querier: Querier) {
   const time = EPOCH + 6n * SECOND;
-  const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
+  const request = {
+    kind: "instant",
+    query: COUNT_QUERY,
+    time,
+    limit: 1,
+    direction: "forward",
+  } as const;
   const { result, stats } = await querier
     .prepare([SINGLE_TENANT], request)
     .run(new AbortController().signal);
@@ -55,7 +61,7 @@ function withDuplicates<T>(all: readonly T[]): T[] {
 test("chunks that share a millisecond but no timestamp are counted without reading text", async () => {
   const entries = generateEntries(() => 170_000);
   const { count, chunksRef, blocksRead } = await runCount(
-    await createLayoutQuerier(entries, STORED, 1000),
+    await createLayoutQuerier(entries, INDEXED_LAYOUT, 1000),
   );
   assert.deepEqual([count, blocksRead], [150, 0]);
   assert.ok(chunksRef > 5);
@@ -72,7 +78,11 @@ test("the index and the text give the same line and byte counts within a millise
     const random = new Random(seed);
     const entries = generateEntries(() => random.pick([1, 1, 1, 90_000, 200_000, 1e6]));
     const reference = await createLayoutQuerier(entries, MEMORY);
-    const stored = await createLayoutQuerier(entries, { ...STORED, targetSize: 400 * seed }, 1000);
+    const stored = await createLayoutQuerier(
+      entries,
+      { ...INDEXED_LAYOUT, targetSize: 400 * seed },
+      1000,
+    );
     assert.equal((await runCount(stored)).blocksRead, 0);
     for (const query of queries)
       assert.ok(
@@ -84,7 +94,7 @@ test("the index and the text give the same line and byte counts within a millise
 
 test("only the overlapping ends of chunks are read", async () => {
   const entries = withDuplicates(generateEntries(() => 3_000_000));
-  const layout = { ...STORED, targetSize: 1500, asGiven: true };
+  const layout = { ...INDEXED_LAYOUT, targetSize: 1500, asGiven: true };
   const { count, blocksRead, duplicates } = await runCount(
     await createLayoutQuerier(entries, layout, 1000),
   );
@@ -97,7 +107,7 @@ test("a flushed chunk that is still in memory is read only from memory", async (
   const entries = generateEntries(() => 170_000);
   for (const skips of [false, true]) {
     const found = await runCount(
-      await createLayoutQuerier(entries, { ...STORED, retained: true, skips }, 1000),
+      await createLayoutQuerier(entries, { ...INDEXED_LAYOUT, retained: true, skips }, 1000),
     );
     assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
   }
@@ -110,7 +120,7 @@ test("each line counts once, regardless of chunk boundaries and duplicates", asy
       random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]),
     );
     const layout = {
-      ...STORED,
+      ...INDEXED_LAYOUT,
       flushed: random.int(5, 11),
       twice: seed % 2 === 0,
       skips: seed % 3 > 0,
@@ -159,7 +169,7 @@ test("scanRanges() splits a thousand touching chunks into small contiguous range
   );
 });
 
-test("partitionSpans() reads a slice of ingesters for all streams before the next", () => {
+test("partitionSpans() keeps the spans of one remote fetch together across streams", () => {
   const spans = [0n, 10n].map((low, age) => {
     return {
       age,
@@ -197,9 +207,9 @@ test("partitionSpans() shrinks the last partitions when there are several thread
     stream: { labels, fingerprint: BigInt(index) },
     spans: [{ age: 0, low: 0n, high: 9n, span }],
   }));
-  const sizes = (width: number) => {
+  const sizes = (threadCount: number) => {
     return Array.from(
-      partitionSpans(streams, { taskBytes: 800, width }),
+      partitionSpans(streams, { taskBytes: 800, width: threadCount }),
       ({ ranges }) => ranges.length,
     );
   };

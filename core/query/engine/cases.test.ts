@@ -110,7 +110,7 @@ function checkInstant(got: QueryResult, want: readonly string[]): void {
   });
 }
 
-/** `Inf` and `-Inf` as Go writes them. */
+/** Parses a number, accepting Go's spellings `Inf` and `-Inf`. */
 function parseNumber(text: string): number {
   return Number(text.replace("Inf", "Infinity"));
 }

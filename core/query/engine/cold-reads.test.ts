@@ -33,7 +33,7 @@ const LIMITS = {
   of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0, rejectOldSamples: false }),
 };
 const DAYS = 3;
-const CHUNKS_A_DAY = 20;
+const CHUNKS_PER_DAY = 20;
 const LINES = 30;
 
 class SlowStore extends MemoryObjectStore {
@@ -77,7 +77,7 @@ const populatedStore = (async (): Promise<MemoryObjectStore> => {
   const random = new Random(7);
   for (let day = 0; day < DAYS; day++) {
     const ingester = new Ingester({ ...deps, settings: DEFAULT_INGESTER, meter: NOOP_METER });
-    for (let chunk = 0; chunk < CHUNKS_A_DAY; chunk++) {
+    for (let chunk = 0; chunk < CHUNKS_PER_DAY; chunk++) {
       const labels = createLabels({ app: `a${day}-${chunk}` });
       const texts = Array.from({ length: LINES }, () => hex(random.bytes(200)));
       const ends = new Uint32Array(LINES);
@@ -107,13 +107,14 @@ function hex(bytes: Uint8Array): string {
 }
 
 /** Creates a querier with empty caches. */
-async function setUp(fetch?: FetchBounds): Promise<{ far: SlowStore; querier: Querier }> {
-  const far = new SlowStore();
-  const near = await populatedStore;
-  for await (const { key } of near.list("")) await far.put(key, (await near.get(key))!);
+async function setUp(fetch?: FetchBounds): Promise<{ store: SlowStore; querier: Querier }> {
+  const store = new SlowStore();
+  const sourceStore = await populatedStore;
+  for await (const { key } of sourceStore.list(""))
+    await store.put(key, (await sourceStore.get(key))!);
   const clock = new SimClock(START);
   const bucket = new Bucket({
-    objects: far,
+    objects: store,
     codecs: portableCodecs,
     clock,
     limits: LIMITS,
@@ -126,7 +127,7 @@ async function setUp(fetch?: FetchBounds): Promise<{ far: SlowStore; querier: Qu
   const search = portableSearch;
   const sources = [bucket.source];
   const bounds = fetch === undefined ? {} : { fetch };
-  return { far, querier: new Querier({ sources, limits: LIMITS, clock, search, ...bounds }) };
+  return { store, querier: new Querier({ sources, limits: LIMITS, clock, search, ...bounds }) };
 }
 
 const RANGE: Omit<RangeRequest, "query"> = {
@@ -151,18 +152,18 @@ for (const query of [
   'sum(rate({app=~".+"}[1h])) / sum(count_over_time({app=~".+"} |= "0" [2h]))',
 ]) {
   test(`${query} fetches each object once`, async () => {
-    const { far, querier } = await setUp();
+    const { store, querier } = await setUp();
     const { warnings } = await run(querier, query);
     assert.deepEqual(warnings, []);
-    assert.equal(far.gets.size, DAYS * (CHUNKS_A_DAY + 1));
-    for (const [key, count] of far.gets) assert.equal(count, 1, key);
+    assert.equal(store.gets.size, DAYS * (CHUNKS_PER_DAY + 1));
+    for (const [key, count] of store.gets) assert.equal(count, 1, key);
   });
 }
 
-test("several queries at once fetch an index file once", async () => {
-  const { far, querier } = await setUp();
+test("concurrent queries share one fetch of each index file", async () => {
+  const { store, querier } = await setUp();
   await Promise.all([1, 2, 3].map(() => run(querier, '{app=~".+"}')));
-  const index = [...far.gets].filter(([key]) => key.startsWith("index/"));
+  const index = [...store.gets].filter(([key]) => key.startsWith("index/"));
   assert.deepEqual(
     index.map(([, count]) => count),
     [1, 1, 1],
@@ -172,18 +173,21 @@ test("several queries at once fetch an index file once", async () => {
 test("objects are fetched concurrently, within the bound", async () => {
   const parallel = await setUp();
   await run(parallel.querier, '{app=~".+"}');
-  assert.ok(parallel.far.inFlightMax > 8, `${parallel.far.inFlightMax} at once`);
-  assert.ok(parallel.far.inFlightMax <= 32 + 1);
+  assert.ok(parallel.store.inFlightMax > 8, `${parallel.store.inFlightMax} at once`);
+  assert.ok(parallel.store.inFlightMax <= 32 + 1);
   const narrow = await setUp({ bytes: 1 << 30, spans: 3 });
   await run(narrow.querier, '{app=~".+"}');
-  assert.ok(narrow.far.inFlightMax <= Math.max(DAYS, 3 + 1), `${narrow.far.inFlightMax} at once`);
+  assert.ok(
+    narrow.store.inFlightMax <= Math.max(DAYS, 3 + 1),
+    `${narrow.store.inFlightMax} at once`,
+  );
 });
 
 test("a query that reaches its limit prefetches no more than the bound", async () => {
-  const { far, querier } = await setUp({ bytes: 30_000, spans: 32 });
+  const { store, querier } = await setUp({ bytes: 30_000, spans: 32 });
   await run(querier, '{app=~".+"}', 5);
-  const chunks = [...far.gets.keys()].filter((key) => !key.startsWith("index/"));
-  assert.ok(chunks.length < (DAYS * CHUNKS_A_DAY) / 2, `${chunks.length} chunks for five lines`);
+  const chunks = [...store.gets.keys()].filter((key) => !key.startsWith("index/"));
+  assert.ok(chunks.length < (DAYS * CHUNKS_PER_DAY) / 2, `${chunks.length} chunks for five lines`);
 });
 
 /** Spans with an estimated and an actual size. Tracks the bytes in memory or in flight. */
@@ -232,23 +236,23 @@ test("prefetched bytes stay within the bound in any order of consumption", async
 test("an underestimated span counts at its actual size once fetched", async () => {
   const tracked = new TrackedSpans(400, { estimated: 1, real: 10 });
   const prefetcher = new Prefetcher(tracked.spans, { bytes: 100, spans: 8 });
-  let later = 0;
+  let steadyStatePeak = 0;
   for (const [index, span] of tracked.spans.entries()) {
     await prefetcher.take(span);
     tracked.held -= 10;
-    if (index > 50) later = Math.max(later, tracked.held);
+    if (index > 50) steadyStatePeak = Math.max(steadyStatePeak, tracked.held);
   }
-  assert.ok(later <= 100, `${later} held`);
+  assert.ok(steadyStatePeak <= 100, `${steadyStatePeak} held`);
 });
 
 test("a scan that ends early aborts its requests", async () => {
-  const { far, querier } = await setUp();
-  const seen: AbortSignal[] = [];
-  const get = far.get.bind(far);
-  far.get = (key, options = {}) => {
-    if (options.signal !== undefined) seen.push(options.signal);
+  const { store, querier } = await setUp();
+  const signals: AbortSignal[] = [];
+  const get = store.get.bind(store);
+  store.get = (key, options = {}) => {
+    if (options.signal !== undefined) signals.push(options.signal);
     return get(key, options);
   };
   await run(querier, '{app=~".+"}', 1);
-  assert.ok(seen.length > 0 && seen.every((signal) => signal.aborted));
+  assert.ok(signals.length > 0 && signals.every((signal) => signal.aborted));
 });

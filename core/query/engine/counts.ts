@@ -1,4 +1,8 @@
-/** Runs the plan of an exact count against a query service: as metric queries, or else by scanning the lines. */
+/**
+ * Executes count requests: the top values of a field, line counts per level over time, and line
+ * counts per field. A request runs as metric queries where possible, and otherwise by reading every
+ * matching line. plan/counts.ts builds the metric queries.
+ */
 
 import { compareText } from "../../lib/bytes/text.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
@@ -47,15 +51,17 @@ export interface CountContext {
   readonly signal: AbortSignal;
 }
 
+/** The maximum number of distinct fields that a `field_counts` request reports. */
 export const FIELDS_MAX = 1000;
 const TALLY_BYTES_MAX = 128 << 20;
 const TALLY_ENTRY_BYTES = 64;
 
 /**
- * The errors of `max_query_series` and `max_query_range`, which do not apply to log queries. Through a
- * query frontend only the message of an error survives.
+ * Matches the errors of `max_query_series` and `max_query_range`. These limits do not apply to log
+ * queries, so the count can fall back to reading lines. The message is matched because a query
+ * frontend does not preserve the limit's name.
  */
-const METRIC_LIMIT = /^(maximum (number )?of series|\[interval\] value exceeds limit)/;
+const METRIC_LIMIT_ERROR = /^(maximum (number )?of series|\[interval\] value exceeds limit)/;
 
 export async function runCount(request: CountRequest, context: CountContext): Promise<Counts> {
   const { service, tenants, warn, signal } = context;
@@ -68,11 +74,11 @@ export async function runCount(request: CountRequest, context: CountContext): Pr
     if (aggregation?.kind === "line_counts" && !mayShiftSteps(request, context))
       return await aggregateLevels(aggregation, context);
   } catch (error) {
-    if (!(error instanceof BadRequest && METRIC_LIMIT.test(error.message))) throw error;
+    if (!(error instanceof BadRequest && METRIC_LIMIT_ERROR.test(error.message))) throw error;
   }
-  // `blocked_queries` match the text as it was written.
+  // Keep the original query text if possible, because `blocked_queries` rules match that text.
   const query = log === original ? request.query : printExpr(log);
-  const scan = lineScan({ ...request, query }, context);
+  const scan = createLineScan({ ...request, query }, context);
   switch (request.kind) {
     case "top_values":
       return await scanValues(scan, request.field, request.limit);
@@ -86,8 +92,8 @@ export async function runCount(request: CountRequest, context: CountContext): Pr
 // ---- By metric queries ----
 
 /**
- * Without splitting, the steps of a metric query are not aligned, so they shift if the lookback cuts
- * its range. The lookback moves on while the queries run.
+ * Whether `max_query_lookback` could move the query's start time before the query finishes. With
+ * time splitting disabled, steps are counted from the start time, so they would all shift.
  */
 function mayShiftSteps({ start }: CountRequest, { limits, now }: CountContext): boolean {
   const { splitQueriesByIntervalMs, maxQueryLookbackMs, queryTimeoutMs } = limits;
@@ -134,19 +140,22 @@ async function aggregateLevels(plan: LineCountsPlan, context: CountContext): Pro
   return { storedLevels, series: toSeries(tally) };
 }
 
-/** `startMs` is the start of the time that a sample counts. */
+/**
+ * Runs a metric query and calls `visit` for each sample. `startMs` is the start of the interval
+ * whose lines the sample counts.
+ */
 async function visitSamples(
   { expr, steps }: CountQuery,
   { service, tenants, warn, signal }: CountContext,
   visit: (labels: Labels, lines: number, startMs: number) => void,
 ): Promise<void> {
   const stepMs = nsToMs(steps.step);
-  const common = { query: printExpr(expr), limit: 1, direction: "backward" } as const;
+  const baseRequest = { query: printExpr(expr), limit: 1, direction: "backward" } as const;
   const request: QueryRequest =
     steps.count === 1
-      ? { ...common, kind: "instant", time: steps.first }
+      ? { ...baseRequest, kind: "instant", time: steps.first }
       : {
-          ...common,
+          ...baseRequest,
           kind: "range",
           start: steps.first,
           end: lastStep(steps),
@@ -168,7 +177,7 @@ async function visitSamples(
 
 type LineScan = (visit: (entry: LineEntry) => void) => Promise<void>;
 
-function lineScan(
+function createLineScan(
   { query, start, end }: CountRequest,
   { service, tenants, warn, signal }: CountContext,
 ): LineScan {
@@ -207,8 +216,11 @@ async function scanLevels(scan: LineScan, by: string, stepMs: number): Promise<L
   let storedLevels = true;
   await scan(({ time, line, labels: { labels } }) => {
     if (labelValue(labels, DETECTED_LEVEL) === "") storedLevels = false;
-    const stated = LEVEL_LABELS.map((name) => labelValue(labels, name));
-    tally.add(stepKey(nsToMs(time), stepMs, lineLevel(line, stated), labelValue(labels, by)), 1);
+    const labelLevels = LEVEL_LABELS.map((name) => labelValue(labels, name));
+    tally.add(
+      stepKey(nsToMs(time), stepMs, lineLevel(line, labelLevels), labelValue(labels, by)),
+      1,
+    );
   });
   return { storedLevels, series: toSeries(tally) };
 }
@@ -267,7 +279,7 @@ function stepKey(timeMs: number, stepMs: number, level: string, value: string): 
   return `${Math.floor(timeMs / stepMs) * stepMs} ${level} ${value}`;
 }
 
-/** Takes the keys of `stepKey`. */
+/** Converts a tally whose keys come from `stepKey` to one series per level and label value. */
 function toSeries({ counts }: Tally): CountSeries[] {
   const groups = new Map<string, [number, number][]>();
   for (const [key, lines] of counts) {

@@ -20,9 +20,13 @@ export interface CursorScope {
   readonly direction: Direction;
 }
 
-const LENGTH_MAX = 128;
+const TOKEN_LENGTH_MAX = 128;
+/**
+ * A decoded cursor consists of the format version, direction, timestamp, line count and query hash.
+ */
 const CURSOR_PATTERN = /^1 ([fb]) (-?\d{1,19}) (\d{1,15}) ([0-9a-f]{16})$/;
 
+/** Encodes a position as an opaque base64url token. */
 export function printCursor({ time, count }: Position, { query, direction }: CursorScope): string {
   const text = `1 ${direction[0]} ${time} ${count} ${hashQuery(query)}`;
   return btoa(text).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
@@ -30,10 +34,10 @@ export function printCursor({ time, count }: Position, { query, direction }: Cur
 
 /** Throws BadRequest if the token is malformed or belongs to another query. */
 export function parseCursor(token: string, { query, direction }: CursorScope): Position {
-  if (token.length > LENGTH_MAX) {
-    throw new BadRequest(`cursor has ${token.length} characters, want at most ${LENGTH_MAX}`);
+  if (token.length > TOKEN_LENGTH_MAX) {
+    throw new BadRequest(`cursor has ${token.length} characters, want at most ${TOKEN_LENGTH_MAX}`);
   }
-  const [, directionCode, time, count, hash] = CURSOR_PATTERN.exec(decode(token)) ?? [];
+  const [, directionCode, time, count, hash] = CURSOR_PATTERN.exec(decodeBase64Url(token)) ?? [];
   if (directionCode === undefined)
     throw new BadRequest(`cursor ${JSON.stringify(token)} is not valid`);
   if (directionCode !== direction[0])
@@ -42,7 +46,7 @@ export function parseCursor(token: string, { query, direction }: CursorScope): P
   return { time: BigInt(time!), count: Number(count) };
 }
 
-function decode(token: string): string {
+function decodeBase64Url(token: string): string {
   try {
     return atob(token.replaceAll("-", "+").replaceAll("_", "/"));
   } catch {

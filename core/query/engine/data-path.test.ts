@@ -47,7 +47,7 @@ test("acknowledged lines survive a crash, whether flushed or not", async () => {
   }
 });
 
-test("a stream that leaves memory and comes back survives a crash", async () => {
+test("a stream that is flushed, evicted and written again survives a crash", async () => {
   const machine = await new Machine().boot();
   const lines = createNumberedLines(0, 40);
   await machine.push({ app: "a" }, lines.slice(0, 30));
@@ -109,7 +109,7 @@ test("out-of-order lines are accepted within the window and rejected beyond it w
   assert.deepEqual(await machine.lines('{app="a"}'), ["good", "new", "old but fine"]);
 });
 
-test("a repeated line counts once, in one push, in two, and after a flush between them", async () => {
+test("duplicate lines are dropped within a push, across pushes and across a flush", async () => {
   const machine = await new Machine().boot();
   await machine.push({ app: "a" }, [
     [1, "one"],
@@ -129,7 +129,7 @@ test("a repeated line counts once, in one push, in two, and after a flush betwee
   assert.deepEqual(await machine.lines('{app="a"}'), ["one", "three", "two"]);
 });
 
-test("a push that was sent twice counts once, wherever blocks end", async () => {
+test("a repeated push is deduplicated regardless of block boundaries", async () => {
   const lines = createNumberedLines(0, 500);
   for (const first of [500, 499, 496, 333]) {
     const machine = await new Machine({}, 1, { chunkTargetSize: 1 << 20 }).boot();

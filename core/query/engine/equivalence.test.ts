@@ -36,7 +36,7 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
     fc.record({
       stream: fc.constantFrom("a", "b", "c"),
       // Timestamps are coarse, so that lines share them.
-      ms: fc.nat(120).map((half) => 500 * half),
+      ms: fc.nat(120).map((halfSeconds) => 500 * halfSeconds),
       value: fc.integer({ min: -9, max: 99 }),
       level: fc.constantFrom("info", "warn", "error"),
       traced: fc.boolean(),
@@ -49,19 +49,21 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
       time: EPOCH + BigInt(ms) * 1_000_000n,
       line:
         stream === "b"
-          ? json({ n: index, v: value, level })
+          ? formatJsonLine({ n: index, v: value, level })
           : `n=${index} v=${value} level=${level}`,
       metadata: traced ? createLabels({ trace: `t${index % 2}` }) : [],
     })),
   );
 
 /** Formats a JSON line. One in nine is truncated. */
-function json(fields: Readonly<Record<string, unknown>> & { readonly n: number }): string {
+function formatJsonLine(
+  fields: Readonly<Record<string, unknown>> & { readonly n: number },
+): string {
   const line = JSON.stringify(fields);
   return fields.n % 9 === 8 ? line.slice(0, 14) : line;
 }
 
-const LOGS = [
+const LOG_QUERIES = [
   '{app="x"}',
   '{app="x"} |= "warn"',
   '{app="x"} |= "=7 level=warn"',
@@ -77,7 +79,7 @@ const LOGS = [
   '{app="x"} | trace="t0" | json | level!="info"',
 ];
 
-const METRICS = [
+const METRIC_QUERIES = [
   'sum by (stream) (count_over_time({app="x"}[15s]))',
   'rate({app="x"} |= "error" [20s])',
   'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap v [10s]))',
@@ -104,7 +106,7 @@ test("a log query returns the same lines for any storage layout", () =>
     fc.asyncProperty(
       entries,
       layouts,
-      fc.constantFrom(...LOGS),
+      fc.constantFrom(...LOG_QUERIES),
       fc.constantFrom("forward", "backward"),
       fc.constantFrom(5, 1000),
       taskSizes,
@@ -123,7 +125,7 @@ test("a metric query returns the same samples for any storage layout and task si
     fc.asyncProperty(
       entries,
       layouts,
-      fc.constantFrom(...METRICS),
+      fc.constantFrom(...METRIC_QUERIES),
       taskSizes,
       async (input, layout, query, taskBytes) => {
         const want = await runRangeQuery(await createLayoutQuerier(input, MEMORY), query);
@@ -139,14 +141,14 @@ test("a log query over a subrange returns that part of the full result", () =>
     fc.asyncProperty(
       entries,
       layouts,
-      fc.constantFrom(...LOGS),
+      fc.constantFrom(...LOG_QUERIES),
       fc.nat(60_000),
       fc.nat(60_000),
       fc.constantFrom("forward", "backward"),
-      async (input, layout, query, one, other, direction) => {
+      async (input, layout, query, firstMs, secondMs, direction) => {
         const querier = await createLayoutQuerier(input, layout);
-        const start = EPOCH + BigInt(Math.min(one, other)) * 1_000_000n;
-        const end = EPOCH + BigInt(Math.max(one, other)) * 1_000_000n;
+        const start = EPOCH + BigInt(Math.min(firstMs, secondMs)) * 1_000_000n;
+        const end = EPOCH + BigInt(Math.max(firstMs, secondMs)) * 1_000_000n;
         const all = flattenLines(await runRangeQuery(querier, query, { direction }));
         const part = flattenLines(await runRangeQuery(querier, query, { direction, start, end }));
         const want = all.filter(({ time }) => time >= start && time < end);
@@ -161,7 +163,7 @@ test("log queries over adjacent ranges together return the full result", () =>
     fc.asyncProperty(
       entries,
       layouts,
-      fc.constantFrom(...LOGS),
+      fc.constantFrom(...LOG_QUERIES),
       fc.array(fc.nat(60_000), { maxLength: 5 }),
       async (input, layout, query, bounds) => {
         const querier = await createLayoutQuerier(input, layout);

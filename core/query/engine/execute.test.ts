@@ -97,12 +97,12 @@ test("a log query equals filtering, sorting and truncating the entries", () =>
       fc.integer({ min: 1, max: 30 }),
       fc.constantFrom("forward", "backward"),
       fc.integer({ min: 1, max: 12 }),
-      async (given, limit, direction, blockRows) => {
+      async (input, limit, direction, blockRows) => {
         const sign = direction === "forward" ? 1 : -1;
-        const expected = given
+        const expected = input
           .filter(({ time }) => time >= PARAMS.start && time < PARAMS.end)
           .filter(({ line }) => !line.includes("level=info"))
-          .map((entry) => ({ entry, index: given.indexOf(entry) }))
+          .map((entry) => ({ entry, index: input.indexOf(entry) }))
           .sort((a, b) => {
             if (a.entry.time !== b.entry.time) return a.entry.time < b.entry.time ? -sign : sign;
             const x = fingerprint(a.entry.labels);
@@ -113,7 +113,7 @@ test("a log query equals filtering, sorting and truncating the entries", () =>
           .map(({ entry: { time, line } }) => `${time} ${line}`);
         const got = await runQuery(
           '{app="x"} != "info" | keep app',
-          new MemoryScanner(given, blockRows),
+          new MemoryScanner(input, blockRows),
           {
             params: { limit, direction },
           },
@@ -127,10 +127,10 @@ test("a log query equals filtering, sorting and truncating the entries", () =>
 
 test("without ties, a backward query is the reverse of the forward one", () =>
   fc.assert(
-    fc.asyncProperty(entries, fc.integer({ min: 1, max: 9 }), async (given, blockRows) => {
+    fc.asyncProperty(entries, fc.integer({ min: 1, max: 9 }), async (input, blockRows) => {
       // Keep one entry per timestamp, so that there are no ties.
       const times = new Set<bigint>();
-      const unique = given.filter(({ time }) => !times.has(time) && times.add(time) !== undefined);
+      const unique = input.filter(({ time }) => !times.has(time) && times.add(time) !== undefined);
       const scanner = new MemoryScanner(unique, blockRows);
       const query = '{app="x"} | logfmt | v > 10 | keep app';
       const forward = await runQuery(query, scanner);
@@ -140,7 +140,7 @@ test("without ties, a backward query is the reverse of the forward one", () =>
     { seed: SEED, numRuns: 100 },
   ));
 
-const METRICS = [
+const METRIC_QUERIES = [
   'count_over_time({app="x"}[25s])',
   'sum by (level) (rate({app="x"} | logfmt [10s]))',
   'sum(bytes_over_time({app="x"} |= "warn" [30s]))',
@@ -160,14 +160,14 @@ test("block boundaries do not affect a metric result", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
-      fc.constantFrom(...METRICS),
+      fc.constantFrom(...METRIC_QUERIES),
       fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 5 }),
-      async (given, query, sizes) => {
-        let turn = 0;
-        const cut = new MemoryScanner(given, () => sizes[turn++ % sizes.length]!);
+      async (input, query, sizes) => {
+        let blockIndex = 0;
+        const smallBlocks = new MemoryScanner(input, () => sizes[blockIndex++ % sizes.length]!);
         assertClose(
-          await runQuery(query, cut),
-          await runQuery(query, new MemoryScanner(given, 1000)),
+          await runQuery(query, smallBlocks),
+          await runQuery(query, new MemoryScanner(input, 1000)),
           query,
         );
       },
@@ -177,8 +177,8 @@ test("block boundaries do not affect a metric result", () =>
 
 test("each step of a range query is the instant query at its time", () =>
   fc.assert(
-    fc.asyncProperty(entries, fc.constantFrom(...METRICS), async (given, query) => {
-      const scanner = new MemoryScanner(given, 6);
+    fc.asyncProperty(entries, fc.constantFrom(...METRIC_QUERIES), async (input, query) => {
+      const scanner = new MemoryScanner(input, 6);
       const matrix = await runQuery(query, scanner);
       assert.equal(matrix.kind, "matrix");
       for (let time = PARAMS.start; time <= PARAMS.end; time += PARAMS.step) {
@@ -226,7 +226,7 @@ function generateEntries(
   }));
 }
 
-test("a limited log query stops reading when it has enough", async () => {
+test("a log query stops reading once it reaches its limit", async () => {
   const scanner = new MemoryScanner(
     generateEntries(1000, () => ({})),
     10,
@@ -275,30 +275,38 @@ test("a result with too many series is rejected with Loki's error", async () => 
 test("the series limit stops the scan early when every series reaches the result", async () => {
   const entries = generateEntries(1000, () => ({}));
   const limits = { maxQuerySeries: 10 };
-  const each = 'count_over_time({app="x"} | logfmt [1m])';
-  for (const query of [each, `sum by (v) (${each})`, `max by (v, app) (${each})`]) {
+  const counts = 'count_over_time({app="x"} | logfmt [1m])';
+  for (const query of [counts, `sum by (v) (${counts})`, `max by (v, app) (${counts})`]) {
     const scanner = new MemoryScanner(entries, 10);
     await assert.rejects(runQuery(query, scanner, { limits }), { limit: "max_query_series" });
     assert.ok(scanner.blocksRead <= 2, `${query}: ${scanner.blocksRead} blocks`);
   }
-  const few = [`max by (app) (${each})`, `max without (v) (${each})`, `${each} > 1`];
-  for (const query of [...few, `topk by (v) (1, ${each}) > 1`, `count(sum by (v) (${each}))`])
+  const fewSeriesQueries = [
+    `max by (app) (${counts})`,
+    `max without (v) (${counts})`,
+    `${counts} > 1`,
+  ];
+  for (const query of [
+    ...fewSeriesQueries,
+    `topk by (v) (1, ${counts}) > 1`,
+    `count(sum by (v) (${counts}))`,
+  ])
     await runQuery(query, new MemoryScanner(entries), { limits });
 });
 
 test("the memory limit error states the requested and the allowed bytes", async () => {
   const scanner = new MemoryScanner(generateEntries(5000, () => ({})));
   const limits = { maxQueryMemoryBytes: 30_000 };
-  const given = (query: string) =>
+  const input = (query: string) =>
     assert.rejects(runQuery(query, scanner, { limits, params: { limit: 5000 } }), (error) => {
       assert.ok(error instanceof LimitExceeded);
       assert.equal(error.limit, "max_query_memory_bytes");
       assert.match(error.message, /\d+ bytes wanted, max_query_memory_bytes allows 30000/);
       return true;
     });
-  await given('{app="x"}');
-  await given('quantile_over_time(0.5, {app="x"} | logfmt | unwrap v [1m])');
-  await given('count(count_over_time({app="x"} | logfmt [1m]))');
+  await input('{app="x"}');
+  await input('quantile_over_time(0.5, {app="x"} | logfmt | unwrap v [1m])');
+  await input('count(count_over_time({app="x"} | logfmt [1m]))');
   await runQuery('sum(count_over_time({app="x"}[1m]))', scanner, { limits });
 });
 
@@ -331,11 +339,11 @@ test("`now` in a template reads the injected clock", async () => {
   const counted = `count_over_time({app="x"} | label_format t=${format} [1m])`;
   const series = await runQuery(counted, scanner, { clock });
   assert.equal(series.kind, "matrix");
-  const [labels] = series.series.map((each) => printLabels(each.labels));
+  const [labels] = series.series.map((counts) => printLabels(counts.labels));
   assert.match(labels!, /t="1234567890123456789"/);
 });
 
-test("lines that are left after the stages are counted", async () => {
+test("postFilterLines counts the lines that pass the pipeline", async () => {
   const scanner = new MemoryScanner(generateEntries(100, () => ({})));
   const stats = newScanStats();
   await runQuery('sum(count_over_time({app="x"} |= "v=9" [10s]))', scanner, { stats });

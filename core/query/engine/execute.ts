@@ -1,3 +1,4 @@
+/** Executes the plan of a log or metric query and builds its result. */
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { QueryResult } from "../../model/result.ts";
@@ -14,7 +15,10 @@ import { spansSplits } from "./plan/time-splits.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
-/** Rejects with BadRequest, LimitExceeded, an error of a source, or the signal's reason. */
+/**
+ * Runs a plan to completion. Rejects with BadRequest, LimitExceeded, a data source's error, or the
+ * abort signal's reason.
+ */
 export function runPlan(plan: Plan, limits: Limits, context: QueryContext): Promise<QueryResult> {
   return plan.kind === "log" ? runLogs(plan, limits, context) : runMetrics(plan, limits, context);
 }

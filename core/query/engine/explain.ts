@@ -1,4 +1,7 @@
-/** Explains a query: its plan and estimated input and, with `analyze`, what its execution did. */
+/**
+ * Implements `explain`, which reports a query's plan and an estimate of the data it would read.
+ * With `analyze`, it also runs the query and reports timings and the line count after each stage.
+ */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { printBinarySize } from "../../lib/go/byte-size.ts";
@@ -22,11 +25,14 @@ import { explainPlan, planToJson } from "./plan/print.ts";
 import type { ValidatedQuery } from "./prepare-query.ts";
 import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/context.ts";
 
-/** Every prefix of a pipeline is run, so the work grows with the square of its length. */
+/**
+ * The longest pipeline that can be analyzed. Every prefix of the pipeline is run, so the cost is
+ * quadratic.
+ */
 const STAGES_MAX = 100;
 
-/** A scan and its pipelines as they were written. */
-interface WrittenScan extends Pick<ScanRequest, "matchers" | "from" | "through"> {
+/** A scan with its pipelines as the user wrote them, before optimization. */
+interface OriginalScan extends Pick<ScanRequest, "matchers" | "from" | "through"> {
   readonly pipelines: readonly Pick<LogPlan, "log" | "from" | "through">[];
 }
 
@@ -39,7 +45,7 @@ export async function explainQuery(
   const plan = planWithinLimits(expr, params, clock.now());
   const estimates: IndexStats[] = [];
   for (const scan of listScans(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
-  const notes = estimates.map((each) => [printEstimate(each)]);
+  const notes = estimates.map((stats) => [printEstimate(stats)]);
   const differences = await lokiDifferences(expr, new Pacer(clock, signal));
   const footnotes = differences.map((difference) => `differs from Loki: ${difference}`);
   const json = {
@@ -50,17 +56,18 @@ export async function explainQuery(
   if (!analyze) return { text: [explainPlan(plan, notes), ...footnotes].join("\n"), json };
 
   await checkBytesRead(listScans(plan), params.limits, { ...scope, signal });
-  const written = writtenScans(plan);
+  const originalScans = listOriginalScans(plan);
   const scanner = new MeasuringScanner(context.scanner);
   const startMs = clock.ticksMs();
-  const found = printSize(await runPlan(plan, params.limits, { ...context, scanner }));
+  const found = printResultSize(await runPlan(plan, params.limits, { ...context, scanner }));
   scanner.finishSequences?.();
   const ms = clock.ticksMs() - startMs;
   const scans: (ScanMeasure & StageCounts)[] = [];
   for (const [index, measure] of scanner.measures.entries()) {
-    // The pipeline of a log query runs above its scan.
+    // A log query runs its pipeline outside the scanner, so copy the count from the query's
+    // statistics.
     if (plan.kind === "log") measure.stats.postFilterLines = context.stats.postFilterLines;
-    const counts = await countStages({ ...written[index]!, ...scanner.covered }, context);
+    const counts = await countStages({ ...originalScans[index]!, ...scanner.covered }, context);
     scans.push({ ...measure, ...counts });
   }
   for (const [index, note] of notes.entries())
@@ -75,24 +82,26 @@ export async function explainQuery(
   return { text, json: { ...json, analysis: { ms, found, warnings, scans } } };
 }
 
-/** What one scan did in the real execution. */
+/** Measurements of one scan, taken while the query ran. */
 export interface ScanMeasure {
   readonly stats: ScanStats;
   readonly streams: number;
   /** Stored blocks that were decoded. */
   readonly blocks: number;
-  /** Milliseconds spent waiting for data, and the rest of the scan's time. */
+  /**
+   * `readMs` is the time spent waiting for data, and `workMs` is the rest of the scan's duration.
+   */
   readonly readMs: number;
   readonly workMs: number;
 }
 
-/** Gives each scan its own statistics, and changes nothing else about it. */
+/** Wraps a scanner to record separate statistics for each scan. */
 class MeasuringScanner implements Scanner {
   readonly measures: ScanMeasure[] = [];
-  /** The range that an ordered scan had covered when its consumer had enough. */
+  /** The time range that was scanned, if the query stopped the scan early. */
   covered: Pick<ScanRequest, "from" | "through"> | undefined;
   readonly sequences: Scanner["sequences"];
-  /** Records the measure of a scan of sequences, which ends only when the query does. */
+  /** Finishes measuring a `sequences` scan. Call it when the query ends. */
   finishSequences: (() => void) | undefined;
   readonly #scanner: Scanner;
 
@@ -148,9 +157,9 @@ class MeasuringScanner implements Scanner {
   }
 }
 
-/** Throws LimitExceeded for a pipeline that is too long to count. */
-function writtenScans(plan: Plan): WrittenScan[] {
-  const scans: WrittenScan[] =
+/** Lists the plan's scans. Throws LimitExceeded if a pipeline has too many stages to analyze. */
+function listOriginalScans(plan: Plan): OriginalScan[] {
+  const scans: OriginalScan[] =
     plan.kind === "log"
       ? [{ ...plan, pipelines: [plan] }]
       : plan.scans.map((scan) => ({
@@ -170,11 +179,11 @@ function writtenScans(plan: Plan): WrittenScan[] {
 type StageCounts = Awaited<ReturnType<typeof countStages>>;
 
 /**
- * The lines in a scan's range, and those left after each stage. This is a separate pass over the
- * text, because the real execution reorders stages and never sees most lines.
+ * Counts the lines in a scan's time range and the lines that remain after each stage. This needs a
+ * separate pass, because normal execution reorders stages and skips most lines.
  */
 async function countStages(
-  { matchers, from, through, pipelines }: WrittenScan,
+  { matchers, from, through, pipelines }: OriginalScan,
   context: QueryContext,
 ) {
   const pacer = new Pacer(context.clock, context.signal);
@@ -216,13 +225,13 @@ function* printMeasure(measure: ScanMeasure & StageCounts): Generator<string> {
   const chunks = stats.chunksDownloaded + stats.ingesterChunks;
   const bytes = printBinarySize(stats.headBytes + stats.decompressedBytes);
   const fetched = printBinarySize(stats.compressedBytes);
-  const over = stats.blocksSkipped > 0 ? ` (${stats.blocksSkipped} passed over)` : "";
-  yield `did read ${streams} streams, ${chunks} chunks, ${blocks} blocks${over}, ` +
+  const skipped = stats.blocksSkipped > 0 ? ` (${stats.blocksSkipped} passed over)` : "";
+  yield `did read ${streams} streams, ${chunks} chunks, ${blocks} blocks${skipped}, ` +
     `${stats.headLines + stats.decompressedLines} lines, ${bytes} (${fetched} compressed), ` +
     `${stats.duplicates} repeats; ${printMs(readMs)} reading, ${printMs(workMs)} working`;
   for (const { stages } of pipelines) {
-    const left = stages.map((stage) => `${stage.lines} after ${stage.stage}`);
-    yield [`${lines} lines in time`, ...left].join(", ");
+    const stageCounts = stages.map((stage) => `${stage.lines} after ${stage.stage}`);
+    yield [`${lines} lines in time`, ...stageCounts].join(", ");
   }
   if (stats.chunksRef === 0) return;
   yield `index: ${stats.indexedLines} lines evaluated without text; ` +
@@ -236,7 +245,7 @@ function printRequests(requests: number, bytes: number, cacheHits: number): stri
   return `${requests} object requests, ${printBinarySize(bytes)}, ${cacheHits} cache hits`;
 }
 
-function printSize(result: QueryResult): string {
+function printResultSize(result: QueryResult): string {
   if (result.kind === "scalar") return "a number";
   if (result.kind === "matrix") return `${result.series.length} series`;
   if (result.kind === "vector") return `${result.samples.length} series`;

@@ -1,4 +1,7 @@
-/** Metric queries over parsed fields must return the same from index columns as from the text. */
+/**
+ * Tests that queries over `json` and `logfmt` fields return the same results from the index's
+ * columns as from parsing the lines.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -30,13 +33,13 @@ const fields = fc.record(
   { requiredKeys: ["took"] },
 );
 
-type LineFormatter = (given: Record<string, unknown>) => string;
+type LineFormatter = (input: Record<string, unknown>) => string;
 
-const json: LineFormatter = (given) => JSON.stringify(given);
+const json: LineFormatter = (input) => JSON.stringify(input);
 
-/** Pairs as people write them: quoted where they must be. */
-const logfmt: LineFormatter = (given) =>
-  Object.entries(given)
+/** Formats a logfmt line, quoting values only where necessary. */
+const logfmt: LineFormatter = (input) =>
+  Object.entries(input)
     .map(([key, value]) => {
       const text = typeof value === "string" ? value : JSON.stringify(value);
       return `${key.replaceAll(" ", "_")}=${/[\s"={]/.test(text) ? JSON.stringify(text) : text}`;
@@ -52,8 +55,8 @@ function arbitraryEntries(print: LineFormatter): fc.Arbitrary<TestEntry[]> {
     level: fc.constantFrom(undefined, "info", "error"),
   });
   return fc.array(row, { minLength: 5, maxLength: 60 }).map((rows) =>
-    rows.map(({ given, ms, cut, level }, index) => {
-      const line = print({ n: index, ...given });
+    rows.map(({ given: input, ms, cut, level }, index) => {
+      const line = print({ n: index, ...input });
       return {
         labels: createLabels({ app: "x" }),
         time: EPOCH + BigInt(ms) * 1_000_000n + BigInt(index),
@@ -96,10 +99,10 @@ for (const [parser, print] of [
         arbitraryEntries(print),
         fc.constantFrom(...buildQueries(parser)),
         fc.integer({ min: 100, max: 3000 }),
-        async (given, query, blockSize) => {
+        async (input, query, blockSize) => {
           const cut = { blockSize, targetSize: 1 << 20, flushed: 10, twice: false, skips: true };
-          const want = await runOrGetError(await createLayoutQuerier(given, MEMORY), query);
-          const got = await runOrGetError(await createLayoutQuerier(given, cut, 1 << 20), query);
+          const want = await runOrGetError(await createLayoutQuerier(input, MEMORY), query);
+          const got = await runOrGetError(await createLayoutQuerier(input, cut, 1 << 20), query);
           if (typeof want === "string") assert.equal(got, want);
           else assert.ok(typeof got === "object" && isSameMatrix(got, want), query);
         },
@@ -113,20 +116,20 @@ test("the first field in the line wins when two map to the same label", async ()
     ["json", json],
     ["logfmt", logfmt],
   ] as const) {
-    const given = [
+    const input = [
       { app: "r", k: 1 },
       { app_extracted: "q", app: "r" },
       { level: "r", k: 1 },
       { level_extracted: "q", level: "r" },
-    ].map((own, index) => ({
+    ].map((record, index) => ({
       labels: createLabels({ app: "x" }),
       metadata: createLabels({ level: "info" }),
       time: EPOCH + BigInt(index + 1),
-      line: print(own),
+      line: print(record),
     }));
     const cut = { ...MEMORY, flushed: 10, skips: true };
-    const want = await createLayoutQuerier(given, MEMORY);
-    const got = await createLayoutQuerier(given, cut, 1 << 20);
+    const want = await createLayoutQuerier(input, MEMORY);
+    const got = await createLayoutQuerier(input, cut, 1 << 20);
     for (const name of ["app_extracted", "level_extracted"]) {
       for (const query of [
         `sum by (${name}) (count_over_time({app="x"} | ${parser} [15s]))`,
@@ -138,15 +141,15 @@ test("the first field in the line wins when two map to the same label", async ()
 });
 
 test("streams that share evaluation state keep the queried labels, and error rows keep all labels", async () => {
-  const given = Array.from({ length: 12 }, (_, index) => ({
+  const input = Array.from({ length: 12 }, (_, index) => ({
     labels: createLabels({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
     metadata: [],
     time: EPOCH + BigInt(index + 1),
     line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),
   }));
   const cut = { ...MEMORY, flushed: 10, skips: true };
-  const want = await createLayoutQuerier(given, MEMORY);
-  const got = await createLayoutQuerier(given, cut, 1 << 20);
+  const want = await createLayoutQuerier(input, MEMORY);
+  const got = await createLayoutQuerier(input, cut, 1 << 20);
   for (const query of [
     'sum by (n) (count_over_time({app="x"} | json | __error__="" [15s]))',
     'sum by (n_extracted) (count_over_time({app="x"} | json | __error__="" [15s]))',

@@ -1,4 +1,7 @@
-/** Notes for `explain` on the regex filters of a query that Loki evaluates differently. */
+/**
+ * Finds the regex filters in a query that Loki would evaluate differently, so that `explain` can
+ * point them out.
+ */
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { findLokiDifference } from "../../lib/regex/loki-rewrite.ts";
@@ -16,6 +19,7 @@ interface RegexFilter {
   readonly mode: SimplifyMode;
 }
 
+/** Returns one message for each filter that behaves differently in Loki. */
 export async function lokiDifferences(expr: Expr, pacer: Pacer): Promise<string[]> {
   const notes = new Set<string>();
   for (const filter of regexFilters(expr)) {
@@ -56,7 +60,7 @@ function describeDifference({ patterns, mode }: RegexFilter): string | undefined
     const advice = text.includes("\n") ? "; with (?s), a dot matches newlines" : "";
     return `the regex matches ${quote(text)} in Loki, but not here${advice}`;
   } catch (error) {
-    // Running the query reports an invalid or too expensive regex.
+    // Ignore an invalid or too expensive regex here. It is reported when the query runs.
     if (error instanceof BadRequest || error instanceof LimitExceeded) return undefined;
     throw error;
   }

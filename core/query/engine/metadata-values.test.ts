@@ -40,7 +40,7 @@ const LINES: TestEntry[] = Array.from({ length: STREAMS * ROWS }, (_, number) =>
 
 const LAST_STREAM_LINES = Array.from({ length: ROWS }, (_, row) => STREAMS * row + STREAMS - 1);
 
-/** Stages, and the numbers of the lines that they leave. */
+/** Each case is a pipeline and the indexes of the lines that it must return. */
 const CASES: readonly [string, readonly number[]][] = [
   ['| trace_id="t42"', [42]],
   ['| trace_id="none"', []],
@@ -63,7 +63,7 @@ for (const [name, layout, taskBytes] of [
   ["in memory in small tasks", { ...STORED, flushed: 0 }, 1 << 14],
   ["stored", STORED, 1 << 14],
 ] as const) {
-  test(`${name}: filters on metadata find their lines, and count them`, async () => {
+  test(`${name}: log and metric queries with a metadata filter select the expected lines`, async () => {
     const querier = await createLayoutQuerier(LINES, layout, taskBytes);
     for (const [stages, numbers] of CASES) {
       const lines = await runRangeQuery(querier, `{app="x"} ${stages}`);

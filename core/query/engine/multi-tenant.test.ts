@@ -1,3 +1,4 @@
+/** Tests how the limits of several tenants combine in a multi-tenant query. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";

@@ -1,6 +1,6 @@
 /**
- * Multi-tenant queries (`a|b` in the header). Each stream gets the label `__tenant_id__`, which
- * selectors can match.
+ * Supports multi-tenant queries (`X-Scope-OrgID: a|b`). Each stream gets the label `__tenant_id__`,
+ * which selectors can match, and the strictest of the tenants' limits apply.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 import { byName, labelValue } from "../../lib/labels/labels.ts";
@@ -13,9 +13,12 @@ import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/l
 
 export const TENANT_ID = "__tenant_id__";
 /** A stream's own `__tenant_id__` label is renamed to this. */
-const ORIGINAL = "original___tenant_id__";
+const ORIGINAL_TENANT_ID = "original___tenant_id__";
 
-/** A view of one tenant's data in a source. It ignores the tenant of the select. */
+/**
+ * Reads one tenant's data from a source, regardless of `Select.tenant`, and adds the tenant label
+ * to each stream.
+ */
 export class TenantSource implements LogSource {
   readonly #source: LogSource;
   readonly #tenant: Tenant;
@@ -26,11 +29,11 @@ export class TenantSource implements LogSource {
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
-    const own = this.#rewriteSelect(select);
-    if (own === undefined) return [];
-    // Another process would run the stages without that label.
+    const tenantSelect = this.#rewriteSelect(select);
+    if (tenantSelect === undefined) return [];
+    // Disable pushdown, because an ingester would run the pipeline without the tenant label.
     const found = await this.#source.streams({
-      ...own,
+      ...tenantSelect,
       allowsPushdown: false,
       encodedPipeline: undefined,
     });
@@ -38,31 +41,34 @@ export class TenantSource implements LogSource {
   }
 
   async labelNames(select: Select): Promise<string[]> {
-    const own = this.#rewriteSelect(select);
-    if (own === undefined) return [TENANT_ID];
-    const names = (await this.#source.labelNames(own)).map((name) =>
-      name === TENANT_ID ? ORIGINAL : name,
+    const tenantSelect = this.#rewriteSelect(select);
+    if (tenantSelect === undefined) return [TENANT_ID];
+    const names = (await this.#source.labelNames(tenantSelect)).map((name) =>
+      name === TENANT_ID ? ORIGINAL_TENANT_ID : name,
     );
     return [...names, TENANT_ID].sort(compareText);
   }
 
   async labelValues(select: Select, name: string): Promise<string[]> {
-    const own = this.#rewriteSelect(select);
-    if (own === undefined) return [];
+    const tenantSelect = this.#rewriteSelect(select);
+    if (tenantSelect === undefined) return [];
     if (name === TENANT_ID) return [this.#tenant];
-    return await this.#source.labelValues(own, name === ORIGINAL ? TENANT_ID : name);
+    return await this.#source.labelValues(
+      tenantSelect,
+      name === ORIGINAL_TENANT_ID ? TENANT_ID : name,
+    );
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const own = this.#rewriteSelect(select);
-    if (own === undefined) return [];
-    return (await this.#source.series(own)).map((stream) => this.#addTenantLabel(stream));
+    const tenantSelect = this.#rewriteSelect(select);
+    if (tenantSelect === undefined) return [];
+    return (await this.#source.series(tenantSelect)).map((stream) => this.#addTenantLabel(stream));
   }
 
   async volume(select: Select): Promise<StreamVolume[]> {
-    const own = this.#rewriteSelect(select);
-    if (own === undefined) return [];
-    return (await this.#source.volume(own)).map((volume) => ({
+    const tenantSelect = this.#rewriteSelect(select);
+    if (tenantSelect === undefined) return [];
+    return (await this.#source.volume(tenantSelect)).map((volume) => ({
       ...volume,
       stream: this.#addTenantLabel(volume.stream),
     }));
@@ -72,7 +78,7 @@ export class TenantSource implements LogSource {
   #rewriteSelect(select: Select): Select | undefined {
     const matchers: Matcher[] = [];
     for (const matcher of select.matchers) {
-      if (matcher.name === ORIGINAL) matchers.push({ ...matcher, name: TENANT_ID });
+      if (matcher.name === ORIGINAL_TENANT_ID) matchers.push({ ...matcher, name: TENANT_ID });
       else if (matcher.name !== TENANT_ID) matchers.push(matcher);
       else if (!compileMatcher(matcher).test(this.#tenant)) return undefined;
     }
@@ -80,11 +86,11 @@ export class TenantSource implements LogSource {
   }
 
   #addTenantLabel({ labels, fingerprint }: StreamId): StreamId {
-    const own = labelValue(labels, TENANT_ID);
-    const rest = own === "" ? labels : labels.filter(([name]) => name !== TENANT_ID);
-    const original = own === "" ? [] : [[ORIGINAL, own] as const];
-    const named = [...rest, ...original, [TENANT_ID, this.#tenant] as const].sort(byName);
-    return { labels: named, fingerprint };
+    const existingValue = labelValue(labels, TENANT_ID);
+    const rest = existingValue === "" ? labels : labels.filter(([name]) => name !== TENANT_ID);
+    const original = existingValue === "" ? [] : [[ORIGINAL_TENANT_ID, existingValue] as const];
+    const withTenant = [...rest, ...original, [TENANT_ID, this.#tenant] as const].sort(byName);
+    return { labels: withTenant, fingerprint };
   }
 }
 
@@ -93,19 +99,19 @@ export class TenantSource implements LogSource {
  * is off for all.
  */
 export function mergeTenantLimits(all: readonly Limits[]): Limits {
-  return all.reduce(stricter);
+  return all.reduce(mergeLimitPair);
 }
 
-function stricter(a: Limits, b: Limits): Limits {
+function mergeLimitPair(a: Limits, b: Limits): Limits {
   const limits: Record<string, unknown> = { ...a };
   for (const [name, value] of Object.entries(b)) {
-    const own = limits[name];
-    if (typeof own === "number") limits[name] = minLimit(own, value as number);
-    else if (typeof own === "boolean") limits[name] = own && (value as boolean);
+    const current = limits[name];
+    if (typeof current === "number") limits[name] = minLimit(current, value as number);
+    else if (typeof current === "boolean") limits[name] = current && (value as boolean);
   }
   return {
     ...(limits as unknown as Limits),
-    // For these two, 0 disables querying instead of the limit.
+    // For these two limits, 0 means that querying is disabled rather than unlimited.
     maxQueryParallelism: Math.min(a.maxQueryParallelism, b.maxQueryParallelism),
     tsdbMaxQueryParallelism: Math.min(a.tsdbMaxQueryParallelism, b.tsdbMaxQueryParallelism),
     minimumLabelsNumber: Math.max(a.minimumLabelsNumber, b.minimumLabelsNumber),
@@ -115,7 +121,7 @@ function stricter(a: Limits, b: Limits): Limits {
   };
 }
 
-/** 0 is no limit. */
+/** Returns the smaller of two limits, where 0 means unlimited. */
 function minLimit(a: number, b: number): number {
   if (a <= 0 || b <= 0) return Math.max(a, b);
   return Math.min(a, b);

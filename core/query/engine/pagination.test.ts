@@ -13,8 +13,8 @@ import { SimClock } from "../../sim/clock.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
 import { limitPageBytes } from "./pagination.ts";
 
-const SET = { labels: [["app", "x"]], metadata: [], parsed: [] } as const;
-const NEVER = new AbortController().signal;
+const LABEL_SET = { labels: [["app", "x"]], metadata: [], parsed: [] } as const;
+const NEVER_ABORTED = new AbortController().signal;
 
 /**
  * A fake query service with a line at each timestamp. Every call reports `bytesEach` bytes read.
@@ -24,30 +24,33 @@ function createFakeService(times: readonly bigint[], bytesEach: number): QuerySe
     const isForward = request.direction === "forward";
     const after = request.cursor ? parseCursor(request.cursor, request) : undefined;
     let skip = after?.count ?? 0;
-    const within = times
+    const remaining = times
       .filter((time) => time >= request.start && time < request.end)
       .filter((time) => !after || (isForward ? time >= after.time : time <= after.time))
       .sort((a, b) => Number(isForward ? a - b : b - a))
       .filter((time) => !(time === after?.time && skip-- > 0));
     const scan = { ...newScanStats(), decompressedBytes: bytesEach };
-    const returned = within.slice(0, request.limit);
+    const returned = remaining.slice(0, request.limit);
     const last = returned.at(-1) ?? 0n;
     const count = returned.filter((time) => time === last).length;
     const seen = last === after?.time ? after.count : 0;
     return {
       scan,
       batches: (async function* () {
-        yield returned.map((time): LineEntry => ({ time, line: `${time}`, labels: SET }));
+        yield returned.map((time): LineEntry => ({ time, line: `${time}`, labels: LABEL_SET }));
       })(),
       cursor: () =>
-        within.length > returned.length
+        remaining.length > returned.length
           ? printCursor({ time: last, count: count + seen }, request)
           : undefined,
     };
   };
   return {
     lines,
-    prepare: () => ({ kind: "limited", run: () => assert.fail("not in slices") }),
+    prepare: () => ({
+      kind: "limited",
+      run: () => assert.fail("a page must be read through lines()"),
+    }),
   } as unknown as QueryService;
 }
 
@@ -66,7 +69,7 @@ async function readAllPages(
   let cursor = "" as string | undefined;
   let count = 0;
   while (cursor !== undefined) {
-    assert.ok(++count < 200, "it comes to an end");
+    assert.ok(++count < 200, "pagination must terminate");
     const response = await prepare([SINGLE_TENANT], {
       kind: "range",
       query: '{app="x"}',
@@ -77,7 +80,7 @@ async function readAllPages(
       limit,
       direction,
       cursor,
-    } as const).run(NEVER);
+    } as const).run(NEVER_ABORTED);
     assert.equal(response.result.kind, "streams");
     const lines = response.result.streams.flatMap(({ entries }) => entries);
     assert.ok(lines.length <= limit);

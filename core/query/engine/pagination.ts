@@ -1,3 +1,8 @@
+/**
+ * Limits the bytes that one page of a paginated log query reads. The time range is read in growing
+ * slices. Once the byte limit is reached, the page ends with a cursor, even if it has fewer lines
+ * than requested.
+ */
 import { addStats, newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -15,6 +20,7 @@ interface PageOptions {
 /** The first slice of a page is the range divided by this. Each next one is twice as long. */
 const FIRST_SLICE_DIVISOR = 64n;
 
+/** Wraps `QueryService.prepare`. Only log queries that have a cursor parameter are affected. */
 export function limitPageBytes(options: PageOptions): QueryService["prepare"] {
   return (tenants, request) => {
     const prepared = options.query.prepare(tenants, request);
@@ -32,14 +38,14 @@ function readPage(
 ): Promise<QueryOutput> {
   const scan = newScanStats();
   const isForward = request.direction === "forward";
-  let next: string | undefined;
+  let nextCursor: string | undefined;
   async function* batches() {
     let { start, end, limit, cursor = "" } = request;
-    let length = (end - start) / FIRST_SLICE_DIVISOR + 1n;
+    let sliceLength = (end - start) / FIRST_SLICE_DIVISOR + 1n;
     if (cursor !== "" && isForward) start = parseCursor(cursor, request).time;
     else if (cursor !== "") end = parseCursor(cursor, request).time + 1n;
-    for (; start < end && next === undefined; length *= 2n, cursor = "") {
-      const size = length < end - start ? length : end - start;
+    for (; start < end && nextCursor === undefined; sliceLength *= 2n, cursor = "") {
+      const size = sliceLength < end - start ? sliceLength : end - start;
       const slice = isForward ? { start, end: start + size } : { start: end - size, end };
       const lines = query.lines(tenants, { ...request, ...slice, limit, cursor }, signal);
       for await (const batch of lines.batches) {
@@ -49,11 +55,11 @@ function readPage(
       addStats(scan, lines.scan);
       if (isForward) start = slice.end;
       else end = slice.start;
-      next = lines.cursor();
+      nextCursor = lines.cursor();
       const isFull = limit <= 0 || scan.decompressedBytes + scan.compressedBytes >= bytesMax;
       if (isFull && start < end)
-        next ??= printCursor({ time: isForward ? start : end - 1n, count: 0 }, request);
+        nextCursor ??= printCursor({ time: isForward ? start : end - 1n, count: 0 }, request);
     }
   }
-  return collectPage(clock, { batches: batches(), scan, cursor: () => next });
+  return collectPage(clock, { batches: batches(), scan, cursor: () => nextCursor });
 }

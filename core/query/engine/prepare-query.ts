@@ -20,7 +20,9 @@ export interface ValidatedQuery<E extends Expr = Expr> {
 
 const EMPTY_RANGE = { start: 0n, end: 0n };
 
-/** `entriesMax` replaces the tenants' own limit. */
+/**
+ * Parses and validates a request. If given, `entriesMax` overrides `max_entries_limit_per_query`.
+ */
 export function validateQuery(
   scope: Scope,
   request: QueryRequest,

@@ -61,34 +61,37 @@ export interface QuerierDeps extends ScopeDeps {
   readonly follow?: SubscribeToTail;
 }
 
-/** The memory of the lines in one batch of a streamed response. */
+/** The target size of one batch of lines in a streamed response. */
 const BATCH_BYTES = 512 << 10;
 
 export class Querier implements QueryService {
   readonly #deps: QuerierDeps;
-  readonly #index: MetadataQueries;
+  readonly #metadata: MetadataQueries;
 
   constructor(deps: QuerierDeps) {
     this.#deps = deps;
-    this.#index = metadataQueries(deps);
+    this.#metadata = metadataQueries(deps);
   }
 
   prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery {
     const query = this.#validate(tenants, request);
     const { expr } = query;
     const kind = classifyQuery(expr);
-    // The limits on time and bytes apply to the whole query, of which this may be a time split.
+    // This request may be one time split of a larger query. The length and byte limits apply to
+    // that larger query.
     const parent = request.kind === "range" && request.pieceOf;
-    const whole = parent ? this.#validate(tenants, { ...request, ...parent }) : query;
+    const fullQuery = parent ? this.#validate(tenants, { ...request, ...parent }) : query;
     const isLog = request.kind === "range" && expr.kind === "log";
     const isPage = isLog && request.cursor !== undefined;
     const hasNeighbors = isLog && request.around !== undefined;
     if (isPage && hasNeighbors)
       throw new BadRequest("a cursor cannot be combined with before or after");
-    const open = isPage || hasNeighbors ? this.#lineReader({ ...query, expr }, request) : undefined;
+    const open =
+      isPage || hasNeighbors ? this.#createLineReader({ ...query, expr }, request) : undefined;
     const run = async (signal: AbortSignal) => {
       checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
-      if (open === undefined) return await this.#run(query, signal, whole, request.partialSeries);
+      if (open === undefined)
+        return await this.#run(query, signal, fullQuery, request.partialSeries);
       return await this.#withMemory(signal, (memory) => {
         const lines = open(signal, memory);
         if (isPage) return collectPage(this.#deps.clock, lines);
@@ -104,7 +107,7 @@ export class Querier implements QueryService {
     const { expr } = query;
     checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
-    const open = this.#lineReader({ ...query, expr }, request);
+    const open = this.#createLineReader({ ...query, expr }, request);
     const memory = this.#deps.memory?.share();
     const response = open(signal, memory);
     return { ...response, batches: releaseMemoryAfter(response.batches, memory) };
@@ -140,23 +143,23 @@ export class Querier implements QueryService {
   }
 
   labelNames(...args: Parameters<QueryService["labelNames"]>) {
-    return this.#index.labelNames(...args);
+    return this.#metadata.labelNames(...args);
   }
 
   labelValues(...args: Parameters<QueryService["labelValues"]>) {
-    return this.#index.labelValues(...args);
+    return this.#metadata.labelValues(...args);
   }
 
   series(...args: Parameters<QueryService["series"]>) {
-    return this.#index.series(...args);
+    return this.#metadata.series(...args);
   }
 
   indexStats(...args: Parameters<QueryService["indexStats"]>) {
-    return this.#index.indexStats(...args);
+    return this.#metadata.indexStats(...args);
   }
 
   volume(...args: Parameters<QueryService["volume"]>) {
-    return this.#index.volume(...args);
+    return this.#metadata.volume(...args);
   }
 
   tail(tenant: Tenant, request: TailRequest, signal: AbortSignal): AsyncIterable<TailBatch> {
@@ -189,7 +192,7 @@ export class Querier implements QueryService {
   async #run(
     query: ValidatedQuery,
     signal: AbortSignal,
-    whole = query,
+    fullQuery = query,
     partialSeries = false,
   ): Promise<QueryOutput> {
     const { clock } = this.#deps;
@@ -199,10 +202,12 @@ export class Querier implements QueryService {
     return await this.#execute(scope, signal, (context) => {
       const run = async () => {
         const plan = planWithinLimits(expr, params, clock.now());
-        const limited =
-          whole === query ? plan : planWithinLimits(whole.expr, whole.params, clock.now());
+        const fullPlan =
+          fullQuery === query
+            ? plan
+            : planWithinLimits(fullQuery.expr, fullQuery.params, clock.now());
         const { signal } = context;
-        await checkBytesRead(listScans(limited), params.limits, { ...scope, signal });
+        await checkBytesRead(listScans(fullPlan), params.limits, { ...scope, signal });
         return await runPlan(plan, params.limits, { ...context, partialSeries });
       };
       return runWithStats(clock, run, context.stats);
@@ -210,8 +215,8 @@ export class Querier implements QueryService {
   }
 
   /**
-   * Runs work within the query's time and memory. If an ingester fails at its share, for whatever
-   * reason, the work starts over without pushdown and so has the result or error it would have had.
+   * Runs `work` under the query's timeout and memory limits. If an ingester fails to run an
+   * aggregation that was pushed down to it, `work` is retried without pushdown.
    */
   async #execute<T>(
     scope: Scope,
@@ -220,7 +225,7 @@ export class Querier implements QueryService {
   ): Promise<T> {
     const attempt = (allowsPushdown: boolean) =>
       this.#withMemory(signal, (memory) => {
-        const { limit, context } = this.#start(scope, signal, memory);
+        const { limit, context } = this.#createContext(scope, signal, memory);
         return limit.run(() => work({ ...context, allowsPushdown }));
       });
     try {
@@ -231,7 +236,10 @@ export class Querier implements QueryService {
     }
   }
 
-  /** The work starts over if other queries hold the memory that it needs. */
+  /**
+   * Runs `work` with a memory reservation, and restarts it if other queries have exhausted the
+   * pool.
+   */
   #withMemory<T>(
     signal: AbortSignal,
     work: (memory?: MemoryReservation) => Promise<T>,
@@ -239,7 +247,11 @@ export class Querier implements QueryService {
     return this.#deps.memory?.run(work, signal) ?? work();
   }
 
-  #start({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryReservation | undefined) {
+  #createContext(
+    { scanner, limits }: Scope,
+    signal: AbortSignal,
+    memory: MemoryReservation | undefined,
+  ) {
     const { search, clock } = this.#deps;
     const limit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
     const context = { scanner, search, clock, stats: newScanStats(), signal: limit.signal, memory };
@@ -247,14 +259,14 @@ export class Querier implements QueryService {
   }
 
   /** Validates the request now; the returned function starts reading. */
-  #lineReader({ expr, params, scope }: ValidatedQuery<LogExpr>, request: LinesRequest) {
+  #createLineReader({ expr, params, scope }: ValidatedQuery<LogExpr>, request: LinesRequest) {
     const { cursor, around } = request;
     if (cursor !== undefined) checkCursor(expr, request.interval);
     if (around !== undefined) checkContextSize(around, expr);
     const after = cursor ? parseCursor(cursor, request) : undefined;
     const plan = logPlan(expr, params);
     return (signal: AbortSignal, memory?: MemoryReservation): LinesOutput => {
-      const { limit, context } = this.#start(scope, signal, memory);
+      const { limit, context } = this.#createContext(scope, signal, memory);
       const query = new LogQuery(plan, params.limits, context, { after });
       async function* batches() {
         const scans = [{ ...plan, matchers: expr.matchers }];
@@ -283,7 +295,7 @@ export class Querier implements QueryService {
   }
 }
 
-/** The merge may emit a few lines per block, and each batch costs a timer and a write. */
+/** Combines small batches into larger ones, because each batch costs a timer and a write. */
 async function* coalesce(batches: LinesOutput["batches"]) {
   const lines: LineEntry[] = [];
   let bytes = 0;

@@ -1,4 +1,7 @@
-/** `|=` and `!=` match bytes, including sequences that are not valid UTF-8. */
+/**
+ * Tests that the line filters `|=` and `!=` compare raw bytes, including sequences that are not
+ * valid UTF-8.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";

@@ -24,7 +24,7 @@ class CountingStore extends MemoryObjectStore {
   }
 }
 
-const DAMAGES: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
+const CORRUPTIONS: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
   (bytes) => bytes.slice().fill(1, 0, bytes.length >> 1),
   (bytes) => bytes.subarray(0, bytes.length >> 1),
   (bytes) => bytes.with(-1, bytes.at(-1)! ^ 1),
@@ -46,8 +46,8 @@ for (const [file, withMetadata] of [
         segments: { startBuild: () => startInlineBuild(portableCodecs) },
       }),
     );
-    const built = await readSegments(objects);
-    assert.ok(built.size > 0);
+    const segments = await readSegments(objects);
+    assert.ok(segments.size > 0);
 
     /** Returns the number of chunks fetched for all queries. */
     const replayAll = async (scenario: string) => {
@@ -60,16 +60,19 @@ for (const [file, withMetadata] of [
       );
       return objects.chunks;
     };
-    const fetched = await replayAll("made at the flush");
+    const fetched = await replayAll("intact");
 
-    [...built].forEach(([key, bytes], index) => {
-      void objects.put(key, DAMAGES[index % DAMAGES.length]!(bytes));
+    [...segments].forEach(([key, bytes], index) => {
+      void objects.put(key, CORRUPTIONS[index % CORRUPTIONS.length]!(bytes));
     });
-    const fetchedOfDamaged = await replayAll("damaged");
-    assert.ok(fetched < fetchedOfDamaged, `${fetched} chunks fetched, ${fetchedOfDamaged} without`);
+    const fetchedWhenCorrupt = await replayAll("damaged");
+    assert.ok(
+      fetched < fetchedWhenCorrupt,
+      `${fetched} chunks fetched, ${fetchedWhenCorrupt} without`,
+    );
 
-    for (const key of built.keys()) await objects.delete(key);
-    assert.ok((await replayAll("deleted")) >= fetchedOfDamaged);
+    for (const key of segments.keys()) await objects.delete(key);
+    assert.ok((await replayAll("deleted")) >= fetchedWhenCorrupt);
   });
 }
 

@@ -1,4 +1,7 @@
-/** Everything that replaces or precedes a regex is compared with re2js, on generated patterns and Unicode text. */
+/**
+ * Tests the optimizations that avoid running a regex: literal rewrites, prefilters and index
+ * predicates. Each is compared with the re2js library on generated patterns and Unicode text.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RE2JS } from "re2js";
@@ -108,18 +111,19 @@ const RECORDS = toEntries(TEXTS.map((field) => JSON.stringify({ field }))).map((
 
 const quote = JSON.stringify;
 const anchored = (pattern: string) => `^(?:${pattern})$`;
-const stagesOf = (pipeline: string) => parseLogQuery(`{app="x"} ${pipeline}`).stages;
+const parseStages = (pipeline: string) => parseLogQuery(`{app="x"} ${pipeline}`).stages;
 
 function expectedRows(pattern: string, texts = TEXTS): number[] {
   const oracle = RE2JS.compile(pattern);
   return [...texts.keys()].filter((row) => oracle.matcher(texts[row]!).find());
 }
 
-function otherRows(rows: readonly number[]): number[] {
+function complementRows(rows: readonly number[]): number[] {
   return ROWS.filter((row) => !rows.includes(row));
 }
 
-function deletedRows(pipeline: string, block: Block): number[] {
+/** Returns the rows that a pipeline matches, evaluated in the same way as a delete request. */
+function findMatchingRows(pipeline: string, block: Block): number[] {
   const rows: number[] = [];
   new CompiledQuery(`{app="x"} ${pipeline}`, portableSearch)
     .forStream([])!
@@ -134,10 +138,10 @@ test("line filters, their required literals and their index predicates agree wit
     const matching = expectedRows(pattern);
     for (const [filter, expected] of [
       [`|~ ${quote(pattern)}`, matching],
-      [`!~ ${quote(pattern)}`, otherRows(matching)],
+      [`!~ ${quote(pattern)}`, complementRows(matching)],
     ] as const) {
-      assert.deepEqual(deletedRows(filter, block), expected, filter);
-      const stages = stagesOf(filter);
+      assert.deepEqual(findMatchingRows(filter, block), expected, filter);
+      const stages = parseStages(filter);
       const { test, wanted } = compileLineFilter(stages[0] as LineFilterStage, portableSearch);
       const passes = (row: number) =>
         test.test(block.text, block.starts[row]!, block.ends[row]!) === wanted;
@@ -146,7 +150,7 @@ test("line filters, their required literals and their index predicates agree wit
       const predicate = linePredicate(stages);
       const { possible, certain } = await matchRows(predicate, group, access);
       for (const row of expected) assert.ok(hasRow(possible, row), filter);
-      for (const row of otherRows(expected)) assert.ok(!hasRow(certain, row), filter);
+      for (const row of complementRows(expected)) assert.ok(!hasRow(certain, row), filter);
       for (const literals of requiredLiterals(predicate)) {
         const hasLiteral = (row: number) => literals.some((text) => TEXTS[row]!.includes(text));
         assert.ok(expected.every(hasLiteral), filter);
@@ -165,11 +169,11 @@ test("selectors, label filters and their index predicates agree with re2js on wh
     assert.deepEqual(selected, matching, pattern);
     for (const [filter, expected] of [
       [`| meta=~${quote(pattern)}`, matching],
-      [`| meta!~${quote(pattern)}`, otherRows(matching)],
+      [`| meta!~${quote(pattern)}`, complementRows(matching)],
       [`| json | field=~${quote(pattern)}`, expectedRows(anchored(pattern), PARSED)],
     ] as const) {
-      assert.deepEqual(deletedRows(filter, block), expected, filter);
-      const predicate = and(labelPredicates(stagesOf(filter)).map((it) => it.predicate));
+      assert.deepEqual(findMatchingRows(filter, block), expected, filter);
+      const predicate = and(labelPredicates(parseStages(filter)).map((it) => it.predicate));
       const { possible } = await matchRows(predicate, group, access);
       for (const row of expected) assert.ok(hasRow(possible, row), filter);
     }
@@ -199,7 +203,7 @@ test("the prefilter of files keeps every line that re2js matches", () => {
   assert.ok(filtered > 100, `${filtered} patterns had a prefilter`);
 });
 
-test("the prefilter of files passes long lines on unsearched, and filters those between", () => {
+test("the file prefilter accepts very long lines without searching them, and still filters other lines", () => {
   const long = "a".repeat(5000);
   const bytes = utf8([long, "ab!", "ab", "", long, long, "b", "ac!", long].join("\n"));
   const latin1 = (text: Uint8Array) => {
@@ -234,7 +238,7 @@ for (const [name, layout] of [
       const either = pattern === "" ? "405" : `405|${pattern}`;
       for (const [filter, expected] of [
         [`|~ "405" or ${quote(pattern)}`, expectedRows(either)],
-        [`!~ ${quote(pattern)}`, otherRows(expectedRows(pattern))],
+        [`!~ ${quote(pattern)}`, complementRows(expectedRows(pattern))],
         [`| meta=~${quote(pattern)}`, expectedRows(anchored(pattern))],
       ] as const) {
         const counts = await runRangeQuery(

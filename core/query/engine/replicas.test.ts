@@ -21,7 +21,7 @@ import { SourceScanner } from "./scan/scanner.ts";
 const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
 const BLOCK_ROWS_MAX = 20;
 
-/** Neighbours may differ in nothing but a byte of their line, or of their metadata. */
+/** Generates entries of which adjacent ones may differ in only one byte of the line or metadata. */
 function generateEntries(random: Random): TestEntry[] {
   let time = 1n;
   return Array.from({ length: 400 }, (_, index) => ({
@@ -50,15 +50,15 @@ function formatRows({ times, text, starts, ends, metadata }: Block): string[] {
 }
 
 for (const direction of ["forward", "backward"] as const) {
-  test(`three replicas are read as one, a few blocks at a time, ${direction}`, async () => {
+  test(`a ${direction} scan deduplicates three replicas a few blocks at a time`, async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const random = new Random(seed);
       const all = generateEntries(random);
       const hasGaps = seed % 2 === 0;
-      const lacking = all.map(() => (hasGaps ? random.int(0, seed) : -1));
+      const missingFromReplica = all.map(() => (hasGaps ? random.int(0, seed) : -1));
       const spans = [0, 1, 2].map((replica) =>
         createReplica(
-          all.filter((_, index) => lacking[index] !== replica),
+          all.filter((_, index) => missingFromReplica[index] !== replica),
           random,
         ),
       );

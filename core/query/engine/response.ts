@@ -1,4 +1,4 @@
-/** Wraps results with their statistics. */
+/** Builds query responses, which combine a result with execution statistics and warnings. */
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats, type ScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -28,7 +28,10 @@ export async function collectPage(clock: Clock, lines: LinesOutput): Promise<Que
   return cursor === undefined ? response : { ...response, cursor };
 }
 
-/** Reads matches and their neighbors into one result. The limit counts only matches, so a budget bounds it. */
+/**
+ * Collects matches and their context lines into one response. The query's limit counts only
+ * matches, so `budget` bounds the memory.
+ */
 export function collectNeighbors(
   clock: Clock,
   lines: LinesOutput,
@@ -38,7 +41,8 @@ export function collectNeighbors(
   const sign = direction === "forward" ? 1 : -1;
   const collect = async (): Promise<QueryResult> => {
     const all = await collectLines(lines.batches, budget);
-    // Groups come in no order, and those of different streams may end up with the same labels.
+    // Sort by time: context groups arrive unordered, and groups from different streams may share
+    // output labels.
     all.sort((a, b) => sign * Number(a.time - b.time));
     return { kind: "streams", streams: groupLines(all) };
   };

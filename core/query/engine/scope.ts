@@ -1,4 +1,7 @@
-/** The tenants of a query, with their sources and limits. */
+/**
+ * Builds the scope of a query: the data sources, scanner and limits that apply to its tenants and
+ * shards.
+ */
 import { BadRequest } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { Schema } from "../../model/schema.ts";
@@ -12,7 +15,10 @@ import type { QueryMemory } from "./runtime/query-memory.ts";
 import { type ScannerOptions, SourceScanner } from "./scan/scanner.ts";
 
 export interface Scope {
-  /** The tenant for selects. In a multi-tenant query, each source substitutes its own. */
+  /**
+   * The tenant to pass to `source`. It is ignored in a multi-tenant query, where each source is
+   * bound to one tenant.
+   */
   readonly tenant: Tenant;
   readonly source: LogSource;
   readonly scanner: Scanner;
@@ -20,14 +26,16 @@ export interface Scope {
 }
 
 export interface ScopeDeps extends Pick<ScannerOptions, "fetch" | "workers" | "taskBytes"> {
-  /** In the order in which data moves: an ingester before its store. */
+  /**
+   * An ingester must come before its store, so that a chunk flushed during a query is not missed.
+   */
   readonly sources: readonly LogSource[];
   readonly limits: LimitsProvider;
-  /** Decides what a shard means; tsdb is assumed without it. */
+  /** The index type in the schema determines how streams map to shards. The default is TSDB. */
   readonly schema?: Schema;
   /** The memory pool of all queries. Without it, only the per-query limit applies. */
   readonly memory?: QueryMemory;
-  /** Reads the lines in place of the sources, which then serve labels and sizes only. */
+  /** If set, lines are read through this scanner, and the sources provide only labels and sizes. */
   readonly scanner?: Scanner;
 }
 

@@ -1,4 +1,7 @@
-/** Older versions of Loki stored metadata names as they were sent. Queries see them as a push would store them today. */
+/**
+ * Tests that queries normalize structured metadata names, such as `http.method` to `http_method`.
+ * Older versions of Loki stored these names unnormalized.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -18,7 +21,10 @@ const NAMES = {
   normalized: ["http_method", "x_request_id", "key_2xx_bytes", "k8s_pod", "U_c11c_c6b8", "a_b"],
 };
 
-/** The first row has `otherNames` names of its own. */
+/**
+ * Generates 300 entries. The first has `otherNames` unrelated metadata names, to use up the index's
+ * columns.
+ */
 function generateEntries(getNames: (row: number) => readonly string[], otherNames = 0) {
   return Array.from({ length: 300 }, (_, row) => {
     const values = [

@@ -44,21 +44,21 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
   const subscription = follow(tenant, expr.matchers);
   try {
     const now = clock.now();
-    const past = toTailEntries(await deps.history(request.start, now));
-    const shown = new EmittedLines();
-    for (const entry of past) shown.add(getEntryKey(entry));
-    if (past.length > 0) yield { entries: past };
+    const historyEntries = toTailEntries(await deps.history(request.start, now));
+    const emitted = new EmittedLines();
+    for (const entry of historyEntries) emitted.add(getEntryKey(entry));
+    if (historyEntries.length > 0) yield { entries: historyEntries };
     while (!signal.aborted) {
       await subscription.wait(signal);
       if (request.delayMs > 0) await clock.sleep(request.delayMs, signal);
       if (signal.aborted) return;
       const { rows, dropped, droppedMore = 0 } = subscription.take();
       const entries = rows
-        .flatMap((block) => run(pipeline, block))
-        .filter((entry) => entry.time > now || !shown.consume(getEntryKey(entry)))
+        .flatMap((block) => runPipeline(pipeline, block))
+        .filter((entry) => entry.time > now || !emitted.consume(getEntryKey(entry)))
         .sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
       // After this window, no historical line can arrive again.
-      if (clock.now() > now + DEDUPLICATION_WINDOW_NS) shown.clear();
+      if (clock.now() > now + DEDUPLICATION_WINDOW_NS) emitted.clear();
       if (entries.length === 0 && dropped.length === 0 && droppedMore === 0) continue;
       yield {
         entries,
@@ -76,7 +76,7 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
 /** How long a line from the history may still arrive through the subscription. */
 const DEDUPLICATION_WINDOW_NS = 60_000n * NS_PER_MS;
 
-function run(pipeline: LinePipeline, { stream, block }: StreamBlock): TailEntry[] {
+function runPipeline(pipeline: LinePipeline, { stream, block }: StreamBlock): TailEntry[] {
   const passed = pipeline.runSync({ stream, block });
   return Array.from(passed.rows, (_, index) => {
     const { labels, metadata, parsed } = passed.labelsOf(index);

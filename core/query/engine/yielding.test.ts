@@ -1,6 +1,6 @@
 /**
- * Operators that run after the scan must yield the event loop too, or they would block timeouts and
- * other requests.
+ * Tests that the metric operators that run after the scan yield to the event loop. Otherwise they
+ * would block timeouts and other requests.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -56,23 +56,23 @@ async function countYields(query: string, lines: TestEntry[], steps = STEPS): Pr
 }
 
 const COUNTS = 'count_over_time({app="a"}[1d])';
-const FEW = generateEntries(SERIES, SERIES);
+const ONE_LINE_PER_SERIES = generateEntries(SERIES, SERIES);
 
 test("range and vector operators yield on few series with many points", async () => {
-  const inner = await countYields(COUNTS, FEW);
-  assert.ok(inner >= (await countYields(COUNTS, FEW, 2)) + 10, `${inner}`);
+  const baseline = await countYields(COUNTS, ONE_LINE_PER_SERIES);
+  assert.ok(baseline >= (await countYields(COUNTS, ONE_LINE_PER_SERIES, 2)) + 10, `${baseline}`);
   for (const query of [`topk(${SERIES}, ${COUNTS})`, `max by (pod) (${COUNTS})`]) {
-    const yields = await countYields(query, FEW);
-    assert.ok(yields >= inner + 10, `${query}: ${yields} after ${inner}`);
+    const yields = await countYields(query, ONE_LINE_PER_SERIES);
+    assert.ok(yields >= baseline + 10, `${query}: ${yields} after ${baseline}`);
   }
 });
 
 test("quantile_over_time and rate_counter yield while sorting a large series", async () => {
   const lines = generateEntries(60_000, 2);
   const samples = '{app="a"} | logfmt | drop pod | unwrap n [1d]';
-  const folded = await countYields(`max_over_time(${samples})`, lines, 2);
+  const baseline = await countYields(`max_over_time(${samples})`, lines, 2);
   for (const query of [`quantile_over_time(0.5, ${samples})`, `rate_counter(${samples})`]) {
     const yields = await countYields(query, lines, 2);
-    assert.ok(yields >= folded + 3, `${query}: ${yields} after ${folded}`);
+    assert.ok(yields >= baseline + 3, `${query}: ${yields} after ${baseline}`);
   }
 });

@@ -8,7 +8,7 @@ import type { Fetch, HttpResponseMessage } from "./http-messages.ts";
 
 export const GENERATION_HEADER = "Results-Cache-Gen-Number";
 
-/** "" before the first delete request. */
+/** Returns the tenants' current cache generation, which is "" before the first delete request. */
 export type GenerationLookup = (tenants: readonly Tenant[]) => Promise<string>;
 
 /** The generation that the frontend saw at the start of a query. */
@@ -21,7 +21,10 @@ export class Generation {
     this.number = number;
   }
 
-  /** Loki 2.9 omits the header on label and series responses. */
+  /**
+   * Compares a response's generation with this one. A missing header is accepted, because Loki 2.9
+   * omits it on label and series responses.
+   */
   observe({ headers }: HttpResponseMessage): void {
     const header = headers.find(({ key }) => key === GENERATION_HEADER);
     if (header !== undefined && (header.values[0] ?? "") !== this.number) this.isAgreed = false;

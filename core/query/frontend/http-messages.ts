@@ -35,7 +35,7 @@ export function toFetchRequest(
 }
 
 export async function toResponseMessage(response: Response): Promise<HttpResponseMessage> {
-  // As Go writes the names: `X-Scope-Orgid`.
+  // Use Go's canonical capitalization of header names, such as `X-Scope-Orgid`.
   const canonical = (name: string) => name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase());
   const headers = [...response.headers]
     .filter(([name]) => !HOP_HEADERS.has(name))

@@ -15,6 +15,7 @@ const TAIL_ROTATIONS = [55n, 26n, 48n, 37n];
 
 const [K0, K1, K2, K3] = [0xd6d018f5n, 0xa2aa033bn, 0x62992fc1n, 0x30bc5b29n] as const;
 
+/** Returns the sketch of the values in base64. */
 export function encodeSketch(values: readonly string[]): string {
   const entries = [...new Set(values.map((value) => encodeEntry(metroHash(utf8(value)))))];
   const bytes = new Uint8Array(4 + 4 + 4 * entries.length + 12);
@@ -26,8 +27,8 @@ export function encodeSketch(values: readonly string[]): string {
 }
 
 /**
- * Encodes the leading bits of a hash. If those after the precision are all 0, it adds the position
- * of the next set bit.
+ * Encodes the leading INDEX_BITS of a hash as a sparse entry. If the bits between PRECISION and
+ * INDEX_BITS are all 0, the entry also records the position of the next set bit.
  */
 function encodeEntry(hash: bigint): number {
   const index = hash >> (64n - INDEX_BITS);
@@ -37,7 +38,7 @@ function encodeEntry(hash: bigint): number {
   return Number((index << 7n) | BigInt(zeros << 1) | 1n);
 }
 
-/** MetroHash64 with the seed that sketches have. */
+/** Computes MetroHash64 with the seed that Loki's sketches use. */
 function metroHash(bytes: Uint8Array): bigint {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const word = (at: number) => view.getBigUint64(at, true);

@@ -1,4 +1,8 @@
-/** Converts responses of the HTTP API to the mergeable forms that Loki's frontends expect of a querier. */
+/**
+ * Lets a lokits querier work behind a Loki query frontend. For a few endpoints, Loki's frontend
+ * expects an internal response format rather than that of the public HTTP API, so those responses
+ * are converted.
+ */
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { Fetch } from "./http-messages.ts";
@@ -10,22 +14,22 @@ interface DetectedLabels {
   readonly detectedLabels?: readonly { readonly label: string; readonly cardinality: number }[];
 }
 
-/** Our own frontends get the responses unchanged. */
+/** Wraps a querier's HTTP handler. Requests from lokits frontends pass through unchanged. */
 export function adaptForLokiFrontends(fetch: Fetch): Fetch {
   return async (request) => {
     if (request.headers.has(LOKITS_FRONTEND_HEADER)) return await fetch(request);
     switch (new URL(request.url).pathname) {
       case `${API}/index/volume`:
       case `${API}/index/volume_range`:
-        return await volumes(fetch, request);
+        return await handleVolume(fetch, request);
       case `${API}/detected_labels`:
-        return await detectedLabels(fetch, request);
+        return await handleDetectedLabels(fetch, request);
       case `${API}/query`:
         return await scalarInSeconds(await fetch(request));
       case `${API}/patterns`: {
-        // Pattern detection may be off.
+        // A 404 means that pattern detection is disabled. Report that as an empty result.
         const response = await fetch(request);
-        return response.status === 404 ? json({ status: "success", data: [] }) : response;
+        return response.status === 404 ? jsonResponse({ status: "success", data: [] }) : response;
       }
       default:
         return await fetch(request);
@@ -41,8 +45,11 @@ async function scalarInSeconds(response: Response): Promise<Response> {
   return new Response(text, { status: response.status, headers: response.headers });
 }
 
-/** The totals of the range: a frontend requests each step separately. */
-async function volumes(fetch: Fetch, request: Request): Promise<Response> {
+/**
+ * Returns the volume totals of the whole range. `step` is ignored, because Loki's frontend requests
+ * each step separately.
+ */
+async function handleVolume(fetch: Fetch, request: Request): Promise<Response> {
   const url = new URL(request.url);
   url.pathname = `${API}/index/volume`;
   url.searchParams.delete("step");
@@ -52,7 +59,7 @@ async function volumes(fetch: Fetch, request: Request): Promise<Response> {
     parseQuerierResponse(await response.json()).result,
     url.searchParams.get("aggregateBy"),
   );
-  return json({ volumes: found, limit: Number(url.searchParams.get("limit") ?? 100) });
+  return jsonResponse({ volumes: found, limit: Number(url.searchParams.get("limit") ?? 100) });
 }
 
 /** A volume vector in the form that Loki's components exchange. */
@@ -63,8 +70,11 @@ export function namedVolumes(result: QueryResult, aggregateBy: string | null) {
   }));
 }
 
-/** Adds a sketch of the values, because cardinalities cannot be merged. */
-async function detectedLabels(fetch: Fetch, request: Request): Promise<Response> {
+/**
+ * Adds a HyperLogLog sketch of each label's values, so that the frontend can merge cardinalities
+ * across responses.
+ */
+async function handleDetectedLabels(fetch: Fetch, request: Request): Promise<Response> {
   const response = await fetch(request);
   if (!response.ok) return response;
   const { detectedLabels: found = [] } = (await response.json()) as DetectedLabels;
@@ -75,10 +85,10 @@ async function detectedLabels(fetch: Fetch, request: Request): Promise<Response>
     const { data = [] } = values.ok ? ((await values.json()) as { data?: string[] }) : {};
     return { label, cardinality, sketch: encodeSketch(data) };
   });
-  return json({ detectedLabels: await Promise.all(sketched) });
+  return jsonResponse({ detectedLabels: await Promise.all(sketched) });
 }
 
-function json(value: unknown): Response {
+function jsonResponse(value: unknown): Response {
   const headers = { "Content-Type": "application/json; charset=UTF-8" };
   return new Response(JSON.stringify(value), { headers });
 }

@@ -1,4 +1,4 @@
-/** Feeds the responses for time splits and shards to the engine's merge. */
+/** Merges the responses that queriers return for the time splits and shards of one query. */
 import { compareText } from "../../lib/bytes/text.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -22,7 +22,8 @@ export async function mergeLines(
   responses: readonly QueryOutput[],
   { direction, limit }: Pick<LogPlan, "direction" | "limit">,
 ): Promise<LineEntry[]> {
-  // The runs come in no order, so nothing may be emitted before all are added.
+  // The streams arrive in arbitrary order, so use a watermark that holds back all output until
+  // every stream is added.
   const watermark = direction === "forward" ? -(2n ** 63n) : 2n ** 63n;
   const runs = responses
     .flatMap(({ result }) => (result.kind === "streams" ? result.streams : []))
@@ -52,7 +53,10 @@ function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> 
   };
 }
 
-/** Concatenates series with equal labels. They must come in time order. */
+/**
+ * Concatenates the points of series with equal labels. Earlier time ranges must come first in the
+ * input.
+ */
 export function concatSeries(series: readonly MatrixSeries[]): MatrixSeries[] {
   const merged = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
   for (const { labels, times, values } of series) {
@@ -67,7 +71,7 @@ export function resultEntries(result: QueryResult): ResultEntry[] {
   return result.kind === "streams" ? result.streams.flatMap(({ entries }) => entries) : [];
 }
 
-/** Any metric result as a matrix. */
+/** Converts a matrix, vector or scalar result to a list of series. */
 export function resultSeries(result: QueryResult): readonly MatrixSeries[] {
   if (result.kind === "streams") return [];
   if (result.kind === "matrix") return result.series;
@@ -75,7 +79,10 @@ export function resultSeries(result: QueryResult): readonly MatrixSeries[] {
   return samples.map(({ labels, timeMs, value }) => ({ labels, times: [timeMs], values: [value] }));
 }
 
-/** A merged result with the statistics and warnings of the responses behind it. */
+/**
+ * Builds a response from a merged result, combining the statistics and warnings of the partial
+ * responses.
+ */
 export function buildMergedResponse(
   result: QueryResult,
   responses: readonly QueryOutput[] = [],

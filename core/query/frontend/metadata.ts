@@ -1,6 +1,8 @@
 /**
- * Labels, series, statistics and volumes through a frontend. Old labels and series are requested day by
- * day, so that a moving window mostly hits the cache. Sizes do not add up over days and are cached whole.
+ * Serves label, series, statistics and volume requests in the query frontend, with caching. Label
+ * and series requests are split by time (by day by default), so that a moving time range mostly
+ * hits the cache. Statistics and volumes cannot be summed across splits, so they are cached for the
+ * whole range.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -46,10 +48,12 @@ interface NamedVolumes {
   readonly volumes: readonly { readonly name: string; readonly volume: number }[] | null;
 }
 
-/** A longer range is one request: more would fill the tenant's queue. */
+/**
+ * A range with more splits than this is sent as one request, to avoid filling the tenant's queue.
+ */
 const SPLITS_MAX = 32n;
-/** Loki's frontends use another format, possibly in the same memcached. */
-const PREFIX = "lokits-answer:2:";
+/** Keeps these cache keys apart from those of Loki's frontends, which may share the memcached. */
+const CACHE_KEY_PREFIX = "lokits-answer:2:";
 
 export function metadataService(
   options: MetadataOptions,
@@ -66,33 +70,41 @@ export function metadataService(
     async series(tenants, request, signal) {
       const params = { "match[]": request.groups.map(printMatchers), shards: request.shards };
       const endpoint = ["series", "series", params] as const;
-      const found = await list<Record<string, string>>(endpoint, request, { tenants, signal });
+      const found = await fetchList<Record<string, string>>(endpoint, request, { tenants, signal });
       return [...new Map(found.map(createLabels).map((set) => [printLabels(set), set])).values()];
     },
 
     indexStats(tenants, request, signal) {
       const params = { query: printMatchers(request.matchers) };
-      return get(["stats", "index/stats", params], request, { tenants, signal });
+      return fetchCached(["stats", "index/stats", params], request, { tenants, signal });
     },
 
     async volume(tenants, request, signal) {
       const { matchers, limit, aggregateBy, stepMs } = request;
       const targetLabels = request.targetLabels.join(",") || undefined;
       const params = { query: printMatchers(matchers), limit, aggregateBy, targetLabels };
-      const total: Endpoint = ["volume", "index/volume", params];
-      const whole: Endpoint =
+      const totalsEndpoint: Endpoint = ["volume", "index/volume", params];
+      const requestedEndpoint: Endpoint =
         stepMs === undefined
-          ? total
+          ? totalsEndpoint
           : ["volume", "index/volume_range", { ...params, step: seconds(stepMs) }];
-      const found = await get<QuerierJsonResponse | NamedVolumes>(whole, request, {
-        tenants,
-        signal,
-      });
+      const found = await fetchCached<QuerierJsonResponse | NamedVolumes>(
+        requestedEndpoint,
+        request,
+        {
+          tenants,
+          signal,
+        },
+      );
       if ("data" in found) return parseQuerierResponse(found);
-      // Loki's queriers only return the totals of one range. Each name is ranked like a stream.
+      // Loki's queriers return only totals, so request each step separately and rank the results
+      // here, treating each returned name as a stream.
       const limits = { ...tenantScope(tenants).limits, volumeMaxSeries: 0 };
       const result = await computeVolume(request, limits, async (range) => {
-        const { volumes } = await get<NamedVolumes>(total, range, { tenants, signal });
+        const { volumes } = await fetchCached<NamedVolumes>(totalsEndpoint, range, {
+          tenants,
+          signal,
+        });
         return (volumes ?? []).map(({ name, volume: bytes }) => {
           const pairs = aggregateBy === "labels" ? [{ name, value: name }] : parseSelector(name);
           const labels = pairs.map(({ name, value }) => [name, value] as const);
@@ -105,42 +117,62 @@ export function metadataService(
 
   async function labels(path: string, request: SelectorRequest, context: RequestContext) {
     const query = request.matchers.length === 0 ? undefined : printMatchers(request.matchers);
-    const found = await list<string>(["labels", path, { query }], request, context);
+    const found = await fetchList<string>(["labels", path, { query }], request, context);
     return sortByBytes([...new Set(found)]);
   }
 
-  /** Requests each cacheable split by itself, and the rest of the range at once. */
-  async function list<T>(endpoint: Endpoint, range: Range, context: RequestContext): Promise<T[]> {
+  /**
+   * Sends one request per cacheable split, and a single request for the recent remainder of the
+   * range.
+   */
+  async function fetchList<T>(
+    endpoint: Endpoint,
+    range: Range,
+    context: RequestContext,
+  ): Promise<T[]> {
     const scope = tenantScope(context.tenants);
     const window = allowedRange(range, scope.limits, clock.now());
     if (window === undefined) return [];
     const { start, end } = window;
     const size = msToNs(scope.limits.splitMetadataQueriesByIntervalMs);
     const splits = splitRange({ start, end }, 1n, end - start < SPLITS_MAX * size ? size : 0n);
-    const recent = splits.findIndex((split) => !cacheFor(endpoint, split, context));
-    if (recent >= 0) splits.splice(recent, Infinity, { start: splits[recent]!.start, end });
+    const firstUncacheable = splits.findIndex((split) => !cacheFor(endpoint, split, context));
+    if (firstUncacheable >= 0)
+      splits.splice(firstUncacheable, Infinity, { start: splits[firstUncacheable]!.start, end });
     const responses = splits.map((split) =>
-      get<{ data?: T[] }>(endpoint, { ...range, ...split }, context),
+      fetchCached<{ data?: T[] }>(endpoint, { ...range, ...split }, context),
     );
     return (await Promise.all(responses)).flatMap(({ data }) => data ?? []);
   }
 
-  /** Undefined for a range that may still get lines. */
+  /**
+   * Returns the cache to use, or undefined if the range is so recent that it may still receive
+   * lines.
+   */
   function cacheFor([kind]: Endpoint, { end }: TimeRange, { tenants }: RequestContext) {
     const { limits } = tenantScope(tenants);
     const isList = kind === "labels" || kind === "series";
-    const ownMs = isList ? limits.maxMetadataCacheFreshnessMs : limits.maxStatsCacheFreshnessMs;
-    const settled = clock.now() - msToNs(Math.max(ownMs, limits.maxCacheFreshnessMs));
-    return end <= settled ? options.indexCaches?.[kind] : undefined;
+    const freshnessMs = isList
+      ? limits.maxMetadataCacheFreshnessMs
+      : limits.maxStatsCacheFreshnessMs;
+    const cacheableUntil = clock.now() - msToNs(Math.max(freshnessMs, limits.maxCacheFreshnessMs));
+    return end <= cacheableUntil ? options.indexCaches?.[kind] : undefined;
   }
 
-  /** A response with warnings is incomplete and not cached. */
-  async function get<T>(endpoint: Endpoint, range: Range, context: RequestContext): Promise<T> {
+  /**
+   * Fetches a response through the cache. A response with warnings may be incomplete and is not
+   * cached.
+   */
+  async function fetchCached<T>(
+    endpoint: Endpoint,
+    range: Range,
+    context: RequestContext,
+  ): Promise<T> {
     const path = `${API}/${endpoint[1]}`;
     const params = { ...endpoint[2], start: range.start, end: range.end };
     const cache = cacheFor(endpoint, range, context);
     const generation = cache && new Generation((await options.generation?.(context.tenants)) ?? "");
-    const key = `${PREFIX}${context.tenants.join("|")} ${generation?.number} ${path}?${queryString(params)}`;
+    const key = `${CACHE_KEY_PREFIX}${context.tenants.join("|")} ${generation?.number} ${path}?${queryString(params)}`;
     const [cached] = (await cache?.get([key])) ?? [];
     try {
       if (cached !== undefined) return JSON.parse(fromUtf8(cached));

@@ -1,4 +1,7 @@
-/** Parses a querier's JSON response. */
+/**
+ * Converts a querier's JSON response back to the engine's result and statistics types, so that a
+ * frontend can merge it.
+ */
 import { byName } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import { groupBy } from "../../model/maps.ts";
@@ -47,7 +50,7 @@ interface JsonStore {
   readonly chunk?: Readonly<Record<string, number>>;
 }
 
-/** `time` is that of an instant query. */
+/** For an instant query, pass the evaluation time as `time`. */
 export function parseQuerierResponse(
   { data, warnings = [] }: QuerierJsonResponse,
   time?: bigint,
@@ -76,18 +79,22 @@ function readResult({ resultType: kind, result }: JsonResult, time?: bigint): Qu
     }));
     return { kind, samples };
   }
-  // Loki's queriers give a scalar's time in seconds, its frontends in milliseconds.
+  // Prefer the request's time, because Loki reports a scalar's time in seconds from a querier but
+  // in milliseconds from a frontend.
   const timeMs = time === undefined ? result[0] : nsToMs(time);
   return { kind: "scalar", timeMs, value: readNumber(result[1]) };
 }
 
-/** As Go writes them: `+Inf`, `NaN`. */
+/** Parses a number, accepting Go's spellings `+Inf`, `-Inf` and `NaN`. */
 function readNumber(text: string): number {
   if (text.endsWith("Inf")) return text.startsWith("-") ? -Infinity : Infinity;
   return Number(text);
 }
 
-/** Undoes `categorize-labels`: entries with different labels are in different streams again. */
+/**
+ * With `categorize-labels`, each entry carries its own metadata and parsed labels. This regroups
+ * the entries into one stream per full label set.
+ */
 function readStream({ stream, values }: JsonStream): ResultStream[] {
   const groups = groupBy(values, ([, , categories = {}]) => JSON.stringify(categories));
   return Array.from(groups.values(), (group) => {
@@ -101,7 +108,9 @@ function readStream({ stream, values }: JsonStream): ResultStream[] {
   });
 }
 
-/** An empty value stays: a parser may have found one. */
+/**
+ * Converts a JSON object to sorted labels. Empty values are kept, because parsers can produce them.
+ */
 export function readLabels(labels: LabelObject): Labels {
   return Object.entries(labels).sort(byName);
 }

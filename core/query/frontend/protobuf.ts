@@ -29,16 +29,22 @@ type Headers = readonly { readonly name: string; readonly values: readonly strin
 
 const SUCCESS = { status: "success", version: 1 };
 
-/** Undefined for an unknown kind of request. */
+/**
+ * Converts a protobuf request to its HTTP equivalent. Returns undefined for an unknown request
+ * type.
+ */
 export function toHttpRequest(typed: TypedRequest): HttpRequestMessage | undefined {
   const [path, params = {}] =
     queryEndpoint(typed) ?? indexEndpoint(typed) ?? detectionEndpoint(typed) ?? [];
   if (path === undefined) return undefined;
   // Protobuf cannot tell an absent number from 0.
-  const sent = Object.fromEntries(Object.entries(params).filter(([, value]) => value !== 0));
-  // A protobuf response has the origin of each label, whatever the client asked for.
+  const presentParams = Object.fromEntries(
+    Object.entries(params).filter(([, value]) => value !== 0),
+  );
+  // Always request categorized labels, because a protobuf response lists metadata and parsed labels
+  // separately.
   const headers = headerMessages({ ...typed.metadata, [ENCODING_FLAGS]: "categorize-labels" });
-  const url = `${API}/${path}?${queryString(sent)}`;
+  const url = `${API}/${path}?${queryString(presentParams)}`;
   return { method: "GET", url, headers, body: new Uint8Array() };
 }
 
@@ -129,13 +135,15 @@ function queryResponse(
 ): TypedResponse {
   const { result, warnings } = parseQuerierResponse(json, typed.instant?.timeTs);
   const { resultType, stats: statistics } = json.data;
-  const common = { status: "success", headers, warnings };
+  const baseFields = { status: "success", headers, warnings };
   if (result.kind !== "streams") {
     const series = resultSeries(result).map(({ labels, times, values }) => ({
       labels: labels.map(([name, value]) => ({ name: utf8(name), value: utf8(value) })),
       samples: times.map((timestampMs, index) => ({ timestampMs, value: values[index]! })),
     }));
-    return { prom: { response: { ...common, data: { resultType, result: series } }, statistics } };
+    return {
+      prom: { response: { ...baseFields, data: { resultType, result: series } }, statistics },
+    };
   }
   const { direction, limit } = (typed.streams ?? typed.instant)!;
   const sign = direction === DIRECTIONS.forward ? 1 : -1;
@@ -148,7 +156,7 @@ function queryResponse(
     return { labels, entries: entries.sort((a, b) => sign * Number(a.timestamp - b.timestamp)) };
   });
   const data = { resultType, result: streams };
-  return { streams: { ...common, data, direction, limit, statistics } };
+  return { streams: { ...baseFields, data, direction, limit, statistics } };
 }
 
 export function entryMessage({ time, line, metadata = [], parsed = [] }: ResultEntry) {
@@ -156,7 +164,10 @@ export function entryMessage({ time, line, metadata = [], parsed = [] }: ResultE
   return { timestamp: time, line, structuredMetadata: pairs(metadata), parsed: pairs(parsed) };
 }
 
-/** Fingerprints have 64 bits, which JSON numbers lose. */
+/**
+ * Parses a shards response, reading the 64-bit fingerprint bounds as bigints to avoid losing
+ * precision.
+ */
 function parseShards(text: string) {
   const quoted = text.replaceAll(/("m(?:in|ax)":)(\d+)/g, '$1"$2"');
   return JSON.parse(quoted, (_, value) => (typeof value === "string" ? BigInt(value) : value));

@@ -81,7 +81,10 @@ export class QuerierApi implements PatternSource {
     }));
   }
 
-  /** Throws BadRequest with the querier's status and text, and Unavailable after the last attempt. */
+  /**
+   * Sends a GET request and parses the JSON response. Throws BadRequest for a 4xx response, and
+   * Unavailable once the retries are exhausted.
+   */
   async get<T>(path: string, params: Params, context: RequestContext): Promise<T> {
     const tenant = context.tenants.join("|");
     const headers = headerMessages({
@@ -123,7 +126,7 @@ export function seconds(durationMs: number): string {
   return (durationMs / 1000).toFixed(6);
 }
 
-/** Sorted by name, as Go writes it. */
+/** Builds a URL query string with the parameters sorted by name, as Go does. */
 export function queryString(params: Params): string {
   const query = new URLSearchParams();
   for (const name of Object.keys(params).sort()) {

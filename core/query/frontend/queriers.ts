@@ -24,7 +24,9 @@ export function createQueueFullError(limit: string): LimitExceeded {
 }
 
 export const ACTOR_HEADER = "X-Loki-Actor-Path";
-/** The default maximum queue depth of Loki's schedulers. */
+/**
+ * The maximum number of levels in an actor path, which matches the default of Loki's schedulers.
+ */
 const LEVELS_MAX = 3;
 
 /**

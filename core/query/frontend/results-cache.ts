@@ -1,6 +1,8 @@
 /**
- * Caches each time split as extents: disjoint ranges of steps with their series. Only the gaps between
- * them go to queriers. For log queries only empty splits are cached.
+ * The query frontend's results cache. A range query is divided into time splits, each with its own
+ * cache entry. An entry holds extents: disjoint time ranges with their series. Only the gaps
+ * between extents are sent to queriers. For log queries, only splits without matching lines are
+ * cached.
  */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { Limits } from "../../model/limits.ts";
@@ -34,7 +36,10 @@ interface Extent extends TimeRange {
 
 interface SplitQuery {
   readonly request: RangeRequest & QueryRequest;
-  /** Earliest first. Each has a cache entry, however they are grouped into requests. */
+  /**
+   * The time splits in ascending order. Each has its own cache entry, even if several share a
+   * request.
+   */
   readonly splits: readonly TimeRange[];
   readonly step: bigint;
   readonly isLog: boolean;
@@ -42,12 +47,16 @@ interface SplitQuery {
 }
 
 /**
- * Loki's frontends use another format, possibly in the same memcached. An external cache outlives an
- * upgrade, so the number must change whenever a release changes the result of a query.
+ * Keeps these cache keys apart from those of Loki's frontends, which may share the memcached. An
+ * external cache survives upgrades, so increment the version whenever a release changes query
+ * results.
  */
-const PREFIX = "lokits-results:2:";
+const CACHE_KEY_PREFIX = "lokits-results:2:";
 
-/** Undefined if the query does not use the cache. */
+/**
+ * Returns the cached extents, the gaps to query, and a function that caches new responses. Returns
+ * undefined if the query bypasses the cache.
+ */
 export async function lookUpSplits(
   query: SplitQuery,
   { tenants }: RequestContext,
@@ -57,18 +66,18 @@ export async function lookUpSplits(
   const { results: cache, clock } = options;
   if (!cache || request.interval > 0n || request.isFresh || request.shards) return undefined;
   const splitMs = limits.splitQueriesByIntervalMs;
-  const settled = clock.now() - msToNs(limits.maxCacheFreshnessMs);
+  const cacheableUntil = clock.now() - msToNs(limits.maxCacheFreshnessMs);
   const generation = new Generation((await options.generation?.(tenants)) ?? "");
   const keys = splits.map(({ start }) => {
-    // On another grid the same query has other steps.
+    // The key includes the step and its alignment, which determine the timestamps of the samples.
     const grid = isLog ? "lines" : `${request.stepMs} ${start % step}`;
-    return `${PREFIX}${tenants.join("|")} ${generation.number} ${grid} ${getSplitIndex(start, splitMs)} ${splitMs} ${request.query}`;
+    return `${CACHE_KEY_PREFIX}${tenants.join("|")} ${generation.number} ${grid} ${getSplitIndex(start, splitMs)} ${splitMs} ${request.query}`;
   });
   const entries = (await cache.get(keys)).map(decodeExtents);
   return {
     generation,
     hits: splits.flatMap((split, i) => entries[i]!.flatMap((extent) => clip(extent, split))),
-    /** Earliest first, each within one split. */
+    /** The uncached ranges in ascending order. None crosses a split boundary. */
     gaps: splits.flatMap((split, i) => {
       const gaps = findGaps(split, step, entries[i]!);
       return isLog && gaps.length > 0 ? [split] : gaps;
@@ -79,15 +88,15 @@ export async function lookUpSplits(
       // A result that reached its limit has not read all of the range.
       if (warnings.length > 0 || !generation.isAgreed || (isLog && lines.length >= request.limit))
         return;
-      // Later steps may still get lines.
-      const lastSettled = range.start + floorTo(settled - range.start, step);
-      const end = range.end < lastSettled ? range.end : lastSettled;
+      // Do not cache recent steps, which may still receive lines.
+      const lastCacheableStep = range.start + floorTo(cacheableUntil - range.start, step);
+      const end = range.end < lastCacheableStep ? range.end : lastCacheableStep;
       const extent = { start: range.start, end, series: resultSeries(result) };
       splits.forEach((split, i) => {
-        const [fresh] = clip(extent, split);
-        if (fresh === undefined || (isLog && fresh.end < split.end)) return;
+        const [newExtent] = clip(extent, split);
+        if (newExtent === undefined || (isLog && newExtent.end < split.end)) return;
         if (lines.some(({ time }) => time >= split.start && time <= split.end)) return;
-        entries[i] = insert(entries[i]!, fresh, step);
+        entries[i] = insert(entries[i]!, newExtent, step);
         void cache.put(keys[i]!, encodeExtents(entries[i]));
       });
     },
@@ -104,18 +113,21 @@ function findGaps({ start, end }: TimeRange, step: bigint, extents: readonly Ext
   return start <= end ? [...gaps, { start, end }] : gaps;
 }
 
-/** Extents stay sorted and disjoint, and adjacent ones are merged. */
-function insert(extents: readonly Extent[], fresh: Extent, step: bigint): Extent[] {
-  const added = findGaps(fresh, step, extents).flatMap((gap) => clip(fresh, gap));
+/** Adds an extent, keeping the list sorted and disjoint and merging adjacent extents. */
+function insert(extents: readonly Extent[], newExtent: Extent, step: bigint): Extent[] {
+  const added = findGaps(newExtent, step, extents).flatMap((gap) => clip(newExtent, gap));
   const sorted = [...extents, ...added].sort((a, b) => Number(a.start - b.start));
   return coalesce(sorted, step, Infinity).map((group) => ({
     start: group[0]!.start,
     end: group.at(-1)!.end,
-    series: group.length === 1 ? group[0]!.series : concatSeries(group.flatMap((it) => it.series)),
+    series:
+      group.length === 1
+        ? group[0]!.series
+        : concatSeries(group.flatMap((extent) => extent.series)),
   }));
 }
 
-/** Groups up to `max` sorted ranges, of which each starts one step after the previous one. */
+/** Groups sorted ranges that are adjacent (one step apart), with at most `max` ranges per group. */
 export function coalesce<T extends TimeRange>(ranges: readonly T[], step: bigint, max: number) {
   const groups: T[][] = [];
   for (const range of ranges) {
@@ -155,7 +167,7 @@ function decodeExtents(bytes: Uint8Array | undefined): Extent[] {
     return (JSON.parse(fromUtf8(bytes)) as Extent[]).map(({ start, end, series }) => ({
       start: BigInt(start),
       end: BigInt(end),
-      series: series.map((one) => ({ ...one, values: one.values.map(Number) })),
+      series: series.map((item) => ({ ...item, values: item.values.map(Number) })),
     }));
   } catch {
     return [];

@@ -126,9 +126,11 @@ test("max_query_bytes_read applies to all splits together", async () => {
 
 test("max_query_series applies to all splits together", async () => {
   const query = 'sum by (user) (count_over_time({app="auth"} | logfmt [1m]))';
-  const runQuery = async (maxQuerySeries: number, more: Partial<QueryRequest> = {}) => {
+  const runQuery = async (maxQuerySeries: number, overrides: Partial<QueryRequest> = {}) => {
     const { frontend } = createTestFrontend(5 * 60_000, { maxQuerySeries });
-    const { result, warnings } = await frontend.prepare(TENANTS, range(query, more)).run(signal);
+    const { result, warnings } = await frontend
+      .prepare(TENANTS, range(query, overrides))
+      .run(signal);
     assert.equal(result.kind, "matrix");
     return { count: result.series.length, warnings };
   };
@@ -141,7 +143,7 @@ test("max_query_series applies to all splits together", async () => {
   assert.match(found.warnings.join(), /returning partial results/);
 });
 
-test("all lines of a query come page by page", async () => {
+test("lines() returns every line by paginating through the querier", async () => {
   const { frontend, querier } = createTestFrontend(15 * 60_000);
   const request = { ...range('{cluster="myeks"}'), limit: Number.POSITIVE_INFINITY };
   const read = async (service: QueryService) => {
@@ -154,10 +156,10 @@ test("all lines of a query come page by page", async () => {
 test("client errors pass through, and querier errors are retried", async () => {
   let failures = 0;
   const failing =
-    (left: number) =>
+    (failureCount: number) =>
     (queriers: Queriers): Queriers => ({
       ask: async (...asked) => {
-        if (failures++ < left)
+        if (failures++ < failureCount)
           return { code: 500, headers: [], body: new TextEncoder().encode("oh") };
         return await queriers.ask(...asked);
       },
@@ -172,8 +174,8 @@ test("client errors pass through, and querier errors are retried", async () => {
     name: "Unavailable",
     message: "oh",
   });
-  const wrong = runQuery('count_over_time({app="gateway"} | json [10m])');
-  await assert.rejects(wrong, (error: BadRequest) => {
+  const failingQuery = runQuery('count_over_time({app="gateway"} | json [10m])');
+  await assert.rejects(failingQuery, (error: BadRequest) => {
     assert.equal(error.status, 400);
     assert.match(error.message, /^pipeline error: 'JSONParserErr' for series/);
     return true;
@@ -181,7 +183,7 @@ test("client errors pass through, and querier errors are retried", async () => {
   assert.throws(() => createTestFrontend(0).frontend.prepare(TENANTS, range("{")), BadRequest);
 });
 
-test("neighbors of matches are those that a querier returns", async () => {
+test("context lines match the querier's", async () => {
   const { frontend, querier } = createTestFrontend(60_000);
   const request = range('{__all__=~".*"} |= "token"', {
     limit: 3,

@@ -28,13 +28,16 @@ import { runSplits } from "./time-splits.ts";
 
 export interface FrontendOptions extends MetadataOptions {
   readonly schema?: Schema;
-  /** `parallelise_shardable_queries`. */
+  /** Whether queries are sharded by stream. This is the `parallelise_shardable_queries` setting. */
   readonly isSharding?: boolean;
 }
 
 const PAGE_LINES = 5000;
 
-/** Streaming calls do not fit the queue: replace `tail` and `lines` where a querier is at hand. */
+/**
+ * Creates the frontend. The query queue cannot stream responses, so `tail` is unsupported and
+ * `lines` paginates. A caller that has a local querier should override both.
+ */
 export function createFrontend(options: FrontendOptions): QueryService {
   const { api, clock, limits, schema = [], isSharding = false } = options;
   const service: QueryService = {
@@ -104,10 +107,11 @@ export function createFrontend(options: FrontendOptions): QueryService {
       },
       totalBytes: () => (totalBytes ??= query.estimate(makePlan(expr, params), context.signal)),
     };
-    // Queriers only see their own part.
+    // Check the byte limit here, because each querier sees only its own part of the query.
     if (maxQueryBytesRead > 0) checkTotalBytes(await query.totalBytes(), maxQueryBytesRead);
     if (request.kind === "instant") return await runSharded(query, request, context);
-    // The neighbors of a match may lie in another split, and do not count toward the limit.
+    // Do not split a query with context lines: they may lie in another split, and do not count
+    // toward the limit.
     if (expr.kind === "log" && request.around !== undefined)
       return await query.send(request, context);
     return await runSplits(query, request, context, options);
@@ -122,11 +126,11 @@ function pagedLines(
   const scan = newScanStats();
   let cursor: string | undefined = request.cursor ?? "";
   async function* pages() {
-    for (let left = request.limit; left > 0 && cursor !== undefined; ) {
-      const response = await run({ ...request, cursor, limit: Math.min(left, pageLines) });
+    for (let remaining = request.limit; remaining > 0 && cursor !== undefined; ) {
+      const response = await run({ ...request, cursor, limit: Math.min(remaining, pageLines) });
       addStats(scan, response.stats.scan);
       const lines = await mergeLines([response], request);
-      left -= lines.length;
+      remaining -= lines.length;
       if (lines.length > 0) yield lines;
       cursor = response.cursor;
     }

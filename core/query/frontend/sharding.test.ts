@@ -18,22 +18,22 @@ const STAGES = [
   ...["", '|= "a"', '!= "info"', "| logfmt", "| json", '| logfmt | level="info"'],
   ...["| logfmt | drop app, pod", '| line_format "{{.app}}"', '| label_format app="x"'],
 ];
-const RANGES = ["rate", "count_over_time", "bytes_rate", "bytes_over_time", "absent_over_time"];
-const UNWRAPPED = ["sum_over_time", "max_over_time", "min_over_time", "avg_over_time", "rate"];
-const OVER = ["sum", "max", "min", "avg", "count", "stddev"];
+const RANGE_OPS = ["rate", "count_over_time", "bytes_rate", "bytes_over_time", "absent_over_time"];
+const UNWRAP_OPS = ["sum_over_time", "max_over_time", "min_over_time", "avg_over_time", "rate"];
+const VECTOR_OPS = ["sum", "max", "min", "avg", "count", "stddev"];
 
 function randomMetric(random: Random, depth = 0): string {
   if (depth < 2 && random.chance(0.15)) {
     const operator = random.pick(["+", "-", "/", "and", "or"]);
-    const one = randomMetric(random, 2);
-    const other = randomMetric(random, 2);
-    return `sum by (app) (${one}) ${operator} sum by (app) (${other})`;
+    const left = randomMetric(random, 2);
+    const right = randomMetric(random, 2);
+    return `sum by (app) (${left}) ${operator} sum by (app) (${right})`;
   }
   if (random.chance(0.6)) {
     const by = random.pick(["", "by (app)", "by (level, app)", "without (pod)"]);
     const inner = randomMetric(random, 2);
     if (random.chance(0.15)) return `topk(${random.int(1, 5)}, sum by (app) (${inner}))`;
-    return `${random.pick(OVER)} ${by} (${inner})`;
+    return `${random.pick(VECTOR_OPS)} ${by} (${inner})`;
   }
   const interval = random.pick(["1m", "5m", "10m"]);
   const offset = random.pick(["", "", " offset 3m"]);
@@ -41,15 +41,17 @@ function randomMetric(random: Random, depth = 0): string {
   if (random.chance(0.3)) {
     const lines = `{app="auth"} | logfmt | unwrap bytes | __error__="" [${interval}]${offset}`;
     const by = random.pick(["", " by (level)", " without (pod, user)"]);
-    const op = random.pick(UNWRAPPED);
+    const op = random.pick(UNWRAP_OPS);
     const isGrouping = op !== "rate" && op !== "sum_over_time";
     return `${op}(${lines})${isGrouping ? by : ""}`;
   }
   const stages = random.pick(["", '|= "a"', '!= "info"', '| logfmt | __error__=""', "| drop pod"]);
-  return `${random.pick(RANGES)}(${selector} ${stages} [${interval}]${offset})`;
+  return `${random.pick(RANGE_OPS)}(${selector} ${stages} [${interval}]${offset})`;
 }
 
-/** Numbers that were added up in another order differ in their last digits. */
+/**
+ * Rounds values to ten significant digits, because the order of summation affects the last digits.
+ */
 function roundValues(result: QueryResult): unknown {
   const round = (value: number) => (Number.isFinite(value) ? Number(value.toPrecision(10)) : value);
   if (result.kind === "vector") {

@@ -1,4 +1,8 @@
-/** Shards large requests by stream, where the plan allows it. */
+/**
+ * Shards a large query by stream. The frontend sends one request per shard and merges the
+ * responses. For a metric query, only the range aggregations are sharded, and the operators above
+ * them run in the frontend.
+ */
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
@@ -15,7 +19,7 @@ import { listScans } from "../engine/limits/estimate.ts";
 import { sortCooperatively } from "../engine/operators/cooperative-sort.ts";
 import { buildMetricResult } from "../engine/operators/vector/result.ts";
 import { inBatches } from "../engine/operators/vector/series.ts";
-import { ADD, type Combine, planSplits, shardCombiner } from "../engine/plan/distribution.ts";
+import { ADD, type Combine, canSplitPlan, shardCombiner } from "../engine/plan/distribution.ts";
 import { type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
 import { lastStep, stepTimeMs } from "../engine/plan/steps.ts";
 import type { ValidatedQuery } from "../engine/prepare-query.ts";
@@ -23,20 +27,20 @@ import { Budget } from "../engine/runtime/budget.ts";
 import { buildMergedResponse, mergeLines, resultSeries } from "./merge.ts";
 import type { RequestContext } from "./querier-api.ts";
 
-/** One query on its way through a frontend. */
+/** A validated query, with the functions that the frontend needs to execute it. */
 export interface FrontendQuery extends ValidatedQuery {
   readonly clock: Clock;
   readonly schema: Schema;
   readonly isSharding: boolean;
   /** Sends a request to a querier, within `max_query_parallelism`. */
   send(request: QueryRequest, context: RequestContext): Promise<QueryOutput>;
-  /** The bytes that a plan reads according to the index. */
+  /** Estimates from the index how many bytes a plan reads. */
   estimate(plan: Plan, signal: AbortSignal): Promise<number>;
-  /** The same for the whole query, requested once. */
+  /** Estimates the bytes that the whole query reads. The result is memoized. */
   totalBytes(): Promise<number>;
 }
 
-/** More would only wait in the queue. */
+/** More shards than this would only wait in the queue. */
 const SHARDS_MAX = 256;
 
 export async function runSharded(
@@ -60,7 +64,7 @@ export async function runSharded(
     return buildMergedResponse(result, responses, { shards: count });
   }
   try {
-    // With the exact bounds, a querier need not know how steps are aligned.
+    // Send the already aligned bounds, so that every querier evaluates the same steps.
     const aligned = { ...request, start: plan.steps.first, end: lastStep(plan.steps) };
     const responses = await Promise.all(
       plan.leaves.map((_, leaf) => scatter({ ...aligned, query: leafQuery(plan, leaf) })),
@@ -74,7 +78,8 @@ export async function runSharded(
     const result = await buildMetricResult(plan, leaves, options);
     return buildMergedResponse(result, responses.flat(), { shards: count * leaves.length });
   } catch (error) {
-    // The input of a topk may exceed the series limit, which queriers apply to every response.
+    // Retry without sharding: a shard's intermediate result, such as the input of `topk`, can
+    // exceed the series limit even if the final result does not.
     if (!(error instanceof BadRequest && /^maximum of series/.test(error.message))) throw error;
     return await send(request, context);
   }
@@ -90,12 +95,16 @@ function allowsSharding({ expr, params, clock, isSharding }: FrontendQuery, requ
   return request.cursor === undefined && request.interval === 0n;
 }
 
-/** A power of two, such that shards of equal size stay within `shardBytes`. */
+/**
+ * Returns the smallest power of two that keeps the average shard within `shardBytes`, up to
+ * SHARDS_MAX.
+ */
 async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal): Promise<number> {
   const { shardBytes } = query.params.limits;
-  // For boltdb-shipper, Loki's queriers miss streams unless the count is the period's row_shards.
-  if (!planSplits(plan, "stream") || readsBolt(plan, query.schema)) return 1;
-  // Most queries are small, and one request shows that for all their splits.
+  // Do not shard over a boltdb-shipper index, where Loki's queriers miss streams unless the shard
+  // count equals `row_shards`.
+  if (!canSplitPlan(plan, "stream") || readsBolt(plan, query.schema)) return 1;
+  // If the whole query fits in one shard, skip the estimate for this time split.
   if ((await query.totalBytes()) <= shardBytes) return 1;
   const bytes = await query.estimate(plan, signal);
   return Math.min(SHARDS_MAX, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
@@ -107,7 +116,7 @@ export function readsBolt(plan: Plan, schema: Schema): boolean {
   );
 }
 
-/** One range aggregation of the plan as LogQL. */
+/** Prints one range aggregation of the plan as a LogQL query. */
 function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
   const { op, range, offset } = leaves[index]!;
   const reads = scans.flatMap((scan) => scan.reads);
@@ -115,11 +124,15 @@ function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
   const leaf = { ...aggregation, op, range: { ...aggregation.range, range, offset } };
   const { grouping, ...inner } = leaf;
   if (grouping === undefined || shardCombiner(op) !== ADD) return printExpr(leaf);
-  // The planner pushes the grouping of a sum down to where LogQL does not allow it.
+  // The planner may have pushed a grouping into an aggregation such as `rate`. That is not valid
+  // LogQL, so print it as an outer `sum`.
   return printExpr({ kind: "vector-aggregation", op: "sum", grouping, inner });
 }
 
-/** A series may be in several shards, because stages and grouping change labels. */
+/**
+ * Combines the shards' values by series and step. A series can occur in several shards, because
+ * stages and grouping change labels.
+ */
 async function* combineShards(
   responses: readonly QueryOutput[],
   combine: Combine,

@@ -1,4 +1,7 @@
-/** Adjacent splits with little data share a request, and results stay the same. */
+/**
+ * Tests that the frontend combines adjacent time splits with little data into one request, without
+ * changing the result.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -18,13 +21,16 @@ import { SIM_SCHEMA } from "../../sim/schema.ts";
 
 const MINUTE = 60_000_000_000n;
 const SPLITS = 16;
-const COUNT = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m]))';
+const COUNT_QUERY = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m]))';
 
-/** Compares a result with the querier's, and returns the number of range requests that it took. */
-function requestCounter(more: TestFrontendOptions = {}) {
+/**
+ * Returns a function that runs a query, checks its result against the querier's, and returns the
+ * number of range requests sent.
+ */
+function requestCounter(overrides: TestFrontendOptions = {}) {
   const { frontend, querier, asked } = createTestFrontend(120_000, {
     shardBytes: 1 << 30,
-    ...more,
+    ...overrides,
   });
   return async (query: string, options: Partial<QueryRequest> = {}) => {
     const request = range(query, options);
@@ -47,8 +53,8 @@ function minutes(from: bigint, to: bigint) {
   return { start: START + from * MINUTE, end: START + to * MINUTE };
 }
 
-test("the number of requests follows the size of the data", async () => {
-  for (const query of [COUNT, '{app="auth"}', '{app="auth"} |= "token"'])
+test("the number of requests grows with the size of the data", async () => {
+  for (const query of [COUNT_QUERY, '{app="auth"}', '{app="auth"} |= "token"'])
     assert.equal(await requestCounter()(query), 1);
   const matchers = [{ name: "app", op: "=", value: "auth" }] as const;
   const { bytes } = await createTestFrontend(0).querier.indexStats(
@@ -57,36 +63,36 @@ test("the number of requests follows the size of the data", async () => {
     signal,
   );
   assert.equal(
-    await requestCounter({ shardBytes: 0.55 * bytes, parts: { isSharding: false } })(COUNT),
+    await requestCounter({ shardBytes: 0.55 * bytes, parts: { isSharding: false } })(COUNT_QUERY),
     4,
   );
   assert.equal(
     await requestCounter({ parts: { schema: [{ ...SIM_SCHEMA[0]!, store: "boltdb-shipper" }] } })(
-      COUNT,
+      COUNT_QUERY,
     ),
     SPLITS,
   );
 });
 
 test("a shared request fills the cache entry of each split, and only gaps are requested", async () => {
-  const requests = withCache();
-  assert.equal(await requests(COUNT, minutes(5n, 12n)), 1);
-  assert.equal(await requests(COUNT, minutes(7n, 10n)), 0);
-  assert.equal(await requests(COUNT, minutes(0n, 18n)), 2);
-  assert.equal(await requests(COUNT, minutes(1n, 17n)), 0);
+  const countRequests = withCache();
+  assert.equal(await countRequests(COUNT_QUERY, minutes(5n, 12n)), 1);
+  assert.equal(await countRequests(COUNT_QUERY, minutes(7n, 10n)), 0);
+  assert.equal(await countRequests(COUNT_QUERY, minutes(0n, 18n)), 2);
+  assert.equal(await countRequests(COUNT_QUERY, minutes(1n, 17n)), 0);
 });
 
-test("empty splits are cached, but not those that a limit kept from being read", async () => {
-  const requests = withCache();
-  await requests('{app="auth"} |= "absent"', minutes(0n, 18n));
-  assert.equal(await requests('{app="auth"} |= "absent"', minutes(3n, 9n)), 0);
-  await requests('{app="auth"}', { ...minutes(0n, 18n), limit: 1 });
-  assert.equal(await requests('{app="auth"}', minutes(0n, 10n)), 1);
+test("empty splits are cached, unless the query reached its limit before reading them", async () => {
+  const countRequests = withCache();
+  await countRequests('{app="auth"} |= "absent"', minutes(0n, 18n));
+  assert.equal(await countRequests('{app="auth"} |= "absent"', minutes(3n, 9n)), 0);
+  await countRequests('{app="auth"}', { ...minutes(0n, 18n), limit: 1 });
+  assert.equal(await countRequests('{app="auth"}', minutes(0n, 10n)), 1);
 });
 
 test("a rejected request is retried split by split", async () => {
   let rangeRequests = 0;
-  const requests = requestCounter({
+  const countRequests = requestCounter({
     through: (queriers) => ({
       ask: async (tenant, request, signal) =>
         request.url?.includes("/query_range") && rangeRequests++ === 0
@@ -94,7 +100,7 @@ test("a rejected request is retried split by split", async () => {
           : await queriers.ask(tenant, request, signal),
     }),
   });
-  assert.equal(await requests(COUNT), SPLITS);
+  assert.equal(await countRequests(COUNT_QUERY), SPLITS);
 });
 
 test("results that were cached under the first key version are not served", async () => {
@@ -102,5 +108,5 @@ test("results that were cached under the first key version are not served", asyn
   const results = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
   results.get = async (keys) =>
     keys.map((key) => (key.startsWith("lokits-results:1:") ? empty : undefined));
-  assert.equal(await requestCounter({ results })(COUNT, minutes(5n, 12n)), 1);
+  assert.equal(await requestCounter({ results })(COUNT_QUERY, minutes(5n, 12n)), 1);
 });

@@ -15,7 +15,7 @@ import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-
 import { buildLogResult } from "../engine/execute.ts";
 import { orderLines } from "../engine/operators/global-stages.ts";
 import { exceedsSeriesLimit } from "../engine/operators/vector/result.ts";
-import { planSplits } from "../engine/plan/distribution.ts";
+import { canSplitPlan } from "../engine/plan/distribution.ts";
 import type { LogPlan } from "../engine/plan/plan.ts";
 import { makePlan, type Plan } from "../engine/plan/plan.ts";
 import { floorTo, lastStep } from "../engine/plan/steps.ts";
@@ -48,36 +48,38 @@ export async function runSplits(
   const run = ({ start, end }: TimeRange, context: RequestContext) =>
     runSharded(query, { ...request, start, end: isLog ? end + 1n : end }, context);
   const mergeLogs = async (plan: LogPlan, responses: readonly QueryOutput[]) => {
-    // A querier groups its response by stored stream, which loses the order of `sort`.
+    // Sort again, because a querier groups its response by stream, which loses the order of a
+    // `sort` stage.
     const sorts = plan.log.stages.filter((stage) => stage.kind === "sort");
     const pacer = new Pacer(clock, context.signal);
     const order = { scanned: plan.direction, wanted: plan.direction, pacer };
     return buildLogResult(plan, await orderLines(await mergeLines(responses, plan), sorts, order));
   };
 
-  const whole = isLog
+  const fullRange = isLog
     ? { start: plan.from, end: plan.through - 1n }
     : { start: plan.steps.first, end: lastStep(plan.steps) };
-  const canSplit = request.cursor === undefined && planSplits(plan, "time");
-  const splits = canSplit ? splitRange(whole, step, splitSize(query)) : [whole];
+  const canSplit = request.cursor === undefined && canSplitPlan(plan, "time");
+  const splits = canSplit ? splitRange(fullRange, step, splitSize(query)) : [fullRange];
   const cached = canSplit
     ? await lookUpSplits({ request, splits, step, isLog, limits }, context, caching)
     : undefined;
   if (splits.length === 1 && !cached) {
-    const response = await run(whole, context);
+    const response = await run(fullRange, context);
     return isLog ? { ...response, result: await mergeLogs(plan, [response]) } : response;
   }
 
   const startMs = clock.ticksMs();
-  const width = isLog && plan.log.stages.length === 0 ? 1 : Math.max(1, limits.maxQueryParallelism);
+  const concurrency =
+    isLog && plan.log.stages.length === 0 ? 1 : Math.max(1, limits.maxQueryParallelism);
   const done = new AbortController();
   const signal = deriveSignal(context.signal, done.signal);
-  const runAll = async (ranges: readonly TimeRange[], perRequest: number) => {
-    const groups = coalesce(ranges, step, perRequest);
+  const runAll = async (ranges: readonly TimeRange[], splitsPerRequest: number) => {
+    const groups = coalesce(ranges, step, splitsPerRequest);
     if (isLog && plan.direction === "backward") groups.reverse();
     const responses: SplitResponse[] = [];
     let lines = 0;
-    for await (const [, groupResponses] of mapWithLookahead(groups, width - 1, runGroup)) {
+    for await (const [, groupResponses] of mapWithLookahead(groups, concurrency - 1, runGroup)) {
       responses.push(...groupResponses);
       lines += groupResponses.flatMap(({ result }) => resultEntries(result)).length;
       if (isLog && lines >= plan.limit) break;
@@ -91,15 +93,16 @@ export async function runSplits(
       cached?.store(range, response);
       return [{ ...response, start: range.start, series: resultSeries(response.result) }];
     } catch (error) {
-      // Limits on message size, memory and bytes per querier were chosen for single splits.
+      // Retry split by split: the combined request may have exceeded a limit that was sized for a
+      // single split.
       if (group.length === 1 || !isRejection(error)) throw error;
       return await runAll(group, 1);
     }
   };
   const gaps = cached?.gaps ?? splits;
-  // Two requests cost no more than one for the size and one for both.
-  const share = gaps.length > 2 ? await sharePerRequest(query, plan) : 0;
-  const responses = await runAll(gaps, Math.floor(share * splits.length)).finally(() =>
+  // With at most two gaps, combining saves nothing, because the size estimate is itself a request.
+  const fraction = gaps.length > 2 ? await fractionPerRequest(query, plan) : 0;
+  const responses = await runAll(gaps, Math.floor(fraction * splits.length)).finally(() =>
     done.abort(new Error("the query does not need this split")),
   );
 
@@ -119,7 +122,10 @@ interface SplitResponse extends QueryOutput {
   readonly series: readonly MatrixSeries[];
 }
 
-/** Splits shorter than a range aggregation would read the same lines again and again. */
+/**
+ * Returns the split length. It is at least the longest range selector, since shorter splits would
+ * read the same lines repeatedly.
+ */
 function splitSize({ expr, params }: FrontendQuery): bigint {
   const interval = msToNs(params.limits.splitQueriesByIntervalMs);
   const longest = expr.kind === "log" ? 0n : longestRange(expr);
@@ -138,9 +144,12 @@ export function splitRange(range: TimeRange, step: bigint, size: bigint): TimeRa
   return splits;
 }
 
-/** The share of the query's time that one request may cover; 0 if splits must stay apart. */
-async function sharePerRequest(query: FrontendQuery, plan: Plan): Promise<number> {
-  // Half a shard, so that a request with more than the average is rarely sharded again.
+/**
+ * Returns the fraction of the query's time range that one request may cover, or 0 if splits must
+ * not be combined.
+ */
+async function fractionPerRequest(query: FrontendQuery, plan: Plan): Promise<number> {
+  // Aim for half a shard, so that even an above-average request rarely needs sharding.
   const targetBytes = query.params.limits.shardBytes / 2;
   // `interval` sampling starts anew in each split, and a boltdb-shipper index has no chunk sizes.
   if (targetBytes <= 0 || query.params.interval > 0n || readsBolt(plan, query.schema)) return 0;
@@ -152,7 +161,10 @@ async function sharePerRequest(query: FrontendQuery, plan: Plan): Promise<number
   }
 }
 
-/** A full queue (429) would only get fuller with more requests. */
+/**
+ * Whether smaller requests might succeed after this error. A full queue (429) does not qualify,
+ * since more requests would make it worse.
+ */
 function isRejection(error: unknown): boolean {
   return error instanceof BadRequest ? error.status !== 429 : error instanceof Unavailable;
 }

@@ -30,13 +30,13 @@ const LINES = 40;
  */
 async function setup(indexSeenMs: number, { within = false } = {}) {
   const objects = new MemoryObjectStore();
-  const all: Buckets[] = [];
+  const ingesterBuckets: Buckets[] = [];
   const cluster = new TestIngesters(3, {
     now: START + 60n * SECOND,
     settings: { indexSeenMs, indexUploadPeriodMs: 1e9 },
     stored: (clock) => {
-      all.push(openBuckets(`ingester-${all.length}`, clock));
-      return new UploadedChunks(all.at(-1)!, { clock, schema: SCHEMA_V13 });
+      ingesterBuckets.push(openBuckets(`ingester-${ingesterBuckets.length}`, clock));
+      return new UploadedChunks(ingesterBuckets.at(-1)!, { clock, schema: SCHEMA_V13 });
     },
   });
   const { clock, source, limits } = cluster;
@@ -56,7 +56,7 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
     const streams = [{ labels, labelText: raw!.labelText, rows: raw!.rows }];
     for (const { ingester } of cluster.members) await ingester.push(SINGLE_TENANT, streams);
   };
-  const buckets = within ? all[0]! : openBuckets("querier", clock);
+  const buckets = within ? ingesterBuckets[0]! : openBuckets("querier", clock);
   const names = (select: Select) => source.chunkNames(select);
   const store = withIngesterChunks({ buckets, index: buckets.source, names });
   const querier = new Querier({
@@ -65,7 +65,7 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
     clock,
     search: portableSearch,
   });
-  const found = async () => {
+  const countLines = async () => {
     const range = { kind: "range", start: START, end: START + 3600n * SECOND } as const;
     const request = { ...range, stepMs: 60_000, interval: 0n, query: '{app="x"}', limit: 1000 };
     const prepared = querier.prepare([SINGLE_TENANT], { ...request, direction: "forward" });
@@ -74,7 +74,7 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
     assert.equal(result.kind, "streams");
     return result.streams.reduce((sum, { entries }) => sum + entries.length, 0);
   };
-  const counted = async () => {
+  const getIndexStats = async () => {
     const matchers = [{ name: "app", op: "=", value: "x" } as const];
     const request = { matchers, start: START, end: START + 3600n * SECOND };
     return await querier.indexStats([SINGLE_TENANT], request, new AbortController().signal);
@@ -89,27 +89,35 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
   await forEachFlusher((flusher) => flusher.sweep({ force: true }));
   await clock.advance(31 * 60_000);
   for (let number = 1; number < LINES; number++) await push(number);
-  return { clock, found, counted, all: forEachFlusher, members: cluster.members };
+  return { clock, countLines, getIndexStats, forEachFlusher, members: cluster.members };
 }
 
-for (const [what, indexSeenMs] of [
-  ["ours, which keep lines until others see the index", 130_000],
-  ["Loki's, which do not", 0],
+for (const [variant, indexSeenMs] of [
+  ["lokits ingesters, which keep lines until the index is visible", 130_000],
+  ["Loki ingesters, which release lines immediately", 0],
 ] as const) {
-  test(`no line is missing during a flush: ${what}`, async () => {
-    const { clock, found, all, members } = await setup(indexSeenMs);
-    assert.equal(await found(), LINES, "in memory");
+  test(`no line is missing during a flush: ${variant}`, async () => {
+    const { clock, countLines, forEachFlusher, members } = await setup(indexSeenMs);
+    assert.equal(await countLines(), LINES, "in memory");
     await clock.advance(31 * 60_000);
-    await all((flusher) => flusher.sweep());
-    assert.equal(await found(), LINES, "stored, no index yet");
-    await all((flusher) => flusher.uploadIndex());
-    assert.equal(await found(), LINES, "the index is there, the querier's listing is old");
-    await all((flusher) => flusher.sweep());
-    assert.equal(await found(), LINES, "memory has let go of them, or not");
+    await forEachFlusher((flusher) => flusher.sweep());
+    assert.equal(await countLines(), LINES, "stored, no index yet");
+    await forEachFlusher((flusher) => flusher.uploadIndex());
+    assert.equal(
+      await countLines(),
+      LINES,
+      "index uploaded, but the querier's cached listing is stale",
+    );
+    await forEachFlusher((flusher) => flusher.sweep());
+    assert.equal(
+      await countLines(),
+      LINES,
+      "after the sweep that may release the lines from memory",
+    );
     for (let seconds = 20; seconds < 1500; seconds += 20) {
       await clock.advance(20_000);
-      await all((flusher) => flusher.sweep());
-      assert.equal(await found(), LINES, `${seconds} s later`);
+      await forEachFlusher((flusher) => flusher.sweep());
+      assert.equal(await countLines(), LINES, `${seconds} s later`);
     }
     for (const { ingester } of members) {
       assert.equal(ingester.find(SINGLE_TENANT)?.index.size, 0, "memory is empty in the end");
@@ -118,19 +126,19 @@ for (const [what, indexSeenMs] of [
 }
 
 for (const within of [false, true]) {
-  test(`sizes count a line once on its way to the store${within ? ", also in one process" : ""}`, async () => {
-    const { clock, counted, all } = await setup(130_000, { within });
+  test(`index statistics count each line once during a flush${within ? ", in a single process" : ""}`, async () => {
+    const { clock, getIndexStats, forEachFlusher } = await setup(130_000, { within });
     const assertCount = async (when: string) =>
-      assert.equal((await counted()).entries, LINES, when);
+      assert.equal((await getIndexStats()).entries, LINES, when);
     await assertCount("in memory");
     await clock.advance(31 * 60_000);
-    await all((flusher) => flusher.sweep());
+    await forEachFlusher((flusher) => flusher.sweep());
     await assertCount("stored, no index yet");
-    await all((flusher) => flusher.uploadIndex());
+    await forEachFlusher((flusher) => flusher.uploadIndex());
     for (let seconds = 0; seconds < 200; seconds += 20) {
       await clock.advance(20_000);
       await assertCount(`${seconds} s after the upload`);
-      await all((flusher) => flusher.sweep());
+      await forEachFlusher((flusher) => flusher.sweep());
     }
   });
 }

@@ -1,4 +1,7 @@
-/** Both sides of the index calls that ingesters and index gateways have in common. */
+/**
+ * Client and server helpers for the statistics and volume RPCs, which both ingesters and index
+ * gateways serve.
+ */
 
 import { callUnary } from "../../cluster/rpc/call.ts";
 import { getCallTenant } from "../../cluster/rpc/call-metadata.ts";
@@ -20,15 +23,18 @@ import type { StreamCache } from "./stream-cache.ts";
 
 type SizeMethods = Pick<typeof QUERIER, "volume" | "stats">;
 
-/** In effect no limit. */
+/** A result limit high enough to be effectively unlimited. */
 const STREAMS_MAX = 1_000_000;
 
-/** Loki's oldest index has a metric name for each stream, which is always this one. */
+/**
+ * Prints a selector with `__name__="logs"` added. Loki's legacy index gives every stream that
+ * metric name.
+ */
 export function indexSelector({ matchers }: Select): string {
   return printMatchers([...matchers, { name: METRIC_NAME, op: "=", value: "logs" }]);
 }
 
-/** Times are Unix milliseconds. */
+/** Builds the common fields of an index request, with times in Unix milliseconds. */
 export function indexRequest({ matchers, from, through }: Select) {
   return { matchers: printMatchers(matchers), from: nsToMs(from), through: nsToMsCeil(through) };
 }
@@ -43,8 +49,9 @@ export function parseIndexRequest(request: IndexRequest, call: ServerCallContext
 }
 
 /**
- * A volume has only the labels that its selector names, so `names` must be all label names. Peers
- * report entries and chunks only in total, which are divided in proportion to bytes.
+ * Builds a call that fetches per-stream volumes from a peer. A volume response contains only the
+ * labels that the selector mentions, so `names` must list all label names. Peers report only total
+ * entry and chunk counts, which are apportioned to streams by bytes.
  */
 export function volumesCall(
   methods: SizeMethods,
@@ -53,8 +60,8 @@ export function volumesCall(
   streamCache: StreamCache,
 ): PeerCall<StreamVolume[]> {
   const request = indexRequest(select);
-  const any = names.map((name) => ({ name, op: "=~", value: ".*" }) as const);
-  const matchers = printMatchers([...select.matchers, ...any]);
+  const wildcardMatchers = names.map((name) => ({ name, op: "=~", value: ".*" }) as const);
+  const matchers = printMatchers([...select.matchers, ...wildcardMatchers]);
   const byStream = { ...request, matchers, limit: STREAMS_MAX, aggregateBy: "series" };
   return async (peer, options) => {
     const [{ volumes }, total] = await Promise.all([
@@ -62,9 +69,9 @@ export function volumesCall(
       callUnary(peer, methods.stats, request, options),
     ]);
     return volumes.map(({ name, volume: bytes }) => {
-      const share = total.bytes > 0 ? bytes / total.bytes : 0;
+      const fraction = total.bytes > 0 ? bytes / total.bytes : 0;
       const stream = streamCache.fromText(name);
-      return { stream, chunks: total.chunks * share, entries: total.entries * share, bytes };
+      return { stream, chunks: total.chunks * fraction, entries: total.entries * fraction, bytes };
     });
   };
 }
@@ -76,14 +83,18 @@ export function indexStats(volumes: readonly StreamVolume[]): IndexStats {
   return { streams, chunks: sum("chunks"), bytes: sum("bytes"), entries: sum("entries") };
 }
 
-/** The caller applies `volume_max_series`, after it has merged several responses. */
+/**
+ * Builds the response to a volume RPC. `volume_max_series` is left to the client, which merges
+ * several responses.
+ */
 export async function volumeResponse(
   { limit, targetLabels, aggregateBy: by }: MessageOf<typeof VOLUME_REQUEST>,
   { matchers }: Select,
   volumes: readonly StreamVolume[],
 ) {
   const aggregateBy = by === "labels" ? "labels" : "series";
-  // The volumes cover the whole range. With its bounds they would be added once for each day.
+  // Use an empty range: `volumes` already covers the whole range, and `computeVolume` would add it
+  // once per day.
   const request = { matchers, start: 0n, end: 0n, limit, targetLabels, aggregateBy } as const;
   const limits = { ...DEFAULT_LIMITS, volumeMaxSeries: 0 };
   const result = await computeVolume(request, limits, async () => volumes);

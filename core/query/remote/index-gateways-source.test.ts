@@ -100,16 +100,16 @@ async function queryAll(source: LogSource, matchers: readonly Matcher[]) {
     series: (await source.series(select)).map(({ labels }) => printLabels(labels)).sort(),
     names: await source.labelNames(select),
     pods: await source.labelValues(select, "pod"),
-    weighed: volumes.map(({ stream }) => printLabels(stream.labels)).sort(),
+    volumeStreams: volumes.map(({ stream }) => printLabels(stream.labels)).sort(),
   };
 }
 
-const ALL: readonly Matcher[] = [];
-const SOME: readonly Matcher[] = [{ name: "app", op: "=~", value: "auth|gateway" }];
+const NO_MATCHERS: readonly Matcher[] = [];
+const APP_MATCHERS: readonly Matcher[] = [{ name: "app", op: "=~", value: "auth|gateway" }];
 
 test("index gateways return the same results as the local index", async () => {
   const { local, remote } = await setup();
-  for (const matchers of [ALL, SOME]) {
+  for (const matchers of [NO_MATCHERS, APP_MATCHERS]) {
     const results = await queryAll(remote, matchers);
     assert.ok(results.chunks.length > 1 && results.pods.length > 0);
     assert.deepEqual(results, await queryAll(local, matchers));
@@ -118,9 +118,14 @@ test("index gateways return the same results as the local index", async () => {
 
 test("the GetChunkRef extension adds chunk sizes without changing results", async () => {
   const { local, remote } = await setup();
-  const { remote: plain } = await setup({ asLoki: true });
-  assert.deepEqual(await queryAll(plain, SOME), await queryAll(remote, SOME));
-  const select = { tenant: SINGLE_TENANT, matchers: SOME, from: (START + END) / 2n, through: END };
+  const { remote: lokiRemote } = await setup({ asLoki: true });
+  assert.deepEqual(await queryAll(lokiRemote, APP_MATCHERS), await queryAll(remote, APP_MATCHERS));
+  const select = {
+    tenant: SINGLE_TENANT,
+    matchers: APP_MATCHERS,
+    from: (START + END) / 2n,
+    through: END,
+  };
   const refs = async (source: LogSource) =>
     (await source.streams(select)).map(({ spans }) => storedChunks(spans).map(({ ref }) => ref));
   assert.deepEqual(await refs(remote), await refs(local));
@@ -128,21 +133,21 @@ test("the GetChunkRef extension adds chunk sizes without changing results", asyn
     (await source.volume(select))
       .map(({ stream, bytes }) => `${stream.fingerprint} ${bytes}`)
       .sort();
-  assert.deepEqual(await bytes(remote), await bytes(plain));
+  assert.deepEqual(await bytes(remote), await bytes(lokiRemote));
 });
 
 test("a hung gateway is hedged after two seconds, and the local index is the last resort", async () => {
   const { clock, links, local, remote } = await setup();
-  const expected = await queryAll(local, SOME);
-  const select = { tenant: SINGLE_TENANT, matchers: SOME, from: START, through: END };
+  const expected = await queryAll(local, APP_MATCHERS);
+  const select = { tenant: SINGLE_TENANT, matchers: APP_MATCHERS, from: START, through: END };
   links.set("gateway-0", "silent");
   const names = remote.labelValues(select, "pod");
   await clock.advance(2100);
   assert.deepEqual(await names, expected.pods);
   links.set("gateway-0", "refused");
-  assert.deepEqual(await queryAll(remote, SOME), expected);
+  assert.deepEqual(await queryAll(remote, APP_MATCHERS), expected);
   links.set("gateway-1", "refused");
-  assert.deepEqual(await queryAll(remote, SOME), expected);
+  assert.deepEqual(await queryAll(remote, APP_MATCHERS), expected);
 });
 
 test("label names are requested with {}, since Loki 3 cannot parse an empty selector", async () => {
@@ -153,12 +158,17 @@ test("label names are requested with {}, since Loki 3 cannot parse an empty sele
   );
   names.unshift("echo");
   assert.deepEqual(
-    await remote.labelNames({ tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END }),
+    await remote.labelNames({
+      tenant: SINGLE_TENANT,
+      matchers: NO_MATCHERS,
+      from: START,
+      through: END,
+    }),
     ["{}"],
   );
 });
 
-test("after an undecodable response the next gateway is called, and then the index is read here", async () => {
+test("an undecodable response fails over to the next gateway, and finally to the local index", async () => {
   const { net, names, local, remote } = await setup();
   const truncated = { unary: async () => Uint8Array.of(0x0a, 0x7f) };
   const paths = Object.values(INDEX_GATEWAY).map(({ path }) => path);
@@ -168,8 +178,8 @@ test("after an undecodable response the next gateway is called, and then the ind
     handleUnary(INDEX_GATEWAY.labelNames, async () => ({ values: ["from_next"] })),
   );
   names.splice(0, 2, "broken", "next");
-  const select = { tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END };
+  const select = { tenant: SINGLE_TENANT, matchers: NO_MATCHERS, from: START, through: END };
   assert.deepEqual(await remote.labelNames(select), ["from_next"]);
   names.pop();
-  assert.deepEqual(await queryAll(remote, SOME), await queryAll(local, SOME));
+  assert.deepEqual(await queryAll(remote, APP_MATCHERS), await queryAll(local, APP_MATCHERS));
 });

@@ -1,4 +1,7 @@
-/** The store through index gateways, ours or Loki's: they list the chunks, which are read here. */
+/**
+ * A LogSource that queries the index through index gateways, either lokits' or Loki's. The gateways
+ * return chunk references, and this process reads the chunks from object storage.
+ */
 
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
@@ -22,7 +25,7 @@ import { decodeStreamChunks } from "./stream-chunks.ts";
 export interface IndexGatewaysOptions extends Network {
   /** The addresses for a tenant, in the order to try them. */
   readonly gateways: (tenant: Tenant) => readonly string[];
-  /** Has the chunks. Its own index is the fallback when no gateway responds. */
+  /** The storage that holds the chunks. Its index is read directly when no gateway responds. */
   readonly buckets: Buckets;
   readonly logger: Logger;
 }
@@ -34,7 +37,10 @@ const metricName = "logs";
 export class IndexGatewaysSource implements LogSource {
   readonly #options: IndexGatewaysOptions;
   readonly #streamCache = new StreamCache();
-  /** Set during an outage, which is logged once. */
+  /**
+   * When to try the gateways again. It stays set during an outage, so that the outage is logged
+   * only once.
+   */
   #retryAtMs: number | undefined;
   /** Whether the last gateway understood our extension of GetChunkRef. */
   #hasExtension = false;
@@ -45,18 +51,18 @@ export class IndexGatewaysSource implements LogSource {
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const { buckets } = this.#options;
-    const found = await this.#chunkRefs(select, { totals: false });
-    if (found === undefined) return await buckets.source.streams(select);
+    const reply = await this.#chunkRefs(select, { totals: false });
+    if (reply === undefined) return await buckets.source.streams(select);
     const withSpans = ({ stream, chunks }: IndexedSeries) => ({
       stream,
       spans: buckets.spans(select, stream, chunks),
     });
-    if (found.streams) return decodeStreamChunks(found.streams, this.#streamCache).map(withSpans);
-    const streams = new Map((await this.series(select)).map((it) => [it.fingerprint, it]));
-    const groups = groupBy(found.refs, ({ fingerprint }) => fingerprint);
-    const all = Array.from(groups, async ([fingerprint, sent]) => {
-      const refs = sent.map((it) =>
-        toUnsizedRef({ ...it, fromMs: it.from, throughMs: it.through }),
+    if (reply.streams) return decodeStreamChunks(reply.streams, this.#streamCache).map(withSpans);
+    const streams = new Map((await this.series(select)).map((item) => [item.fingerprint, item]));
+    const groups = groupBy(reply.refs, ({ fingerprint }) => fingerprint);
+    const all = Array.from(groups, async ([fingerprint, chunkRefs]) => {
+      const refs = chunkRefs.map((item) =>
+        toUnsizedRef({ ...item, fromMs: item.from, throughMs: item.through }),
       );
       const stream =
         streams.get(fingerprint) ??
@@ -68,9 +74,9 @@ export class IndexGatewaysSource implements LogSource {
 
   async series(select: Select): Promise<StreamId[]> {
     const request = { ...indexRequest(select), matchers: indexSelector(select) };
-    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.series, request));
-    if (found === undefined) return await this.#options.buckets.source.series(select);
-    return found.series.map(({ labels }) =>
+    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.series, request));
+    if (reply === undefined) return await this.#options.buckets.source.series(select);
+    return reply.series.map(({ labels }) =>
       this.#streamCache.fromLabels(
         createLabels(labels.map(({ name, value }) => [name, value] as const)),
       ),
@@ -86,36 +92,39 @@ export class IndexGatewaysSource implements LogSource {
       return sortByBytes([...names]);
     }
     const request = { ...indexRequest(select), metricName };
-    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.labelNames, request));
-    return found ? [...found.values] : this.#options.buckets.source.labelNames(select);
+    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.labelNames, request));
+    return reply ? [...reply.values] : this.#options.buckets.source.labelNames(select);
   }
 
   async labelValues(select: Select, labelName: string): Promise<string[]> {
     const request = { ...indexRequest(select), metricName, labelName };
-    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.labelValues, request));
-    return found ? [...found.values] : this.#options.buckets.source.labelValues(select, labelName);
+    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.labelValues, request));
+    return reply ? [...reply.values] : this.#options.buckets.source.labelValues(select, labelName);
   }
 
   async volume(select: Select): Promise<StreamVolume[]> {
     const sized = this.#hasExtension ? await this.#chunkRefs(select, { totals: true }) : undefined;
     const totals = sized?.volumes?.streams;
     if (totals)
-      return totals.map((it) => ({ ...it, stream: this.#streamCache.fromText(it.labels) }));
+      return totals.map((item) => ({ ...item, stream: this.#streamCache.fromText(item.labels) }));
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
     const call = volumesCall(INDEX_GATEWAY, select, names, this.#streamCache);
-    const found = await this.#call(select, call);
-    return found ?? this.#options.buckets.source.volume(select);
+    const reply = await this.#call(select, call);
+    return reply ?? this.#options.buckets.source.volume(select);
   }
 
   async #chunkRefs(select: Select, byStream: { readonly totals: boolean }) {
     const request = { ...indexRequest(select), matchers: indexSelector(select), byStream };
-    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.chunkRefs, request));
-    this.#hasExtension = (found?.streams ?? found?.volumes) !== undefined;
-    return found;
+    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.chunkRefs, request));
+    this.#hasExtension = (reply?.streams ?? reply?.volumes) !== undefined;
+    return reply;
   }
 
-  /** Any one gateway is a quorum. Undefined when none responds, so that a restart fails no query. */
+  /**
+   * Returns the first successful response from any gateway. Returns undefined if none responds, so
+   * that the caller can read the index directly.
+   */
   async #call<T>({ tenant, signal }: Select, call: PeerCall<T>) {
     const { gateways, clock, logger } = this.#options;
     if (this.#retryAtMs !== undefined && clock.ticksMs() < this.#retryAtMs) return undefined;
@@ -138,7 +147,10 @@ export class IndexGatewaysSource implements LogSource {
   }
 }
 
-/** Only a bad request would fail on every gateway. */
+/**
+ * Converts an unexpected error to Unavailable, so that the next gateway is tried. BadRequest is
+ * kept, because every gateway would return it.
+ */
 function failOver(cause: unknown): never {
   if (cause instanceof BadRequest || cause instanceof Unavailable) throw cause;
   throw new Unavailable(`invalid response from an index gateway: ${cause}`, { cause });

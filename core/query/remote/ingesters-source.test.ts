@@ -32,7 +32,7 @@ interface SetupOptions {
   readonly asLoki?: boolean;
   readonly flushedToBolt?: boolean;
   readonly hasMetadata?: boolean;
-  /** Metric queries are read in parts of so many bytes. */
+  /** The size of a metric query's worker tasks. */
   readonly taskBytes?: number;
 }
 
@@ -47,10 +47,12 @@ function createMetadata({ length }: string) {
 
 /** Pushes the corpus, cycling through the replica sets in `copies`. */
 async function setup(copies: readonly (readonly number[])[], options: SetupOptions = {}) {
-  const lines = recordedCorpus().map((own, at) => (at % 29 === 5 ? { ...own, line: "" } : own));
+  const lines = recordedCorpus().map((entry, at) =>
+    at % 29 === 5 ? { ...entry, line: "" } : entry,
+  );
   const ingesters = new TestIngesters(3, { now: END, ...options });
   const streamCache = new StreamCache();
-  const alone = new TestIngesters(1, { now: END });
+  const singleIngester = new TestIngesters(1, { now: END });
   const push = async (to: TestIngesters, member: number, { labels, time, line }: Line) => {
     const structuredMetadata = options.hasMetadata ? createMetadata(line) : [];
     const entries = [{ timestamp: time, line, structuredMetadata }];
@@ -63,10 +65,10 @@ async function setup(copies: readonly (readonly number[])[], options: SetupOptio
   };
   for (const [index, line] of lines.entries()) {
     for (const member of copies[index % copies.length]!) await push(ingesters, member, line);
-    await push(alone, 0, line);
+    await push(singleIngester, 0, line);
   }
   const { limits, clock } = ingesters;
-  const inParts = options.taskBytes && {
+  const workerOptions = options.taskBytes && {
     taskBytes: options.taskBytes,
     workers: createCloningWorkers(clock),
   };
@@ -76,19 +78,22 @@ async function setup(copies: readonly (readonly number[])[], options: SetupOptio
       limits: { of: () => limits },
       clock,
       search: portableSearch,
-      ...inParts,
+      ...workerOptions,
     });
   return {
     ingesters,
     cluster: querier(ingesters.source),
-    process: querier(new IngesterSource(alone.members[0]!.ingester)),
+    process: querier(new IngesterSource(singleIngester.members[0]!.ingester)),
   };
 }
 
 type Line = ReturnType<typeof recordedCorpus>[number];
 
-/** Two of three have each line, and not always the same. */
-const QUORUMS = [
+/**
+ * The sets of ingesters that successive lines are pushed to. Each line reaches at least two of the
+ * three.
+ */
+const REPLICA_SETS = [
   [0, 1, 2],
   [0, 1],
   [1, 2],
@@ -114,7 +119,11 @@ const QUERIES = [
 
 const VARIANTS: readonly SetupOptions[] = [
   ...[{}, { sliceBytes: 40_000 }, { sliceBytes: 40_000, hasMetadata: true }],
-  ...[{}, { sliceBytes: 40_000 }].map((way) => ({ ...way, hasMetadata: true, asLoki: true })),
+  ...[{}, { sliceBytes: 40_000 }].map((variant) => ({
+    ...variant,
+    hasMetadata: true,
+    asLoki: true,
+  })),
   ...[false, true].map((asLoki) => ({
     sliceBytes: 10_000,
     taskBytes: 5000,
@@ -123,14 +132,14 @@ const VARIANTS: readonly SetupOptions[] = [
   })),
 ];
 
-for (const way of VARIANTS) {
-  test(`a cluster returns the same results as one process: ${JSON.stringify(way)}`, async () => {
-    const { cluster, process } = await setup(QUORUMS, way);
+for (const variant of VARIANTS) {
+  test(`a cluster returns the same results as one process: ${JSON.stringify(variant)}`, async () => {
+    const { cluster, process } = await setup(REPLICA_SETS, variant);
     for (const request of QUERIES) {
-      const [ours, theirs] = [cluster, process].map((querier) =>
+      const [actual, expected] = [cluster, process].map((querier) =>
         querier.prepare(TENANTS, request).run(signal),
       );
-      assert.deepEqual((await ours!).result, (await theirs!).result, request.query);
+      assert.deepEqual((await actual!).result, (await expected!).result, request.query);
     }
   });
 }
@@ -143,7 +152,7 @@ const ALL = {
 };
 
 test("byStream puts each stream into one slice, which can be opened repeatedly", async () => {
-  const { ingesters } = await setup(QUORUMS, { sliceBytes: 75_000 });
+  const { ingesters } = await setup(REPLICA_SETS, { sliceBytes: 75_000 });
   const found = await ingesters.source.streams({ ...ALL, byStream: true });
   const spans = found.flatMap((stream) => stream.spans);
   assert.equal(spans.length, found.length);
@@ -155,7 +164,7 @@ test("byStream puts each stream into one slice, which can be opened repeatedly",
 });
 
 test("a slice fetched after ingesters may have released it adds a warning", async () => {
-  const { ingesters } = await setup(QUORUMS, { sliceBytes: 10_000 });
+  const { ingesters } = await setup(REPLICA_SETS, { sliceBytes: 10_000 });
   const stats = newScanStats();
   const [{ spans } = assert.fail()] = await ingesters.source.streams({ ...ALL, stats });
   await spans[0]!.open();
@@ -188,15 +197,15 @@ test("a cluster returns the same labels, series and sizes as one process", async
 });
 
 test("a query tolerates one hung or dead ingester, but not two", async () => {
-  const { cluster, process, ingesters } = await setup(QUORUMS);
+  const { cluster, process, ingesters } = await setup(REPLICA_SETS);
   const runQuery = async (querier: Querier) =>
     (await querier.prepare(TENANTS, createRequest('{cluster="myeks"}')).run(signal)).result;
-  const whole = await runQuery(process);
+  const expected = await runQuery(process);
   for (const state of ["silent", "refused"] as const) {
     for (const { name } of ingesters.members) {
       ingesters.links.clear();
       ingesters.links.set(name, state);
-      assert.deepEqual(await runQuery(cluster), whole, `${name} ${state}`);
+      assert.deepEqual(await runQuery(cluster), expected, `${name} ${state}`);
     }
   }
   for (const { name } of ingesters.members.slice(1)) ingesters.links.set(name, "refused");
@@ -204,7 +213,7 @@ test("a query tolerates one hung or dead ingester, but not two", async () => {
 });
 
 test("a failed ingester is retried while another hangs", async () => {
-  const { cluster, ingesters } = await setup(QUORUMS);
+  const { cluster, ingesters } = await setup(REPLICA_SETS);
   ingesters.links.set("ingester-0", "silent").set("ingester-1", "refused");
   const names = cluster.labelNames(TENANTS, { matchers: [], start: START, end: END }, signal);
   await ingesters.clock.advance(100);
@@ -219,24 +228,24 @@ test("old ranges skip the ingesters unless they still hold old lines", async () 
   const isFound = async () => (await source.series(ALL)).length > 0;
   assert.ok(await isFound());
   await clock.advance(2 * 3_600_000);
-  assert.ok(await isFound(), "they are old, and still in memory");
+  assert.ok(await isFound(), "old lines that are still in memory are found");
   for (const { ingester } of ingesters.members) {
     const { index } = ingester.find(SINGLE_TENANT)!;
     for (const stream of [...index.values()]) ingester.find(SINGLE_TENANT)!.remove(stream);
   }
   await clock.advance(60_000);
   for (const { name } of ingesters.members) ingesters.links.set(name, "refused");
-  await assert.rejects(isFound(), "nobody knows what they have");
+  await assert.rejects(isFound(), "unreachable ingesters might still hold old lines");
   for (const { name } of ingesters.members) ingesters.links.set(name, "open");
   await clock.advance(60_000);
   assert.ok(!(await isFound()));
   for (const { name } of ingesters.members) ingesters.links.set(name, "refused");
-  assert.ok(!(await isFound()), "nobody is asked");
+  assert.ok(!(await isFound()), "the ingesters are no longer called");
 });
 
 test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, whole or in slices", async () => {
   for (const sliceBytes of [8 << 20, 50_000]) {
-    const { cluster, process } = await setup(QUORUMS, {
+    const { cluster, process } = await setup(REPLICA_SETS, {
       asLoki: true,
       flushedToBolt: true,
       sliceBytes,

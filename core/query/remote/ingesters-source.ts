@@ -1,4 +1,7 @@
-/** The ingesters of a ring, ours or Loki's, as one source. Every call needs a quorum. */
+/**
+ * A LogSource that reads recent data from the ingesters in a ring, either lokits' or Loki's. Every
+ * call waits for a quorum of ingesters and merges their responses.
+ */
 
 import { asTenant, MERGING, OUR_QUERIER } from "../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../cluster/rpc/methods.ts";
@@ -21,19 +24,23 @@ import { StreamCache } from "./stream-cache.ts";
 
 export interface IngestersOptions extends Network {
   readonly ring: Ring;
-  /** tsdb is assumed without it. */
+  /** The storage schema. If it is omitted, the index is assumed to be TSDB. */
   readonly schema?: Schema;
+  /** The target size of one fetch (slice) of lines from the ingesters. */
   readonly sliceBytes?: number;
-  /** The plan version for pushdown, which is off without one. */
+  /** The query plan version. If it is omitted, no part of a query is pushed down to ingesters. */
   readonly release?: string | undefined;
   /** `query_ingesters_within`. Without it, ingesters are always called. */
   readonly withinMs?: number;
 }
 
 const SLICE_BYTES = 8 << 20;
-/** One thread decodes them: more would only wait in memory. */
+/** A single thread decodes the fetched slices, so more concurrency would only use more memory. */
 const CONCURRENT_SLICES = 3;
-/** Long enough for the splits of one query. Old lines that were just pushed stay hidden as long. */
+/**
+ * How long to cache whether ingesters hold old lines, so that the splits of one query share a
+ * probe. Newly pushed lines with old timestamps can be invisible for this long.
+ */
 const PROBE_TTL_MS = 1000;
 const PROBES_MAX = 1000;
 
@@ -58,7 +65,7 @@ export class IngestersSource implements LogSource {
     return this.labelValues(select);
   }
 
-  /** Without a name, the same call lists the names. */
+  /** Returns the values of a label, or the label names if `name` is omitted. */
   async labelValues(select: Select, name?: string): Promise<string[]> {
     if (await this.#isFlushed(select)) return [];
     const { matchers, from: start, through: end } = select;
@@ -81,32 +88,37 @@ export class IngestersSource implements LogSource {
     return responses.flatMap(({ chunkIDs }) => chunkIDs);
   }
 
-  /** The largest replica of each stream: the others have the same lines, or fewer. */
+  /** Returns each stream's volume from the replica that reports the most bytes. */
   async volume(select: Select): Promise<StreamVolume[]> {
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
     const call = volumesCall(QUERIER, select, names, this.#streamCache);
     const volumes = (await this.#quorum(select).call(call)).flat();
     const largest: StreamVolume[] = [];
-    numbersByLabels([volumes.map(({ stream }) => stream)])[0]!.forEach((number, index) => {
-      if (volumes[index]!.bytes > (largest[number]?.bytes ?? -1)) largest[number] = volumes[index]!;
+    numbersByLabels([volumes.map(({ stream }) => stream)])[0]!.forEach((streamIndex, index) => {
+      if (volumes[index]!.bytes > (largest[streamIndex]?.bytes ?? -1))
+        largest[streamIndex] = volumes[index]!;
     });
     return largest;
   }
 
-  /** Whether the range ends before `withinMs`, and no ingester holds such old lines. */
+  /**
+   * Whether the ingesters can be skipped: the range ended more than `withinMs` ago, and no ingester
+   * holds lines that old.
+   */
   async #isFlushed({ tenant, through }: Select): Promise<boolean> {
     const { clock, withinMs = 0 } = this.#options;
-    const edge = clock.now() - msToNs(withinMs);
-    if (withinMs <= 0 || through > edge) return false;
+    const cutoff = clock.now() - msToNs(withinMs);
+    if (withinMs <= 0 || through > cutoff) return false;
     const key = `${Math.floor(clock.ticksMs() / PROBE_TTL_MS)} ${tenant}`;
     return await this.#probes.get(key, async () => {
       try {
-        const request = { matchers: "{}", from: 0, through: nsToMs(edge) };
+        const request = { matchers: "{}", from: 0, through: nsToMs(cutoff) };
         const responses = await this.#quorum({ tenant }).unary(QUERIER.stats, request);
         return responses.every(({ streams }) => streams === 0);
       } catch (error) {
-        // Loki's ingesters refuse the empty selector. The real call will report other errors.
+        // Loki's ingesters reject the empty selector, so rely on `withinMs` alone for them. After
+        // any other error, let the actual query call the ingesters.
         return error instanceof BadRequest;
       }
     });

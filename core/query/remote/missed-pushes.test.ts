@@ -17,8 +17,8 @@ const QUERIES = ["first_over_time", "last_over_time", "rate_counter"].map(
   (name) => `${name}({app="x"} | logfmt | drop pad | unwrap v [3s])`,
 );
 
-/** Three lines a second, all at its beginning. */
-const ALL: TestEntry[] = Array.from({ length: 150 }, (_, index) => ({
+/** Three lines share each whole-second timestamp. */
+const ENTRIES: TestEntry[] = Array.from({ length: 150 }, (_, index) => ({
   labels: createLabels({ app: "x" }),
   time: EPOCH + BigInt(1 + Math.floor(index / 3)) * SECOND,
   line: `v=${index} pad=${"x".repeat(80)}`,
@@ -26,28 +26,33 @@ const ALL: TestEntry[] = Array.from({ length: 150 }, (_, index) => ({
 }));
 
 const VARIANTS = {
-  "read by the ingesters": [{}, []],
-  "sent by the ingesters": [{ asLoki: true }, []],
+  "aggregated on the ingesters": [{}, []],
+  "fetched from the ingesters": [{ asLoki: true }, []],
   "in small blocks": [{ settings: { chunkBlockSize: 500 } }, []],
-  stored: [{}, [ALL.length]],
+  stored: [{}, [ENTRIES.length]],
 } as const;
 
-for (const [way, [options, flushes]] of Object.entries(VARIANTS))
-  test(`lines with equal timestamps keep their order, ${way}`, async () => {
-    const reference = await createLayoutQuerier(ALL, MEMORY);
-    for (const missed of [0, 1, 2]) {
+for (const [variant, [options, flushes]] of Object.entries(VARIANTS))
+  test(`lines with equal timestamps keep their order, ${variant}`, async () => {
+    const reference = await createLayoutQuerier(ENTRIES, MEMORY);
+    for (const incompleteReplica of [0, 1, 2]) {
       const replicas = [0, 1, 2].map((replica) => ({
-        entries: ALL.filter((_, index) => replica !== missed || index % 4 !== missed),
+        entries: ENTRIES.filter(
+          (_, index) => replica !== incompleteReplica || index % 4 !== incompleteReplica,
+        ),
         flushes,
       }));
       const { querier, ingesters } = await createReplicaCluster(replicas, options);
-      for (const down of [0, 1, 2]) {
+      for (const downReplica of [0, 1, 2]) {
         ingesters.links.clear();
-        ingesters.links.set(`ingester-${down}`, "refused");
+        ingesters.links.set(`ingester-${downReplica}`, "refused");
         for (const query of QUERIES) {
-          const ours = await runRangeQuery(querier, query);
+          const actual = await runRangeQuery(querier, query);
           const expected = await runRangeQuery(reference, query);
-          assert.ok(isSameMatrix(ours, expected), `${missed} missed, ${down} away: ${query}`);
+          assert.ok(
+            isSameMatrix(actual, expected),
+            `${incompleteReplica} missed, ${downReplica} away: ${query}`,
+          );
         }
         await ingesters.clock.advance(600);
       }

@@ -1,6 +1,11 @@
 /**
- * Reads the ingesters' lines for a query in bounded memory: at once if they are few, else from a
- * snapshot that leaves them in place, else in slices that are fetched on demand.
+ * Reads a query's lines from remote ingesters in bounded memory. The strategy depends on the
+ * estimated size:
+ *
+ * 1. A small amount is fetched in one request.
+ * 2. A metric query opens snapshots if it can, so that the lines stay on the ingesters
+ * (snapshot.ts).
+ * 3. Otherwise the read is divided into slices, which are fetched on demand (slice-planner.ts).
  */
 
 import { singleMessage } from "../../cluster/rpc/call.ts";
@@ -33,28 +38,31 @@ import type { SnapshotRequest } from "./snapshot.ts";
 import { openSnapshots } from "./snapshot.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
-/** A fetch below this share of a slice bypasses the semaphore. */
-const SMALL_SHARE = 1 / 8;
-/** Loki 2.9 parses no query of this size. */
-const QUERY_BYTES_END = 5120;
-/** No limit: Loki's ingesters count in 31 bits. */
+/** A fetch smaller than this fraction of the slice size bypasses the concurrency limit. */
+const SMALL_FETCH_FRACTION = 1 / 8;
+/** Loki 2.9 rejects queries of this size or larger. */
+const QUERY_SIZE_LIMIT = 5120;
+/** Effectively no limit. This is the largest value that Loki's ingesters support. */
 const ALL_ENTRIES = 2 ** 31 - 1;
-/** Our ingesters retain flushed chunks at least so long. The store was listed when the query began. */
+/**
+ * lokits ingesters keep flushed chunks for at least this long. A later fetch may miss lines that
+ * were flushed after the query listed the store.
+ */
 const RETAINED_MS = 2 * LISTING_MS;
-const LATE =
+const LATE_FETCH_WARNING =
   "the query has run for over two minutes: lines that ingesters stored meanwhile may be missing";
 const GUESSED_STREAM_BYTES = 16 << 10;
 const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
 interface Read extends SnapshotRequest {
-  /** The target size of a slice, all replicas together. */
+  /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
   readonly schema: Schema;
   /** Bounds the slices in flight, over all queries. */
   readonly permits: Semaphore;
 }
 
-/** By printed labels. */
+/** The fetched lines of each stream, keyed by its printed labels. */
 type Fetched = Map<string, StreamBlock>;
 
 export async function readStreams(read: Read): Promise<StreamSpans[]> {
@@ -64,15 +72,16 @@ export async function readStreams(read: Read): Promise<StreamSpans[]> {
     Array.from((await fetchLines(read, select, bytesMax)).values(), fetchedSpans);
   const bytes = await estimateBytes(read, select);
   if (bytes === undefined) return [];
-  if (bytes <= SMALL_SHARE * sliceBytes) return await fetchAll();
-  // Fetched lines have no digests, so stored chunks of the same time would be read as text.
+  if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
+  // Prefer snapshots even if the lines fit in one slice. Snapshots have digests, without which
+  // overlapping stored chunks must be read in full for deduplication.
   const snapshots = await openSnapshots(read);
   if (snapshots !== undefined) return snapshots;
   if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
-    // How many lines pass a filter is only known by trying.
+    // A filter may match only a few lines, so try a single size-limited fetch first.
     const isFiltered = select.literals?.length || (release && select.encodedPipeline);
-    if (isFiltered) return await fetchAll(SMALL_SHARE * sliceBytes);
+    if (isFiltered) return await fetchAll(SMALL_FETCH_FRACTION * sliceBytes);
   } catch (error) {
     if (error !== TOO_MANY_LINES) throw error;
   }
@@ -86,7 +95,9 @@ function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
   return { stream, spans: [{ kind: "remote", minTime, maxTime, bytes, slice: 0, open }] };
 }
 
-/** Ingesters send all streams of a slice together, so it is fetched when the first is opened. */
+/**
+ * Returns one lazy span per stream and slice. Opening any span of a slice fetches the whole slice.
+ */
 async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promise<StreamSpans[]> {
   const { select, quorum, known: streamCache, permits, clock } = read;
   const { matchers, from, through, wants = () => true, byStream = false, stats } = select;
@@ -96,36 +107,42 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
   const slices = await planSlices(whole, {
     bytesMax: read.sliceBytes,
     byStream,
-    fits: (bounds) => utf8Size(logQuery(bounds, select)) < QUERY_BYTES_END,
+    fits: (bounds) => utf8Size(logQuery(bounds, select)) < QUERY_SIZE_LIMIT,
     estimateBytes: (bounds) => estimateBytes(read, bounds),
   });
   const fetch = (slice: Slice) =>
     permits.run(() => {
-      if (stats && clock.ticksMs() > deadlineMs) addWarning(stats, LATE);
+      if (stats && clock.ticksMs() > deadlineMs) addWarning(stats, LATE_FETCH_WARNING);
       return fetchLines(read, slice);
     }, select.signal);
   const spans = new Map(streams.map((stream) => [stream, [] as Span[]]));
-  for (const [number, slice] of slices.entries()) {
+  for (const [sliceIndex, slice] of slices.entries()) {
     const bytes = Math.ceil(slice.bytes / slice.streams.length);
-    const common = { minTime: slice.from, maxTime: slice.through - 1n, bytes, slice: number };
-    let shared: Promise<Fetched> | undefined;
+    const spanFields = {
+      minTime: slice.from,
+      maxTime: slice.through - 1n,
+      bytes,
+      slice: sliceIndex,
+    };
+    let sliceFetch: Promise<Fetched> | undefined;
     for (const stream of slice.streams) {
       let opens = 0;
-      // Readers keep their spans to the end, so a span gives its lines away and must fetch them again.
+      // Spans live until the query ends, so they must not retain their lines. Opening a span a
+      // second time fetches the slice again.
       const open = async () => {
-        const fetched = await (opens++ === 0 ? (shared ??= fetch(slice)) : fetch(slice));
+        const fetched = await (opens++ === 0 ? (sliceFetch ??= fetch(slice)) : fetch(slice));
         const key = printLabels(stream.labels);
         const block = fetched.get(key)?.block;
         fetched.delete(key);
         return block === undefined ? [] : [toBlockHandle(block)];
       };
-      spans.get(stream)!.push({ kind: "remote", ...common, open });
+      spans.get(stream)!.push({ kind: "remote", ...spanFields, open });
     }
   }
   return Array.from(spans, ([stream, spans]) => ({ stream, spans }));
 }
 
-/** One list per ingester. */
+/** Returns the matching streams, as one list per ingester. */
 export async function listSeries(quorum: Quorum, bounds: SliceBounds, streamCache: StreamCache) {
   const { matchers, from: start, through: end } = bounds;
   const groups = matchers.length === 0 ? [] : [printMatchers(matchers)];
@@ -135,25 +152,32 @@ export async function listSeries(quorum: Quorum, bounds: SliceBounds, streamCach
   );
 }
 
-/** Undefined where there are no lines. */
+/**
+ * Estimates the bytes within the bounds over all replicas. Returns undefined if there are no lines.
+ */
 async function estimateBytes(
   { quorum, schema, select, known: streamCache }: Read,
   bounds: SliceBounds,
 ) {
-  // Sizes are estimates, which must not miss a line on the very edge.
+  // Widen the range by 1 ms, so that a line exactly on a bound is not missed.
   const from = nsToMs(bounds.from) - 1;
   const through = nsToMsCeil(bounds.through) + 1;
   const matchers = printMatchers(bounds.matchers);
   const stats = await quorum.unary(QUERIER.stats, { matchers, from, through });
-  if (stats.some(({ streams }) => streams > 0)) return stats.reduce((sum, it) => sum + it.bytes, 0);
-  // With boltdb-shipper, Loki's ingesters leave flushed chunks out of their statistics, although for
-  // some minutes they can be found nowhere else. They still list the streams.
+  if (stats.some(({ streams }) => streams > 0))
+    return stats.reduce((sum, response) => sum + response.bytes, 0);
+  // With boltdb-shipper, Loki's ingesters omit flushed chunks from their statistics, even during
+  // the minutes before the store shows those chunks. They still list the streams, so guess a size
+  // from the stream count.
   if (!touchesBolt(schema, from, through)) return undefined;
   const wider = { ...bounds, from: msToNs(from), through: msToNs(through) };
   const streams = (await listSeries(quorum, wider, streamCache)).flat().length;
-  // The guess must shrink with the slice, or halving it by time would not end.
-  const share = Math.min(1, (through - from) / Math.max(1, nsToMs(select.through - select.from)));
-  return streams === 0 ? undefined : Math.ceil(streams * GUESSED_STREAM_BYTES * share);
+  // Scale the guess by the slice's duration, so that splitting by time terminates.
+  const fraction = Math.min(
+    1,
+    (through - from) / Math.max(1, nsToMs(select.through - select.from)),
+  );
+  return streams === 0 ? undefined : Math.ceil(streams * GUESSED_STREAM_BYTES * fraction);
 }
 
 /** Throws TOO_MANY_LINES when an ingester sends more than `bytesMax`. */
@@ -199,10 +223,15 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
   return fetched;
 }
 
-/** With the required literals as line filters, which every ingester can apply. */
+/**
+ * Builds the LogQL query for the ingesters: the selector, with the required literals as line
+ * filters.
+ */
 function logQuery({ matchers }: SliceBounds, { literals = [] }: Select): string {
-  const filters = literals.map((any) =>
-    any.length === 1 ? ` |= ${quote(any[0]!)}` : ` |~ ${quote(any.map(escapeRegex).join("|"))}`,
+  const filters = literals.map((alternatives) =>
+    alternatives.length === 1
+      ? ` |= ${quote(alternatives[0]!)}`
+      : ` |~ ${quote(alternatives.map(escapeRegex).join("|"))}`,
   );
   return printMatchers(matchers) + filters.join("");
 }

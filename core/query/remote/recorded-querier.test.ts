@@ -49,7 +49,7 @@ interface Exchange {
 /** Matches queries for lines that other recording steps pushed or deleted. */
 const OUTSIDE_CORPUS = /late|live|gone|cron|bytes_over_time|token/;
 
-function exchanges(version: (typeof RECORDED)[number]): Exchange[] {
+function loadExchanges(version: (typeof RECORDED)[number]): Exchange[] {
   const calls = recordedCalls(version);
   const results = new Map<bigint, HttpResponseMessage>();
   for (const { path, from, messages } of calls) {
@@ -58,7 +58,7 @@ function exchanges(version: (typeof RECORDED)[number]): Exchange[] {
     if (httpResponse !== undefined) results.set(queryID, httpResponse);
   }
   return calls.flatMap(({ path, messages }) => {
-    if (path === FRONTEND.process.path) return withoutScheduler(messages);
+    if (path === FRONTEND.process.path) return parseDirectExchanges(messages);
     if (path !== SCHEDULER.querierLoop.path) return [];
     return messages.flatMap(({ by, bytes }) => {
       if (by !== "server") return [];
@@ -73,7 +73,7 @@ function exchanges(version: (typeof RECORDED)[number]): Exchange[] {
 }
 
 /** Requests and responses alternate after the exchange of the querier's ID. */
-function withoutScheduler(messages: readonly RecordedMessage[]): Exchange[] {
+function parseDirectExchanges(messages: readonly RecordedMessage[]): Exchange[] {
   return messages.flatMap(({ by, bytes }, at) => {
     if (by !== "client" || at < 2) return [];
     const request = FRONTEND.process.answer.decode(messages[at - 1]!.bytes).httpRequest!;
@@ -119,7 +119,7 @@ function normalize({ code, body }: HttpResponseMessage): unknown {
   const text = fromUtf8(body);
   if (code !== 200) return [code, text.trim()];
   const { data, volumes, detectedLabels, shards, ...json } = JSON.parse(text) as Json;
-  // Loki counts each copy of a line, we do not.
+  // Compare only names, because Loki counts every replica of a line and lokits does not.
   if (volumes !== undefined) return volumes.map(({ name }) => name);
   if (detectedLabels !== undefined) return inOrder(detectedLabels);
   if (shards !== undefined) return shards.length > 1;
@@ -128,7 +128,7 @@ function normalize({ code, body }: HttpResponseMessage): unknown {
 }
 
 function inOrder(list: readonly unknown[]): string[] {
-  return list.map((each) => JSON.stringify(sortKeys(each))).sort();
+  return list.map((item) => JSON.stringify(sortKeys(item))).sort();
 }
 
 /** Sorts object keys recursively. */
@@ -136,7 +136,7 @@ function sortKeys(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(sortKeys);
   return Object.entries(value)
-    .map(([name, own]) => [name, sortKeys(own)])
+    .map(([name, field]) => [name, sortKeys(field)])
     .sort();
 }
 
@@ -146,18 +146,18 @@ const LABELS = /^\/loki\/api\/v1\/label/;
 for (const version of RECORDED) {
   test(`a querier matches the recorded responses to a Loki ${version} frontend`, async () => {
     const send = await startQuerier();
-    const all = exchanges(version);
+    const all = loadExchanges(version);
     assert.ok(all.length > 40, `${all.length}`);
     for (const { request, response } of all) {
       const url = decodeURIComponent(request.url);
-      const ours = normalize(await send(request));
-      const theirs = normalize(response);
+      const actual = normalize(await send(request));
+      const recorded = normalize(response);
       if (LABELS.test(url)) {
-        const knownLabels = theirs as string[];
-        assert.ok((ours as string[]).length > 0, url);
-        for (const text of ours as string[])
+        const knownLabels = recorded as string[];
+        assert.ok((actual as string[]).length > 0, url);
+        for (const text of actual as string[])
           assert.ok(knownLabels.includes(text), `${url}: ${text}`);
-      } else assert.deepEqual(ours, theirs, url);
+      } else assert.deepEqual(actual, recorded, url);
     }
   });
 }
@@ -193,18 +193,18 @@ test("a querier matches the recorded protobuf responses to a Loki 3.7.6 frontend
     const { queryID, queryRequest } = SCHEDULER.querierLoop.answer.decode(bytes);
     if (queryRequest === undefined) continue;
     const request = toHttpRequest(queryRequest)!;
-    const ours = TYPED_RESPONSE.decode(
+    const actual = TYPED_RESPONSE.decode(
       TYPED_RESPONSE.encode(toTypedResponse(queryRequest, await send(request))),
     );
-    const theirs = results.find((result) => result.queryID === queryID)?.queryResponse;
+    const recorded = results.find((result) => result.queryID === queryID)?.queryResponse;
     paths.add(request.url.split("?")[0]!);
     if (
-      theirs === undefined ||
-      theirs.status?.code === RPC_CODES.unavailable ||
+      recorded === undefined ||
+      recorded.status?.code === RPC_CODES.unavailable ||
       /live/.test(request.url)
     )
-      assert.equal(ours.status?.code, 0, request.url);
-    else assert.deepEqual(normalizeTyped(ours), normalizeTyped(theirs), request.url);
+      assert.equal(actual.status?.code, 0, request.url);
+    else assert.deepEqual(normalizeTyped(actual), normalizeTyped(recorded), request.url);
   }
   assert.equal(paths.size, 7);
 });

@@ -1,6 +1,7 @@
 /**
- * Restores the pushed form of the streams in an ingester's response. Ingesters add structured
- * metadata to the labels, with the suffix `_extracted` if a name collides.
+ * Decodes the streams in an ingester's query response. Ingesters merge structured metadata into the
+ * stream labels, adding the suffix `_extracted` on a name collision. This module reverses that, to
+ * recover the labels and metadata as they were pushed.
  */
 
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
@@ -12,8 +13,8 @@ import type { StreamCache } from "./stream-cache.ts";
 const EXTRACTED = "_extracted";
 
 /**
- * A label suffix that marks rows sent in their pushed form. No printed label set ends in it, and
- * parsers ignore it.
+ * A trailing space on the label text marks a stream whose metadata was not merged into its labels.
+ * Label parsers ignore the space.
  */
 export const AS_PUSHED = " ";
 
@@ -25,20 +26,22 @@ export function decodeResponseStreams(
   return decodeProto(message).map(({ labelText, rows: block }) => {
     if (block.metadata === undefined || labelText.endsWith(AS_PUSHED))
       return { stream: streamCache.fromText(labelText.trimEnd()), block };
-    // Rows that have the same labels have the same metadata.
-    const added = new Set(
+    // All rows of a response stream have the same metadata, so the first row's names are enough.
+    const metadataNames = new Set(
       pairsToStrings(getRowPairs(block.metadata, 0)).filter((_, at) => at % 2 === 0),
     );
-    const labels = parseLabels(labelText).filter(([name]) => !added.has(name));
-    const renamed = labels.map(([name]) => name).filter((name) => added.has(name + EXTRACTED));
+    const labels = parseLabels(labelText).filter(([name]) => !metadataNames.has(name));
+    const renamed = labels
+      .map(([name]) => name)
+      .filter((name) => metadataNames.has(name + EXTRACTED));
     return { stream: streamCache.fromLabels(labels), block: renamed.reduce(withPushedName, block) };
   });
 }
 
 function withPushedName(block: Block, name: string): Block {
   const { symbols, firsts, pairs } = block.metadata!;
-  const named = pairs.map((symbol, at) =>
+  const renamedPairs = pairs.map((symbol, at) =>
     at % 2 === 0 && symbols[symbol] === name + EXTRACTED ? symbols.length : symbol,
   );
-  return { ...block, metadata: { symbols: [...symbols, name], firsts, pairs: named } };
+  return { ...block, metadata: { symbols: [...symbols, name], firsts, pairs: renamedPairs } };
 }

@@ -1,3 +1,4 @@
+/** Tests how a large read from ingesters is split into slices by label value and by time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -13,7 +14,7 @@ const streams = ["a.b", "a|b", '"', "\\", "(", "axb", "a", undefined].map((pod, 
 const selected = ({ matchers }: SliceBounds) =>
   streams.filter(({ labels }) => matchesAll(matchers.map(compileMatcher), labels));
 
-/** A byte for each stream and second. */
+/** Estimates one byte per stream per second. */
 const estimateBytes = async (bounds: SliceBounds) =>
   selected(bounds).length * Number((bounds.through - bounds.from) / SECOND);
 

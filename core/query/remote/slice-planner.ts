@@ -1,28 +1,30 @@
 /**
- * Splits an ingester read into slices that fit a querier's memory, each with a selector and a time
- * range. An ingester decodes a block for every slice that overlaps it, so splitting by label values
- * comes first if the reader allows it. Shards are unsuitable: their meaning in Loki depends on the
- * index type.
+ * Splits a large read from ingesters into slices that fit in a querier's memory. Each slice has a
+ * selector and a time range, and is halved until it is small enough.
+ *
+ * Splitting by label value is preferred where the query allows it, because with time splits an
+ * ingester decodes a block once per overlapping slice. Loki's shards are not used, since their
+ * meaning depends on the index type.
  */
 import { labelValue } from "../../lib/labels/labels.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Select } from "../../ports/log-source.ts";
 
-/** More slices than this are not worth their calls. */
+/** With more slices than this, the request overhead outweighs the benefit. */
 const SLICES_MAX = 1024;
 const SLICE_NS_MIN = 1_000_000_000n;
 /**
- * Ingesters rarely hold older lines. A slice should not reach further back, since stored chunks
- * that overlap it are read line by line.
+ * Ingesters rarely hold more than two hours of lines. The empty start of a longer range is trimmed,
+ * because stored chunks that overlap a slice must be read line by line.
  */
 const RECENT_NS = 2n * 3600n * 1_000_000_000n;
 /**
- * A label is used for splitting only if its values are few and plain enough for every ingester to
- * parse alike.
+ * A label is used for splitting only if it has few values, all of them short printable ASCII that
+ * every ingester version parses the same way.
  */
 const VALUES_MAX = 256;
-const PLAIN = /^[ -~]{0,128}$/;
+const SAFE_VALUE = /^[ -~]{0,128}$/;
 
 export type SliceBounds = Pick<Select, "matchers" | "from" | "through">;
 
@@ -34,6 +36,7 @@ export interface Slice extends SliceBounds {
 
 export interface SliceOptions {
   readonly bytesMax: number;
+  /** Whether slices may be split by label value as well as by time. */
   readonly byStream: boolean;
   /** Whether the selector is short enough for ingesters. */
   fits(bounds: SliceBounds): boolean;
@@ -66,19 +69,20 @@ async function bisect(slice: Slice, options: SliceOptions, slicesMax: number): P
 }
 
 function splitByTime(slice: Slice): Slice[] {
-  const width = (slice.through - slice.from) / 2n;
-  if (width < SLICE_NS_MIN) return [];
+  const halfLength = (slice.through - slice.from) / 2n;
+  if (halfLength < SLICE_NS_MIN) return [];
   return [
-    { ...slice, through: slice.from + width },
-    { ...slice, from: slice.from + width },
+    { ...slice, through: slice.from + halfLength },
+    { ...slice, from: slice.from + halfLength },
   ];
 }
 
 /** Returns undefined if no label separates the streams, or the selector would be too long. */
 function splitByLabel(slice: Slice, { fits }: SliceOptions): Slice[] | undefined {
-  const [name, values] = finestLabel(slice.streams);
+  const [name, values] = findLabelWithMostValues(slice.streams);
   if (values.length < 2) return undefined;
-  // The empty value, of streams without the label, is never among them.
+  // List the upper half of the values. It never includes "", which stands for streams without the
+  // label.
   const listed = new Set(values.sort().slice(values.length >> 1));
   const value = Array.from(listed, escapeRegex).join("|");
   const halves = (["=~", "!~"] as const).map((op) => ({
@@ -91,13 +95,13 @@ function splitByLabel(slice: Slice, { fits }: SliceOptions): Slice[] | undefined
   return halves.every(fits) ? halves : undefined;
 }
 
-function finestLabel(streams: readonly StreamId[]): [name: string, values: string[]] {
-  let finest: [string, string[]] = ["", []];
+function findLabelWithMostValues(streams: readonly StreamId[]): [name: string, values: string[]] {
+  let best: [string, string[]] = ["", []];
   for (const [name] of streams[0]?.labels ?? []) {
     if (name.startsWith("__")) continue;
     const values = [...new Set(streams.map(({ labels }) => labelValue(labels, name)))];
-    const isFiner = values.length > finest[1].length && values.length <= VALUES_MAX;
-    if (isFiner && values.every((value) => PLAIN.test(value))) finest = [name, values];
+    const isBetter = values.length > best[1].length && values.length <= VALUES_MAX;
+    if (isBetter && values.every((value) => SAFE_VALUE.test(value))) best = [name, values];
   }
-  return finest;
+  return best;
 }

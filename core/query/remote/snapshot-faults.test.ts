@@ -26,7 +26,7 @@ const entries = replicaEntries(new Random(1), 2000);
 const replicas = [{ entries }, { entries }, { entries }];
 const expected = await runRangeQuery(await createLayoutQuerier(entries, MEMORY), QUERY);
 /** The traffic limit for a query that transfers no lines. */
-const FEW_BYTES = 20_000;
+const PUSHDOWN_TRAFFIC_MAX = 20_000;
 
 type Fault = (name: string, ingesters: TestIngesters) => unknown;
 
@@ -35,14 +35,14 @@ type Fault = (name: string, ingesters: TestIngesters) => unknown;
  * duration and the traffic.
  */
 async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
-  let struck = false;
-  const workersOf = (name: string, own: TaskWorkers): TaskWorkers => ({
-    width: own.width,
+  let faultInjected = false;
+  const workersOf = (name: string, workers: TaskWorkers): TaskWorkers => ({
+    width: workers.width,
     run: async (...task) => {
-      const isFirst = !struck;
-      struck = true;
+      const isFirst = !faultInjected;
+      faultInjected = true;
       if (isFirst) await fault(name, ingesters);
-      return await own.run(...task);
+      return await workers.run(...task);
     },
   });
   const { querier, ingesters } = await createReplicaCluster(replicas, { workersOf, ...options });
@@ -50,24 +50,24 @@ async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
   let tookMs: number | undefined;
   const result = runRangeQuery(querier, QUERY).finally(() => (tookMs = clock.ticksMs()));
   while (tookMs === undefined) {
-    // Work takes no time on this clock.
+    // Let pending work finish before advancing the simulated clock.
     await settle(20_000);
     await clock.advance(100);
   }
   assert.ok(isSameMatrix(await result, expected));
   await settle();
   assert.equal(traffic.open, 0);
-  return { tookMs, struck, bytes: traffic.bytes };
+  return { tookMs, faultInjected, bytes: traffic.bytes };
 }
 
 test("an ingester that crashes or fails is replaced at once", async () => {
   const faults: Fault[] = [
     (name, { net }) => net.crash(name),
-    () => assert.fail("its thread has ended"),
+    () => assert.fail("simulated worker crash"),
   ];
   for (const fault of faults) {
-    const { tookMs, struck } = await queryWithFault(fault);
-    assert.ok(struck && tookMs < 500, `${tookMs} ms`);
+    const { tookMs, faultInjected } = await queryWithFault(fault);
+    assert.ok(faultInjected && tookMs < 500, `${tookMs} ms`);
   }
 });
 
@@ -78,7 +78,7 @@ test("a hung ingester is replaced after two seconds", async () => {
 
 test("a query waits for a slow ingester that sends keepalives", async () => {
   const { tookMs, bytes } = await queryWithFault((_, { clock }) => clock.sleep(9000));
-  assert.ok(tookMs >= 9000 && bytes < FEW_BYTES, `${tookMs} ms, ${bytes} bytes`);
+  assert.ok(tookMs >= 9000 && bytes < PUSHDOWN_TRAFFIC_MAX, `${tookMs} ms, ${bytes} bytes`);
 });
 
 test("lines that leave memory during the query are counted", async () => {
@@ -88,25 +88,28 @@ test("lines that leave memory during the query are counted", async () => {
       for (const stream of [...instance.index.values()]) instance.remove(stream);
     }
   });
-  assert.ok(bytes < FEW_BYTES, `${bytes} bytes`);
+  assert.ok(bytes < PUSHDOWN_TRAFFIC_MAX, `${bytes} bytes`);
 });
 
 test("lines are fetched from ingesters of Loki or of another release", async () => {
-  const others: ReplicaOptions[] = [
+  const variants: ReplicaOptions[] = [
     { asLoki: true },
     { releaseOf: () => "9.0.0" },
     { releaseOf: (name) => (name === "ingester-0" ? "9.0.0" : RELEASE) },
   ];
-  for (const options of others) {
-    const { struck, bytes, tookMs } = await queryWithFault(() => {}, options);
-    assert.ok(!struck && bytes > FEW_BYTES && tookMs < 500, `${bytes} bytes, ${tookMs} ms`);
+  for (const options of variants) {
+    const { faultInjected, bytes, tookMs } = await queryWithFault(() => {}, options);
+    assert.ok(
+      !faultInjected && bytes > PUSHDOWN_TRAFFIC_MAX && tookMs < 500,
+      `${bytes} bytes, ${tookMs} ms`,
+    );
   }
 });
 
 test("pipeline and series limit errors are the same with and without pushdown", async () => {
   const limits = { maxQuerySeries: 20 };
-  const ours = await createReplicaCluster(replicas, { limits });
-  const lokis = await createReplicaCluster(replicas, { limits, asLoki: true });
+  const withPushdown = await createReplicaCluster(replicas, { limits });
+  const withoutPushdown = await createReplicaCluster(replicas, { limits, asLoki: true });
   for (const [query, message] of [
     [
       'sum by (n) (count_over_time({app="x", pod="p1"} | json [5s]))',
@@ -114,11 +117,11 @@ test("pipeline and series limit errors are the same with and without pushdown", 
     ],
     ['count_over_time({app="x"} | logfmt [5s])', /maximum of series \(20\)/],
   ] as const) {
-    const error = await runRangeQuery(lokis.querier, query).then(
+    const error = await runRangeQuery(withoutPushdown.querier, query).then(
       () => assert.fail(query),
       (cause) => cause as Error,
     );
     assert.match(error.message, message);
-    await assert.rejects(runRangeQuery(ours.querier, query), error);
+    await assert.rejects(runRangeQuery(withPushdown.querier, query), error);
   }
 });

@@ -1,6 +1,6 @@
 /**
- * Tests metric query pushdown: results equal those over one complete copy, and few lines are
- * transferred.
+ * Tests metric queries that ingesters aggregate themselves (pushdown). The results must equal those
+ * over a single complete copy of the data, with few lines sent over the network.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +26,7 @@ import { Random } from "../../sim/random.ts";
 import type { Querier } from "../engine/querier.ts";
 import type { TestEntry } from "../engine/scan/memory-scanner.ts";
 
-const COUNT = 'sum(count_over_time({app="x"}[1m]))';
+const COUNT_QUERY = 'sum(count_over_time({app="x"}[1m]))';
 const QUERIES = [
   'sum by (side) (bytes_over_time({app="x"}[2s]))',
   'sum by (pod) (rate({app="x"} |= "error" [5s]))',
@@ -39,12 +39,18 @@ const QUERIES = [
 
 async function queryValues(
   querier: Querier,
-  more = {},
+  overrides = {},
   tenants: readonly Tenant[] = [SINGLE_TENANT],
 ) {
   const time = EPOCH + 60n * SECOND;
-  const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
-  const run = querier.prepare(tenants, { ...request, ...more });
+  const request = {
+    kind: "instant",
+    query: COUNT_QUERY,
+    time,
+    limit: 1,
+    direction: "forward",
+  } as const;
+  const run = querier.prepare(tenants, { ...request, ...overrides });
   const { result } = await run.run(new AbortController().signal);
   return result.kind === "vector" ? result.samples.map(({ value }) => value) : [];
 }
@@ -72,18 +78,22 @@ test("identical replicas transfer few lines, even with different flush boundarie
   assert.equal(ingesters.traffic.open, 0);
 });
 
-/** Each entry reaches at least two replicas. */
+/**
+ * Builds three replicas with missing, reordered and repeated entries. Each entry reaches at least
+ * two of them.
+ */
 function randomReplicas(all: readonly TestEntry[], random: Random): Replica[] {
-  const rarity = random.pick([4, 300, 5000, 1e6]);
-  const lacking = all.map(() => random.int(0, rarity));
+  const missOneIn = random.pick([4, 300, 5000, 1e6]);
+  const missingFromReplica = all.map(() => random.int(0, missOneIn));
   const outageStart = random.int(0, all.length);
   const outageLength = random.int(0, 400);
-  if (random.chance(0.3)) lacking.fill(random.int(0, 3), outageStart, outageStart + outageLength);
+  if (random.chance(0.3))
+    missingFromReplica.fill(random.int(0, 3), outageStart, outageStart + outageLength);
   return [0, 1, 2].map((replica) => {
-    const entries = all.filter((_, index) => lacking[index] !== replica);
+    const entries = all.filter((_, index) => missingFromReplica[index] !== replica);
     const late = entries.splice(random.int(0, entries.length), random.pick([0, 0, 40]));
-    const again = entries.slice(random.int(0, entries.length)).slice(0, random.pick([0, 0, 30]));
-    entries.splice(random.int(0, entries.length), 0, ...late, ...again);
+    const repeated = entries.slice(random.int(0, entries.length)).slice(0, random.pick([0, 0, 30]));
+    entries.splice(random.int(0, entries.length), 0, ...late, ...repeated);
     const flushes = Array.from({ length: random.int(0, 3) }, () => random.int(1, entries.length));
     return { entries, flushes: flushes.sort((a, b) => a - b) };
   });
@@ -126,15 +136,15 @@ test("results are exact with missing, duplicate, flushed and deleted lines in re
       ingesters.links.set(`ingester-${random.int(0, 4)}`, "refused");
       const start = EPOCH + BigInt(random.pick([0, 9e9, random.int(0, 2e9)]));
       const times = { start, end: start + BigInt(random.int(5, 61)) * SECOND };
-      const ours = await runRangeQuery(querier, query, times);
+      const actual = await runRangeQuery(querier, query, times);
       const expected = await runRangeQuery(reference, query, times);
-      assert.ok(isSameMatrix(ours, expected), `${seed}: ${query}`);
+      assert.ok(isSameMatrix(actual, expected), `${seed}: ${query}`);
       await ingesters.clock.advance(600);
     }
   }
 });
 
-test("each shard of a query has its own streams, and an ingester describes no others", async () => {
+test("a sharded query counts each line once, and ingesters return only the streams of the requested shard", async () => {
   const entries = replicaEntries(new Random(2), 3000);
   const { querier, ingesters } = await createReplicaCluster([
     { entries },

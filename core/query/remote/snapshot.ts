@@ -1,4 +1,9 @@
-/** The querier's side of rpc/snapshot.ts: spans whose lines stay in the ingesters for a metric query. */
+/**
+ * The querier's client for ingester snapshots. A snapshot is a bidirectional RPC stream during
+ * which an ingester retains the lines that a metric query selects. The ingester first describes its
+ * data as spans (time ranges with digests). The querier then asks it either to aggregate a time
+ * window or to send that window's lines.
+ */
 
 import { callBidiStream } from "../../cluster/rpc/call.ts";
 import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
@@ -48,15 +53,21 @@ export interface SnapshotRequest {
   readonly quorum: Quorum;
   readonly known: StreamCache;
   readonly clock: Clock;
-  /** The plan version. */
+  /** The query plan version, which must match the ingester's. Undefined disables snapshots. */
   readonly release: string | undefined;
 }
 
-/** Missed keepalives are counted, not timed, so that a stall of this process counts only once. */
-const MISSED_MAX = 5;
+/**
+ * An ingester is considered lost after this many missed keepalives. They are counted rather than
+ * timed, so that a stall of this process counts only once.
+ */
+const MISSED_KEEPALIVES_MAX = 5;
 const WINDOWS_PER_MESSAGE = 8000;
 
-/** Undefined if a needed ingester is Loki's, has another plan version, or fails. */
+/**
+ * Opens snapshots on a quorum of ingesters. Returns undefined if a required ingester runs Loki, has
+ * a different plan version, or fails.
+ */
 export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpans[] | undefined> {
   const { select, quorum, known: streamCache, clock, release } = request;
   const { allowsPushdown, signal, from, through, shards = [] } = select;
@@ -68,13 +79,15 @@ export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpa
     const replicas = await quorum.call((peer, options) =>
       new Snapshot(peer, options, lease, clock).open(opening, options.signal!),
     );
-    // Fast path of deduplication: of many streams most have a few lines, the same on each replica.
+    // Fast path: skip a replica's copy of a stream if its spans are identical to those of the first
+    // copy.
     const seen = new Map<string, readonly SpanMessage[]>();
     return replicas.flat().flatMap(({ labels, messages, spans }) => {
       const first = seen.get(labels);
       if (first === undefined) seen.set(labels, messages);
       const isCopy =
-        first?.length === spans.length && first.every((it, i) => same(it, messages[i]!));
+        first?.length === spans.length &&
+        first.every((message, i) => isSameSpan(message, messages[i]!));
       return isCopy ? [] : [{ stream: streamCache.fromText(labels), spans }];
     });
   } catch (error) {
@@ -84,7 +97,7 @@ export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpa
   }
 }
 
-function same(a: SpanMessage, b: SpanMessage): boolean {
+function isSameSpan(a: SpanMessage, b: SpanMessage): boolean {
   return a.minTime === b.minTime && a.maxTime === b.maxTime && bytesEqual(a.digests, b.digests);
 }
 
@@ -96,8 +109,8 @@ class Snapshot implements RemoteReader {
   readonly #signal: AbortSignal;
   readonly #lease: AbortSignal;
   readonly #clock: Clock;
-  #missed = 0;
-  /** The next request for lines, which takes more windows until it is sent. */
+  #missedKeepalives = 0;
+  /** The pending request for lines. Windows are added to it until it is sent. */
   #batch: { readonly windows: StreamWindow[]; readonly blocks: Promise<Block[][]> } | undefined;
 
   /** The ingester retains its lines until `lease` aborts. */
@@ -107,7 +120,8 @@ class Snapshot implements RemoteReader {
     this.#lease = lease;
     this.#clock = clock;
     this.#responses = callBidiStream(peer, SNAPSHOT, this.#requests, { ...options, signal });
-    // The signal alone only ends a call while a response is awaited.
+    // Close the stream explicitly, because the signal ends the call only while a response is
+    // awaited.
     const end = () => {
       this.#requests.end();
       this.#responses.return(undefined).catch(() => {});
@@ -115,7 +129,10 @@ class Snapshot implements RemoteReader {
     signal.addEventListener("abort", end, { once: true });
   }
 
-  /** Needs no keepalives, because the quorum hedges it. `signal` only cancels the opening. */
+  /**
+   * Opens the snapshot and returns its streams. Keepalives are not checked, because the quorum
+   * hedges slow calls. `signal` cancels only this step.
+   */
   async open(opening: Request["opening"], signal: AbortSignal) {
     const cancel = () => this.#closing.abort(signal.reason);
     signal.addEventListener("abort", cancel);
@@ -129,7 +146,8 @@ class Snapshot implements RemoteReader {
       });
       return streams;
     } catch (error) {
-      // The quorum must not retry it, and so wait for another member that hangs.
+      // Report an unsupported RPC as BadRequest, so that the quorum fails at once instead of
+      // waiting for another ingester.
       throw isUnimplemented(error) ? new BadRequest(error.message) : error;
     } finally {
       signal.removeEventListener("abort", cancel);
@@ -143,7 +161,7 @@ class Snapshot implements RemoteReader {
         throw new Corrupt(`a partial result has more than ${RESULT_BYTES_MAX} bytes`);
       out.raw(result);
     };
-    await this.#guarded(() => this.#exchange({ work, windows }, receive));
+    await this.#runWithKeepalives(() => this.#exchange({ work, windows }, receive));
     return out.view();
   }
 
@@ -168,10 +186,10 @@ class Snapshot implements RemoteReader {
   }
 
   async #fetchBatch(): Promise<Block[][]> {
-    // The spans of a task are opened in the same tick.
+    // Wait one tick, so that all spans that a task opens join this batch.
     await Promise.resolve();
     const blocks: Block[][] = [];
-    await this.#guarded(() => {
+    await this.#runWithKeepalives(() => {
       const { windows } = this.#batch!;
       this.#batch = undefined;
       return this.#exchange({ windows }, ({ window, rows }) => {
@@ -185,12 +203,12 @@ class Snapshot implements RemoteReader {
   }
 
   /** Runs one exchange at a time. Throws ReaderLost if it fails or the keepalives stop. */
-  #guarded(exchange: () => Promise<void>): Promise<void> {
+  #runWithKeepalives(exchange: () => Promise<void>): Promise<void> {
     return this.#mutex.run(async () => {
       try {
         const done = exchange().then(() => true);
         while (!(await waitAtMost({ clock: this.#clock, ms: KEEPALIVE_INTERVAL_MS }, done))) {
-          if (++this.#missed >= MISSED_MAX)
+          if (++this.#missedKeepalives >= MISSED_KEEPALIVES_MAX)
             throw new Unavailable("the ingester did not respond in time");
         }
       } catch (cause) {
@@ -206,7 +224,7 @@ class Snapshot implements RemoteReader {
       this.#requests.put({ windows: windows.slice(at, at + WINDOWS_PER_MESSAGE) });
     this.#requests.put({ ...rest, isLast: true });
     for (;;) {
-      this.#missed = 0;
+      this.#missedKeepalives = 0;
       const next = await unlessAborted(this.#signal, this.#responses.next());
       this.#signal.throwIfAborted();
       if (next === undefined || next.done) throw new Unavailable("the ingester has ended the call");

@@ -1,6 +1,7 @@
 /**
- * Our extension of GetChunkRef: streams with their labels and the sizes of their chunks. It replaces a
- * second call for the labels, and lets a querier plan its scan by real sizes.
+ * Encodes lokits' extension to the index gateway's GetChunkRef response, which adds each stream's
+ * labels and chunk sizes. It saves a second call for the labels, and lets a querier plan its scan
+ * with actual sizes.
  */
 
 import type { STREAM_CHUNKS } from "../../cluster/rpc/logproto.ts";
@@ -70,7 +71,8 @@ export function decodeStreamChunks(
       });
     }
     const stream = streamCache.fromText(text);
-    // After a hash collision Loki stores a stream under another fingerprint than that of its labels.
+    // Keep the stored fingerprint, which differs from the hash of the labels if Loki resolved a
+    // collision.
     return {
       stream: stream.fingerprint === fingerprint ? stream : { ...stream, fingerprint },
       chunks,

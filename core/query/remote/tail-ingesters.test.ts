@@ -1,3 +1,4 @@
+/** Tests live tailing across replicated ingesters on a simulated network. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
@@ -14,9 +15,9 @@ test("a tail deduplicates replicas and connects to an ingester that recovers", a
   const dialer = net.dialer("querier");
   const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
   const streamCache = new StreamCache();
-  let second = 0;
+  let offsetNs = 0;
   const push = async (line: string, to: readonly number[]) => {
-    const timestamp = clock.now() + BigInt(second++);
+    const timestamp = clock.now() + BigInt(offsetNs++);
     const streams = [{ labels: '{app="a"}', entries: [{ timestamp, line }] }];
     const [{ labelText, rows }] = decodeProto(PUSHER.push.request.encode({ streams })) as [
       ReturnType<typeof decodeProto>[0],
@@ -28,25 +29,25 @@ test("a tail deduplicates replicas and connects to an ingester that recovers", a
   };
   links.set("ingester-2", "refused");
   const matchers = [{ name: "app", op: "=", value: "a" }] as const;
-  const follower = tailIngesters({ ring, peers, clock })(SINGLE_TENANT, matchers);
+  const subscription = tailIngesters({ ring, peers, clock })(SINGLE_TENANT, matchers);
   await clock.advance(10);
   await push("one", [0, 1, 2]);
   await push("two", [1, 2]);
   await clock.advance(10);
-  const lines = () =>
-    follower
+  const takeLines = () =>
+    subscription
       .take()
       .rows.flatMap(({ block }) =>
         Array.from(block.starts, (start, row) => fromUtf8(block.text, start, block.ends[row]!)),
       )
       .sort();
-  assert.deepEqual(lines(), ["one", "two"]);
+  assert.deepEqual(takeLines(), ["one", "two"]);
   links.clear();
   await clock.advance(5000);
   await push("three", [2]);
   await clock.advance(10);
-  assert.deepEqual(lines(), ["three"]);
-  follower.close();
+  assert.deepEqual(takeLines(), ["three"]);
+  subscription.close();
   await clock.advance(10);
   assert.equal(members[0]!.ingester.tailers.count(SINGLE_TENANT), 0);
 });

@@ -15,10 +15,10 @@ import type { SubscribeToTail } from "../engine/tail.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
 
-/** How often new ingesters, and those whose stream has ended, are connected. */
+/** How often to connect to new ingesters and to reconnect to disconnected ones. */
 const RECONNECT_MS = 5000;
-/** How long after one replica another may send the same line. */
-const SEEN_MS = 30_000;
+/** How long a line is remembered, so that its copies from other replicas are dropped. */
+const DEDUPLICATION_WINDOW_MS = 30_000;
 
 export function tailIngesters({
   ring,
@@ -32,7 +32,7 @@ export function tailIngesters({
     const seen = new Map<string, number>();
     const closing = new AbortController();
     const { signal } = closing;
-    // Only lines from now on: the past is a separate query.
+    // Request only new lines. The caller queries the history separately.
     const query = { query: printMatchers(matchers), start: clock.now() };
 
     async function follow(address: string): Promise<void> {
@@ -41,13 +41,13 @@ export function tailIngesters({
       const options = asTenant(tenant, { signal });
       try {
         for await (const message of peers.at(address).stream(QUERIER.tail.path, request, options)) {
-          for (const sent of decodeResponseStreams(message, streamCache)) {
-            const block = unseenRows(sent, seen, clock.ticksMs());
-            if (block.rows > 0) lines.add({ ...sent, block }, message.length);
+          for (const received of decodeResponseStreams(message, streamCache)) {
+            const block = unseenRows(received, seen, clock.ticksMs());
+            if (block.rows > 0) lines.add({ ...received, block }, message.length);
           }
         }
       } catch {
-        // The other replicas have its lines.
+        // Ignore the failure: other replicas have the same lines, and `maintain` reconnects.
       }
       connected.delete(address);
     }
@@ -57,7 +57,7 @@ export function tailIngesters({
         for (const { address } of ring.healthy("read"))
           if (!connected.has(address)) void follow(address);
         await clock.sleep(RECONNECT_MS, signal);
-        const expiredMs = clock.ticksMs() - SEEN_MS;
+        const expiredMs = clock.ticksMs() - DEDUPLICATION_WINDOW_MS;
         for (const [key, seenMs] of seen) {
           if (seenMs > expiredMs) break;
           seen.delete(key);

@@ -1,4 +1,7 @@
-/** Keeps streams open to a changing set of addresses, for both clients of a queue. */
+/**
+ * Keeps gRPC streams open to a changing set of addresses, reopening them when they end. Frontends
+ * and queriers both use it to connect to the query queue.
+ */
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
@@ -14,13 +17,16 @@ export interface DiscoveryOptions {
 }
 
 interface Client {
-  /** What the peers are called in the log. */
+  /** The word for a peer in log messages, such as "scheduler". */
   readonly peerName: string;
-  /** The number of streams to one of `total` addresses. */
+  /** Returns how many streams to open to the address at `index`, out of `total` addresses. */
   streams(index: number, total: number): number;
   /** Runs one stream, which is reopened when it ends. */
   connect(address: string, signal: AbortSignal): Promise<void>;
-  /** While this holds, addresses are looked up more often. */
+  /**
+   * Whether the client has no usable connection. While it has none, addresses are looked up more
+   * often.
+   */
   isStarved?(): boolean;
   beforeClose?(address: string): Promise<unknown>;
 }

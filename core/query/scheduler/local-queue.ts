@@ -10,7 +10,10 @@ import type { HttpRequestDraft } from "../frontend/http-messages.ts";
 import { createQueueFullError, parseQueuePath, type Queriers } from "../frontend/queriers.ts";
 import { type QueueLimits, RequestQueue } from "./request-queue.ts";
 
-/** A querier that does not know this message type treats it as a request. */
+/**
+ * Asks a querier for its ID. The dummy HTTP request is for queriers that do not know this message
+ * type and run it as a query.
+ */
 const GET_ID = {
   type: FRONTEND_TO_QUERIER_TYPE.id,
   httpRequest: { method: "GET", url: "/invalid_request_sent_by_frontend" },

@@ -1,4 +1,7 @@
-/** Takes requests from schedulers, or from frontends without one, and answers them with the HTTP API. */
+/**
+ * The querier's worker loop. It pulls requests from query schedulers, or directly from frontends,
+ * and executes them against the querier's own HTTP API.
+ */
 
 import { callBidiStream, callUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
@@ -27,15 +30,15 @@ import type { DiscoveryOptions } from "./connections.ts";
 import { keepConnected } from "./connections.ts";
 
 export interface WorkerOptions extends DiscoveryOptions {
-  /** What `addresses` are. */
+  /** The kind of component that `addresses` resolves to. */
   readonly queue: "scheduler" | "frontend";
   /** Concurrent requests over all queues. Each queue gets at least one stream. */
   readonly concurrency: number;
-  /** Queriers with the same id count as one. */
+  /** Identifies this querier. A queue treats all connections with the same ID as one querier. */
   readonly id: string;
   readonly fetch: Fetch;
   readonly queues: PeerPool;
-  /** Where responses go when requests come from a scheduler. */
+  /** Connections for delivering responses to frontends when requests come from a scheduler. */
   readonly frontends: PeerPool;
   readonly sendBytesMax: number;
 }
@@ -80,9 +83,10 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
         call,
       );
     const queryResponse = queryRequest && toTypedResponse(queryRequest, httpResponse);
-    // The response may exceed the frontend's message size. It then gets an error instead of waiting.
+    // If delivery fails, for example because the response is too large, send an error so that the
+    // frontend stops waiting.
     await deliver(queryResponse ? { queryResponse } : { httpResponse })
-      .catch((error: Error) => deliver({ httpResponse: failure(500, error.message) }))
+      .catch((error: Error) => deliver({ httpResponse: errorResponse(500, error.message) }))
       .catch((err) =>
         logger.log("warn", "failed to deliver the query response", { frontendAddress, err }),
       );
@@ -100,7 +104,10 @@ function serveFrontend(peer: RpcPeer, closing: AbortSignal, options: WorkerOptio
   }).finally(() => replies.end());
 }
 
-/** A queue cancels a request by ending the stream, so the stream is read while a request runs. */
+/**
+ * Handles messages one at a time. A queue cancels a request by ending the stream, so the stream is
+ * also read while a request runs.
+ */
 async function handleEach<Message>(
   messages: AsyncGenerator<Message>,
   closing: AbortSignal,
@@ -128,20 +135,25 @@ async function execute(
 ) {
   const respond = async () => {
     if (!message.httpRequest)
-      return failure(400, "this querier does not support the request encoding");
+      return errorResponse(400, "this querier does not support the request encoding");
     const response = await toResponseMessage(
       await fetch(toFetchRequest(message.httpRequest, signal)),
     );
     const size = response.body.length;
     if (size <= sendBytesMax) return response;
-    return failure(413, `response larger than the max message size (${size} vs ${sendBytesMax})`);
+    return errorResponse(
+      413,
+      `response larger than the max message size (${size} vs ${sendBytesMax})`,
+    );
   };
   const startMs = clock.ticksMs();
-  const httpResponse = await respond().catch((error) => failure(500, error?.message ?? `${error}`));
+  const httpResponse = await respond().catch((error) =>
+    errorResponse(500, error?.message ?? `${error}`),
+  );
   const wallTime = msToNs(Math.round(clock.ticksMs() - startMs));
   return { httpResponse, stats: message.statsEnabled ? { wallTime } : undefined };
 }
 
-function failure(code: number, text: string): HttpResponseMessage {
+function errorResponse(code: number, text: string): HttpResponseMessage {
   return { code, headers: [], body: utf8(text) };
 }

@@ -27,9 +27,9 @@ function setup(
   const net = new SimRpc({ clock });
   const pool = (from: string) =>
     new PeerPool({ dialer: net.dialer(from), clock, checkMs: 0, checkTimeoutMs: 0 });
-  const common = { clock, random: new Random(1), logger: NOOP_LOGGER, lookupMs: 3000 };
+  const baseOptions = { clock, random: new Random(1), logger: NOOP_LOGGER, lookupMs: 3000 };
   const limits = { waitingMax, queriersOf: () => queriersMax };
-  const scheduler = new Scheduler({ ...common, limits, frontends: pool("scheduler") });
+  const scheduler = new Scheduler({ ...baseOptions, limits, frontends: pool("scheduler") });
   const shutdown = new AbortController();
   let queriers: Queriers;
   if (kind === "frontend") {
@@ -39,7 +39,7 @@ function setup(
   } else {
     net.listen("scheduler", scheduler.handlers());
     const scheduled = new SchedulerClient({
-      ...common,
+      ...baseOptions,
       addresses: async () => ["scheduler"],
       concurrency: 5,
       ownAddress: "frontend",
@@ -50,14 +50,14 @@ function setup(
     queriers = scheduled;
   }
   /** Starts a querier and returns functions that stop or kill it. */
-  const work = (id: string, fetch: Fetch) => {
-    const leaving = new AbortController();
-    const dying = new AbortController();
+  const startQuerier = (id: string, fetch: Fetch) => {
+    const stopController = new AbortController();
+    const killController = new AbortController();
     const queues = pool(id);
-    void queues.run(dying.signal);
+    void queues.run(killController.signal);
     const done = runWorker(
       {
-        ...common,
+        ...baseOptions,
         queue: kind,
         addresses: async () => [kind],
         id,
@@ -67,17 +67,17 @@ function setup(
         frontends: pool(id),
         sendBytesMax: 1000,
       },
-      leaving.signal,
+      stopController.signal,
     );
-    return { stop: () => leaving.abort(), die: () => dying.abort(), done };
+    return { stop: () => stopController.abort(), die: () => killController.abort(), done };
   };
-  const ask = (url: string, tenant = "fake", querySignal = signal) =>
+  const sendQuery = (url: string, tenant = "fake", querySignal = signal) =>
     queriers.ask(
       tenant,
       { method: "GET", url, headers: [{ key: "X-Scope-Orgid", values: [tenant] }] },
       querySignal,
     );
-  return { clock, net, scheduler, queriers, work, ask };
+  return { clock, net, scheduler, queriers, startQuerier, sendQuery };
 }
 
 const formatResponse = ({ code, body }: HttpResponseMessage) => `${code} ${fromUtf8(body)}`;
@@ -89,10 +89,10 @@ const echo: Fetch = (request) => {
 
 for (const kind of ["scheduler", "frontend"] as const) {
   test(`${kind}: queries reach a querier with their headers, and responses return`, async () => {
-    const { clock, work, ask } = setup(kind);
-    work("querier", echo);
+    const { clock, startQuerier, sendQuery } = setup(kind);
+    startQuerier("querier", echo);
     await clock.advance(1000);
-    const responses = ["/a?b=1", "/b", "/c"].map((url) => ask(url, "team"));
+    const responses = ["/a?b=1", "/b", "/c"].map((url) => sendQuery(url, "team"));
     await clock.advance(1000);
     assert.deepEqual((await Promise.all(responses)).map(formatResponse), [
       "200 team /a?b=1",
@@ -102,9 +102,9 @@ for (const kind of ["scheduler", "frontend"] as const) {
   });
 
   test(`${kind}: cancelling a query stops it on the querier, which then serves the next`, async () => {
-    const { clock, work, ask } = setup(kind, { concurrency: 1 });
+    const { clock, startQuerier, sendQuery } = setup(kind, { concurrency: 1 });
     let stopped = 0;
-    work("querier", (request) => {
+    startQuerier("querier", (request) => {
       if (!request.url.endsWith("/slow")) return echo(request);
       return new Promise((_, reject) => {
         request.signal.addEventListener("abort", () => {
@@ -114,40 +114,40 @@ for (const kind of ["scheduler", "frontend"] as const) {
       });
     });
     await clock.advance(1000);
-    const leaving = new AbortController();
-    const slow = assert.rejects(ask("/slow", "fake", leaving.signal), /had enough/);
+    const stopController = new AbortController();
+    const slow = assert.rejects(sendQuery("/slow", "fake", stopController.signal), /had enough/);
     await clock.advance(1000);
-    leaving.abort(new Error("had enough"));
+    stopController.abort(new Error("had enough"));
     await slow;
     await clock.advance(10);
     assert.equal(stopped, 1);
-    const next = ask("/next");
+    const next = sendQuery("/next");
     await clock.advance(6000);
     assert.equal(formatResponse(await next), "200 fake /next");
   });
 
   test(`${kind}: a tenant with a full queue gets 429 without affecting others`, async () => {
-    const { clock, ask, work } = setup(kind, { waitingMax: 2 });
+    const { clock, sendQuery, startQuerier } = setup(kind, { waitingMax: 2 });
     await clock.advance(1000);
-    const waiting = [ask("/1", "a"), ask("/2", "a")];
+    const waiting = [sendQuery("/1", "a"), sendQuery("/2", "a")];
     await clock.advance(10);
-    const rejected = assert.rejects(ask("/3", "a"), {
+    const rejected = assert.rejects(sendQuery("/3", "a"), {
       status: 429,
       retryAfter: 1,
       message: "too many outstanding requests",
     });
     await clock.advance(10);
     await rejected;
-    const other = ask("/4", "b");
-    work("querier", echo);
+    const other = sendQuery("/4", "b");
+    startQuerier("querier", echo);
     await clock.advance(6000);
     const responses = await Promise.all([...waiting, other]);
     assert.deepEqual(responses.map(formatResponse), ["200 a /1", "200 a /2", "200 b /4"]);
   });
 
   test(`${kind}: the query of a querier that dies goes to another`, async () => {
-    const { clock, queriers, work } = setup(kind);
-    const { die, stop } = work("first", () => new Promise(() => {}));
+    const { clock, queriers, startQuerier } = setup(kind);
+    const { die, stop } = startQuerier("first", () => new Promise(() => {}));
     await clock.advance(1000);
     const response = new QuerierApi({ queriers, triesMax: 2 }).get(
       "/a",
@@ -157,22 +157,22 @@ for (const kind of ["scheduler", "frontend"] as const) {
     await clock.advance(100);
     stop();
     die();
-    work("second", () => new Response("2"));
+    startQuerier("second", () => new Response("2"));
     await clock.advance(6000);
     assert.equal(await response, 2);
   });
 
-  test(`${kind}: a tenant stays on its querier, and moves to an idle one when that leaves`, async () => {
-    const { clock, ask, work } = setup(kind, { concurrency: 1, queriersMax: 1 });
+  test(`${kind}: a tenant limited to one querier moves to another only when that querier stops`, async () => {
+    const { clock, sendQuery, startQuerier } = setup(kind, { concurrency: 1, queriersMax: 1 });
     const used: number[] = [];
     const workers = [0, 1].map((index) =>
-      work(`querier-${index}`, (request) => {
+      startQuerier(`querier-${index}`, (request) => {
         used.push(index);
         return clock.sleep(3000).then(() => echo(request));
       }),
     );
     await clock.advance(1000);
-    const responses = [ask("/1"), ask("/2")];
+    const responses = [sendQuery("/1"), sendQuery("/2")];
     await clock.advance(1000);
     assert.equal(used.length, 1);
     workers[used[0]!]!.stop();
@@ -185,7 +185,7 @@ for (const kind of ["scheduler", "frontend"] as const) {
   });
 
   test(`${kind}: the actors of one tenant are served round-robin`, async () => {
-    const { clock, queriers, work } = setup(kind, { concurrency: 1 });
+    const { clock, queriers, startQuerier } = setup(kind, { concurrency: 1 });
     const api = new QuerierApi({ queriers, triesMax: 1 });
     const order: string[] = [];
     for (const actor of ["a", "a", "a", "b"]) {
@@ -194,45 +194,45 @@ for (const kind of ["scheduler", "frontend"] as const) {
         .then(() => order.push(actor));
       await clock.advance(1000);
     }
-    work("querier", () => new Response("1"));
+    startQuerier("querier", () => new Response("1"));
     while (order.length < 4) await clock.advance(100).then(() => setImmediate());
     assert.deepEqual(order, ["a", "b", "a", "a"]);
   });
 
   test(`${kind}: a response over the message size limit becomes 413`, async () => {
-    const { clock, ask, work } = setup(kind);
-    work("querier", () => new Response("x".repeat(1001)));
+    const { clock, sendQuery, startQuerier } = setup(kind);
+    startQuerier("querier", () => new Response("x".repeat(1001)));
     await clock.advance(1000);
-    const response = ask("/large");
+    const response = sendQuery("/large");
     await clock.advance(1000);
     assert.equal((await response).code, 413);
   });
 
   test(`${kind}: a stopping querier finishes its query and accepts no more`, async () => {
-    const { clock, ask, work } = setup(kind, { concurrency: 1 });
-    const { stop, done } = work("first", async (request) => {
+    const { clock, sendQuery, startQuerier } = setup(kind, { concurrency: 1 });
+    const { stop, done } = startQuerier("first", async (request) => {
       await clock.sleep(3000);
       return echo(request);
     });
     await clock.advance(1000);
-    const running = ask("/running");
+    const running = sendQuery("/running");
     await clock.advance(100);
-    const waiting = ask("/waiting");
+    const waiting = sendQuery("/waiting");
     stop();
     await clock.advance(5000);
     await done;
     assert.equal(formatResponse(await running), "200 fake /running");
-    work("second", echo);
+    startQuerier("second", echo);
     await clock.advance(6000);
     assert.equal(formatResponse(await waiting), "200 fake /waiting");
   });
 }
 
 test("a scheduler notifies the frontend when a querier dies during a query", async () => {
-  const { clock, ask, work } = setup("scheduler");
-  const { die } = work("querier", () => new Promise(() => {}));
+  const { clock, sendQuery, startQuerier } = setup("scheduler");
+  const { die } = startQuerier("querier", () => new Promise(() => {}));
   await clock.advance(1000);
-  const response = ask("/lost");
+  const response = sendQuery("/lost");
   await clock.advance(100);
   die();
   await clock.advance(100);
@@ -243,25 +243,28 @@ test("a scheduler notifies the frontend when a querier dies during a query", asy
 });
 
 test("a stopping scheduler rejects new queries", async () => {
-  const { clock, ask, scheduler } = setup("scheduler");
+  const { clock, sendQuery, scheduler } = setup("scheduler");
   await clock.advance(1000);
   scheduler.stop();
-  const rejected = assert.rejects(ask("/late"), /the scheduler is shutting down/);
+  const rejected = assert.rejects(sendQuery("/late"), /the scheduler is shutting down/);
   await clock.advance(30_000);
   await rejected;
 });
 
 test("queued and new queries fail when the scheduler crashes", async () => {
-  const { clock, ask, net } = setup("scheduler");
+  const { clock, sendQuery, net } = setup("scheduler");
   await clock.advance(1000);
   const lost = assert.rejects(
-    ask("/queued"),
+    sendQuery("/queued"),
     /^Unavailable: the connection to the scheduler is lost/,
   );
   await clock.advance(100);
   net.crash("scheduler");
   await lost;
-  const rejected = assert.rejects(ask("/later"), /^Unavailable: no query scheduler can be reached/);
+  const rejected = assert.rejects(
+    sendQuery("/later"),
+    /^Unavailable: no query scheduler can be reached/,
+  );
   await clock.advance(6000);
   await rejected;
 });

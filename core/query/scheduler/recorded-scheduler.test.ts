@@ -50,12 +50,12 @@ for (const version of RECORDED) {
     ready.put({ querierID: "querier" });
     const requests = callBidiStream(peer, querierLoop, ready);
     const calls = recordedCalls(version);
-    const theirs = new Map<bigint, unknown>();
+    const recordedById = new Map<bigint, unknown>();
     for (const { path, messages } of calls) {
       if (path !== querierLoop.path) continue;
       for (const { bytes } of messages.filter(({ by }) => by === "server")) {
         const dispatched = querierLoop.answer.decode(bytes);
-        theirs.set(dispatched.queryID, withoutTime(dispatched));
+        recordedById.set(dispatched.queryID, withoutTime(dispatched));
       }
     }
     let compared = 0;
@@ -70,7 +70,7 @@ for (const version of RECORDED) {
         assert.equal((await responses.next()).value?.status, 0);
         if (message.type !== FRONTEND_TO_SCHEDULER_TYPE.enqueue) continue;
         const { value } = await requests.next();
-        const recorded = theirs.get(message.queryID);
+        const recorded = recordedById.get(message.queryID);
         if (recorded !== undefined) {
           assert.deepEqual(withoutTime(value!), recorded);
           compared++;

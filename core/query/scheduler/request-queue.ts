@@ -1,6 +1,7 @@
 /**
- * The queue of a scheduler, or of a frontend without one. Tenants are served round-robin, so one that
- * sends many requests only delays its own. The same holds for the actors within a tenant.
+ * The fair queue of query requests, used by a scheduler or by a frontend without one. Tenants are
+ * served round-robin, so a tenant that sends many requests delays only itself. Within a tenant,
+ * actors (such as users named in a request header) are served round-robin too.
  */
 
 import { handleUnary } from "../../cluster/rpc/call.ts";
@@ -14,9 +15,9 @@ import type { RpcHandlers } from "../../ports/rpc.ts";
 import { RPC_CODES, RpcFailure } from "../../ports/rpc.ts";
 
 export interface QueueLimits {
-  /** Requests of one tenant that may wait. */
+  /** The maximum number of queued requests per tenant. */
   readonly waitingMax: number;
-  /** How many queriers work for a tenant; 0 is all. */
+  /** The maximum number of queriers that serve a tenant; 0 means all of them. */
   queriersOf(tenant: string): number;
 }
 
@@ -31,11 +32,11 @@ interface Queued<Message, Reply> {
 
 export class RequestQueue<Message, Reply> {
   readonly #limits: QueueLimits;
-  readonly #tenants = new Lane<Queued<Message, Reply>>();
+  readonly #tenants = new QueueNode<Queued<Message, Reply>>();
   /** The number of open streams by querier. */
   readonly #queriers = new Map<string, number>();
-  readonly #dismissed = new Set<string>();
-  /** The streams that wait for a request, with their queriers. */
+  readonly #stoppingQueriers = new Set<string>();
+  /** Maps the wake-up callback of each idle stream to its querier's ID. */
   readonly #idle = new Map<(request?: Queued<Message, Reply>) => void, string>();
 
   constructor(limits: QueueLimits) {
@@ -51,17 +52,20 @@ export class RequestQueue<Message, Reply> {
   }
 
   isFull(tenant: string): boolean {
-    const lane = this.#tenants.children.get(tenant);
-    return lane !== undefined && lane.size >= this.#limits.waitingMax;
+    const tenantQueue = this.#tenants.children.get(tenant);
+    return tenantQueue !== undefined && tenantQueue.size >= this.#limits.waitingMax;
   }
 
-  /** `message` is called on dispatch. Undefined if the signal aborts or the querier is lost. */
+  /**
+   * Enqueues a request and returns the querier's reply, or undefined if the signal aborts or the
+   * querier disconnects. `message` is called when the request is dispatched.
+   */
   async send(path: Path, message: () => Message, signal: AbortSignal): Promise<Reply | undefined> {
     const { promise, resolve } = deferred<Reply | undefined>();
     const request = { path, signal, message, resolve };
     this.#tenants.add(request, path);
     for (const [wake, querier] of this.#idle) {
-      if (!this.#serves(querier, path[0])) continue;
+      if (!this.#isAssigned(querier, path[0])) continue;
       wake(this.#dequeue(querier));
       break;
     }
@@ -70,17 +74,20 @@ export class RequestQueue<Message, Reply> {
     return reply;
   }
 
-  /** One stream of a querier, on which requests and replies alternate. `signal` ends it when idle. */
+  /**
+   * Serves one stream of a querier: yields a request, waits for the reply, and repeats. `signal`
+   * ends the stream only between requests.
+   */
   async *serve(
     querier: string,
     replies: AsyncIterator<Reply>,
     signal: AbortSignal,
   ): AsyncGenerator<Message> {
-    this.#dismissed.delete(querier);
+    this.#stoppingQueriers.delete(querier);
     this.#queriers.set(querier, (this.#queriers.get(querier) ?? 0) + 1);
     let request: Queued<Message, Reply> | undefined;
     try {
-      while (!this.#dismissed.has(querier)) {
+      while (!this.#stoppingQueriers.has(querier)) {
         signal.throwIfAborted();
         request = this.#dequeue(querier) ?? (await this.#wait(querier, signal));
         if (request === undefined || request.signal.aborted) continue;
@@ -102,7 +109,7 @@ export class RequestQueue<Message, Reply> {
   /** Handles a querier's shutdown notice: it gets no more requests until it connects again. */
   shutdownHandler(method: typeof SCHEDULER.querierLeaves): RpcHandlers {
     return handleUnary(method, async ({ id }) => {
-      this.#dismissed.add(id);
+      this.#stoppingQueriers.add(id);
       for (const [wake, querier] of this.#idle) if (querier === id) wake();
       return {};
     });
@@ -122,58 +129,61 @@ export class RequestQueue<Message, Reply> {
   }
 
   #disconnect(querier: string): void {
-    const left = this.#queriers.get(querier)! - 1;
-    this.#queriers.set(querier, left);
-    if (left > 0) return;
+    const remaining = this.#queriers.get(querier)! - 1;
+    this.#queriers.set(querier, remaining);
+    if (remaining > 0) return;
     this.#queriers.delete(querier);
-    // Its tenants move to other queriers, which may be idle.
+    // Wake all idle streams, because this querier's tenants now belong to other queriers.
     for (const wake of this.#idle.keys()) wake();
   }
 
   #dequeue(querier: string): Queued<Message, Reply> | undefined {
-    const request = this.#tenants.rotate((tenant) => this.#serves(querier, tenant));
+    const request = this.#tenants.rotate((tenant) => this.#isAssigned(querier, tenant));
     if (request !== undefined) this.#tenants.remove(request, request.path);
     return request;
   }
 
-  /** Rendezvous hashing: a tenant keeps most of its queriers when one joins or leaves. */
-  #serves(querier: string, tenant: string): boolean {
+  /**
+   * Whether the querier is assigned to the tenant. Rendezvous hashing keeps most assignments stable
+   * when a querier joins or leaves.
+   */
+  #isAssigned(querier: string, tenant: string): boolean {
     const max = this.#limits.queriersOf(tenant);
     if (max <= 0 || this.#queriers.size <= max) return true;
     const score = (name: string) => fnv1(utf8(`${tenant}\n${name}`));
-    const own = score(querier);
-    return [...this.#queriers.keys()].filter((other) => score(other) > own).length < max;
+    const querierScore = score(querier);
+    return [...this.#queriers.keys()].filter((other) => score(other) > querierScore).length < max;
   }
 }
 
 /** A node of the queue tree. Its own requests alternate with those of its children. */
-class Lane<T> {
+class QueueNode<T> {
   size = 0;
-  /** In round-robin order. None is empty. */
-  readonly children = new Map<string, Lane<T>>();
-  readonly #own = new Set<T>();
+  /** The non-empty child queues, in round-robin order. */
+  readonly children = new Map<string, QueueNode<T>>();
+  readonly #requests = new Set<T>();
   #isOwnTurn = true;
 
   add(request: T, [name, ...rest]: readonly string[]): void {
     this.size++;
-    if (name === undefined) this.#own.add(request);
-    else getOrInsert(this.children, name, () => new Lane()).add(request, rest);
+    if (name === undefined) this.#requests.add(request);
+    else getOrInsert(this.children, name, () => new QueueNode()).add(request, rest);
   }
 
   remove(request: T, [name, ...rest]: readonly string[]): boolean {
     const child = name === undefined ? undefined : this.children.get(name);
-    const found = child ? child.remove(request, rest) : this.#own.delete(request);
+    const found = child ? child.remove(request, rest) : this.#requests.delete(request);
     if (child?.size === 0) this.children.delete(name!);
     if (found) this.size--;
     return found;
   }
 
-  /** Returns the request whose turn it is, and passes the turn on. */
+  /** Returns the next request without removing it, and advances the round-robin order. */
   rotate(isEligible = (_child: string) => true): T | undefined {
-    const [own] = this.#own;
-    const usesOwn = own !== undefined && (this.#isOwnTurn || this.children.size === 0);
+    const [firstRequest] = this.#requests;
+    const usesOwn = firstRequest !== undefined && (this.#isOwnTurn || this.children.size === 0);
     this.#isOwnTurn = !usesOwn;
-    if (usesOwn) return own;
+    if (usesOwn) return firstRequest;
     for (const [name, child] of this.children) {
       if (!isEligible(name)) continue;
       this.children.delete(name);

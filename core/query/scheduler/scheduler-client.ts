@@ -1,4 +1,7 @@
-/** A frontend's side of the schedulers: it enqueues requests there, and queriers call it back. */
+/**
+ * The frontend's client for query schedulers. It enqueues each request on a scheduler, and the
+ * querier that runs the request sends the response directly back to this frontend.
+ */
 
 import { callBidiStream, handleUnary } from "../../cluster/rpc/call.ts";
 import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
@@ -21,7 +24,7 @@ import type { DiscoveryOptions } from "./connections.ts";
 import { keepConnected } from "./connections.ts";
 
 export interface SchedulerClientOptions extends DiscoveryOptions {
-  /** Streams to each scheduler. */
+  /** The number of streams to open to each scheduler. */
   readonly concurrency: number;
   /** Where queriers deliver their responses. */
   readonly ownAddress: string;
@@ -32,14 +35,17 @@ type Message = MessageInit<typeof FRONTEND_TO_SCHEDULER>;
 type Status = MessageOf<typeof SCHEDULER_TO_FRONTEND>;
 
 interface Stream {
-  /** Its reason is an Unavailable error. */
+  /** Aborts with an Unavailable error when the stream ends. */
   readonly ended: AbortSignal;
   /** Undefined if the stream ends before the scheduler replies. */
   send(message: Message): Promise<Status | undefined>;
 }
 
-/** A scheduler reports its shutdown once on each stream, and the next stream may be another's. */
-const ATTEMPTS = 6;
+/**
+ * How many streams to try for one request. A stream fails if its scheduler is shutting down, but
+ * the next may lead to another scheduler.
+ */
+const ENQUEUE_ATTEMPTS = 6;
 /** How long a request waits for a scheduler to connect. */
 const CONNECT_WAIT_MS = 5000;
 const CONNECT_POLL_MS = 100;
@@ -53,9 +59,10 @@ export class SchedulerClient implements Queriers {
 
   constructor(options: SchedulerClientOptions) {
     this.#options = options;
-    // Responses to an earlier process at this address must not be taken for ours.
-    const half = () => BigInt(options.random.int(0, 2 ** 31));
-    this.#nextId = (half() << 32n) | half();
+    // Start at a random ID, so that late responses for a previous process at this address match no
+    // request.
+    const randomBits = () => BigInt(options.random.int(0, 2 ** 31));
+    this.#nextId = (randomBits() << 32n) | randomBits();
   }
 
   get isReady(): boolean {
@@ -98,21 +105,21 @@ export class SchedulerClient implements Queriers {
     let stream: Stream | undefined;
     try {
       let reply: Status | undefined;
-      for (let attempt = 0; attempt < ATTEMPTS && reply === undefined; attempt++) {
+      for (let attempt = 0; attempt < ENQUEUE_ATTEMPTS && reply === undefined; attempt++) {
         stream = await this.#nextStream(signal);
         reply = await unlessAborted(signal, stream.send(message));
       }
       if (reply?.status === SCHEDULER_STATUS.tooManyRequests)
         throw createQueueFullError("max_outstanding_requests_per_tenant");
       if (reply && reply.status !== SCHEDULER_STATUS.ok) throw new Unavailable(reply.error);
-      // A scheduler's queue is lost with it, so the caller has to retry.
+      // Fail if the stream ends, because the scheduler's queue may be lost. The caller retries.
       const response = await unlessAborted(signal, unlessAborted(stream!.ended, delivery.promise));
       if (response === undefined) throw signal.reason ?? stream!.ended.reason;
       return response;
     } finally {
       if (signal.aborted) void stream?.send({ type: FRONTEND_TO_SCHEDULER_TYPE.cancel, queryID });
       this.#pending.delete(queryID);
-      // Removes the listener from the long-lived signal of the stream.
+      // Settling the promise removes its abort listener from the stream's long-lived signal.
       delivery.resolve(undefined);
     }
   }
@@ -131,7 +138,7 @@ export class SchedulerClient implements Queriers {
     throw new Unavailable("no query scheduler can be reached");
   }
 
-  /** The scheduler replies to each message, in order. */
+  /** Runs one stream to a scheduler. Replies are matched to messages by their order. */
   async #connect(address: string, signal: AbortSignal): Promise<void> {
     const { schedulers, ownAddress } = this.#options;
     const messages = new AsyncQueue<Message>();

@@ -23,7 +23,7 @@ export interface SchedulerOptions {
   readonly limits: QueueLimits;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For reporting lost queriers. */
+  /** Connections for telling a frontend that the querier running its request has disconnected. */
   readonly frontends: PeerPool;
   readonly meter?: Meter;
 }
@@ -34,7 +34,7 @@ type ToQuerier = MessageInit<typeof SCHEDULER_TO_QUERIER>;
 interface Frontend {
   readonly address: string;
   streams: number;
-  /** Cancels its queued and running requests, by query id. */
+  /** The abort controllers of the frontend's queued and running requests, by query ID. */
   readonly requests: Map<bigint, AbortController>;
 }
 
@@ -101,7 +101,7 @@ export class Scheduler {
         if (status === SCHEDULER_STATUS.shuttingDown) return;
       }
     } finally {
-      // Without its last stream the frontend is gone, and no one waits for its responses.
+      // When a frontend's last stream closes, cancel its requests.
       if (--frontend.streams === 0) {
         this.#frontends.delete(address);
         for (const request of frontend.requests.values()) request.abort();
@@ -137,7 +137,7 @@ export class Scheduler {
     const reply = await this.#queue.send([userID, ...queuePath], dispatch, cancel.signal);
     requests.delete(queryID);
     if (reply !== undefined || cancel.signal.aborted) return;
-    // The querier is lost: the frontend need not wait, and may retry.
+    // The querier disconnected. Tell the frontend, so that it can retry instead of waiting.
     const body = utf8("rpc error: code = Canceled desc = context canceled");
     const result = { queryID, httpResponse: { code: 500, body } };
     const options = asTenant(userID, { timeoutMs: REPORT_TIMEOUT_MS });

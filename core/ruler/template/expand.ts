@@ -125,7 +125,7 @@ export class Expander {
       row: { line: "", timeNs },
       now: () => timeNs,
       regex,
-      effort: new TemplateBudget(),
+      budget: new TemplateBudget(),
       find,
     });
     this.#outputChars += output.length;

@@ -154,7 +154,8 @@ class FrameQueue {
       if (signal.aborted) return undefined;
       await this.#waitForChange(signal);
     }
-    const { named: dropped, more: droppedMore } = this.#dropped.take(DROPPED_PER_FRAME_MAX);
+    const { listed: dropped, unlistedCount: droppedMore } =
+      this.#dropped.take(DROPPED_PER_FRAME_MAX);
     this.#sending = true;
     return { entries: this.#frames.shift() ?? [], dropped, droppedMore };
   }

@@ -74,8 +74,9 @@ export class SeriesCache {
       omittedLabel === undefined ? all : all.filter((label) => label[0] !== omittedLabel);
     const chunks = orderChunks(cursor.chunks(isCached ? UNBOUNDED_WINDOW : window));
     const series = {
-      // `known` is set later, and adding a property to so many objects is slow.
-      stream: { labels, fingerprint: cursor.fingerprint, known: 0 },
+      // The cached stream number starts at 0, because adding a property to so many objects later is
+      // slow.
+      stream: { labels, fingerprint: cursor.fingerprint, cachedNumber: 0 },
       chunks,
       fromMs: chunks.at(-1)?.fromMs ?? 0,
       throughMs: chunks.reduce((end, ref) => Math.min(end, ref.throughMs), Infinity),

@@ -28,7 +28,10 @@ export interface Webhook {
   }[];
 }
 
-/** Also used for YAML files, since JSON is valid YAML. */
+/**
+ * Writes a JSON file and returns its path. Tests also use it for YAML files, since JSON is valid
+ * YAML.
+ */
 export function writeJson(path: string, content: object): string {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, JSON.stringify(content));

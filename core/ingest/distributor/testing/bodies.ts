@@ -12,45 +12,50 @@ import { compileOtlpRules } from "../../codec/otlp-rules.ts";
 import { OtlpStreams } from "../../codec/otlp-streams.ts";
 
 export const decodeJson = (body: Uint8Array) => runStepsSync(jsonSteps(body));
-const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
-  const into = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), 7n);
-  runStepsSync(decode(bytes, into));
-  return into.take();
-};
+const otlp =
+  (decode: (bytes: Uint8Array, builder: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
+    const builder = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), 7n);
+    runStepsSync(decode(bytes, builder));
+    return builder.take();
+  };
 export const DECODERS = {
   json: decodeJson,
   proto: decodeProto,
   "otlp json": otlp(otlpJsonSteps),
   "otlp proto": otlp(otlpProtoSteps),
 };
-export type Kind = keyof typeof DECODERS;
+export type BodyFormat = keyof typeof DECODERS;
 
 export function repeatBytes(count: number, bytes: Uint8Array | string): Uint8Array {
-  const one = typeof bytes === "string" ? utf8(bytes) : bytes;
-  const all = new Uint8Array(one.length * count);
-  for (let index = 0; index < count; index++) all.set(one, index * one.length);
-  return all;
+  const pattern = typeof bytes === "string" ? utf8(bytes) : bytes;
+  const result = new Uint8Array(pattern.length * count);
+  for (let index = 0; index < count; index++) result.set(pattern, index * pattern.length);
+  return result;
 }
 
 export function surround(before: string, middle: Uint8Array | string, after: string): Uint8Array {
   const parts = [utf8(before), typeof middle === "string" ? utf8(middle) : middle, utf8(after)];
-  const all = new Uint8Array(parts.reduce((size, { length }) => size + length, 0));
+  const result = new Uint8Array(parts.reduce((size, { length }) => size + length, 0));
   let at = 0;
   for (const part of parts) {
-    all.set(part, at);
+    result.set(part, at);
     at += part.length;
   }
-  return all;
+  return result;
 }
 
+/** Encodes the bytes as a length-delimited protobuf field. */
 export const message = (field: number, bytes: Uint8Array) =>
   new ProtoWriter().bytes(field, bytes).take();
 /** Wraps `inner` in one message per field number, outermost first. */
 export function nested(fields: readonly number[], inner: Uint8Array): Uint8Array {
   return fields.reduceRight((bytes, field) => message(field, bytes), inner);
 }
+/** Wraps comma-separated JSON log records in an OTLP request. */
 export const records = (record: string) =>
   `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${record}]}]}]}`;
+/** Wraps a protobuf log record in an OTLP request. */
 export const otlpRecord = (record: Uint8Array) => nested([1, 2, 2], record);
+/** Encodes one attribute of a protobuf log record. */
 export const attribute = (key: string, value: Uint8Array) =>
   message(6, new ProtoWriter().string(1, key).bytes(2, value).take());

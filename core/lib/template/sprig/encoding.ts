@@ -1,5 +1,9 @@
-/** Sprig's hash and encoding functions, and promtail's salted hashes. */
-// Hash functions that Web Crypto has only as promises, or not at all: https://github.com/paulmillr/noble-hashes.
+/**
+ * The hash and encoding functions of Sprig (Go's template function library), and Promtail's salted
+ * hashes.
+ */
+// Web Crypto lacks some of these hashes and offers the others only asynchronously:
+// https://github.com/paulmillr/noble-hashes.
 import { sha1 } from "@noble/hashes/legacy.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 import { sha3_256 } from "@noble/hashes/sha3.js";

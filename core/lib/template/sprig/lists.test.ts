@@ -1,3 +1,4 @@
+/** Tests that the dictionary functions of templates handle keys such as `__proto__` safely. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TemplateBudget } from "../limits.ts";
@@ -15,7 +16,7 @@ function render(text: string): string {
       row: { line: "", timeNs: 0n },
       now: () => 0n,
       regex: createRegexCache(),
-      effort: new TemplateBudget(),
+      budget: new TemplateBudget(),
       find: (name) => SPRIG_LISTS[name],
     },
   );

@@ -1,4 +1,7 @@
-/** Sprig's functions on lists and maps. As in Go, `set` modifies the map in place. */
+/**
+ * The list and map functions of Sprig, Go's template function library. As in Go, `set` modifies the
+ * map in place.
+ */
 import { compareText } from "../../bytes/text.ts";
 import { GoError } from "../../go/go-error.ts";
 import { toInt64 } from "../cast.ts";

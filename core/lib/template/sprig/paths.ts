@@ -1,4 +1,4 @@
-/** Sprig's functions on paths and URLs. */
+/** The path and URL functions of Sprig, Go's template function library. */
 import { GoError } from "../../go/go-error.ts";
 import { define, type FunctionTable } from "../functions.ts";
 import { isObject, type Value } from "../values.ts";

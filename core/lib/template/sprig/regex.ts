@@ -1,4 +1,4 @@
-/** Sprig's functions with regular expressions. */
+/** The regular expression functions of Sprig, Go's template function library. */
 
 import { GoError } from "../../go/go-error.ts";
 import { quote } from "../../go/quote.ts";
@@ -50,12 +50,12 @@ function mustCompile(pattern: string, context: CallContext): Regex {
 }
 
 /** Returns the first `count` matches, or all if it is negative. */
-function findMatches(regex: Regex, text: string, count: number, { effort }: CallContext) {
+function findMatches(regex: Regex, text: string, count: number, { budget }: CallContext) {
   const found: RegexMatch[] = [];
-  effort.step(text.length);
+  budget.step(text.length);
   if (count === 0) return found;
   for (const match of regex.matchAll(text)) {
-    effort.match();
+    budget.match();
     found.push(match);
     if (found.length === count) break;
   }

@@ -24,7 +24,7 @@ export interface Functions {
   find(name: string): GoFunction | undefined;
 }
 
-/** Those that only Loki has. */
+/** The functions that Loki's templates have but Promtail's do not. */
 const LOKI_ONLY = new Set(
   "__line__ __timestamp__ alignLeft alignRight count urlencode urldecode bytes duration_seconds toDateInZone unixEpochMillis unixEpochNanos unixToTime".split(
     " ",

@@ -1,4 +1,7 @@
-/** Sprig's functions that use environment variables or randomness, both of which are injected. */
+/**
+ * The functions of Sprig (Go's template function library) that need environment variables or
+ * randomness. Both are injected.
+ */
 
 import type { Random } from "../../../ports/clock.ts";
 import { toHex } from "../../bytes/text.ts";

@@ -1,4 +1,7 @@
-/** Sprig's functions over text that Loki's templates lack. */
+/**
+ * The string functions of Sprig (Go's template function library) that Promtail offers in addition
+ * to Loki's.
+ */
 import { GoError } from "../../go/go-error.ts";
 import { toLower, toTitle, toUpper } from "../../go/letter-case.ts";
 import { quote } from "../../go/quote.ts";
@@ -106,7 +109,7 @@ function abbreviateBoth(text: string, offset: number, width: number): string {
   return `...${sliceBytes(text, size - (width - 3), size)}`;
 }
 
-/** `HTTPServer_id-2` → http, server, id, 2. */
+/** Splits an identifier into lower-case words. `HTTPServer_id-2` gives http, server, id and 2. */
 function splitWords(text: string): string[] {
   return text
     .replace(/([\p{Lu}]+)([\p{Lu}][\p{Ll}])/gu, "$1 $2")

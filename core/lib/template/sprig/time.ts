@@ -1,4 +1,6 @@
-/** Sprig's functions on times and durations. The local zone is UTC. */
+/**
+ * The time and duration functions of Sprig, Go's template function library. The local zone is UTC.
+ */
 import { nsToSeconds, SECOND_NS } from "../../go/civil-time.ts";
 import { parseGoDuration, printGoDuration } from "../../go/duration.ts";
 import { GoError } from "../../go/go-error.ts";
@@ -15,10 +17,10 @@ const inZone = define(["string", "any", "string"], ([layout, value, zone], conte
 export const SPRIG_TIME: FunctionTable = {
   dateInZone: inZone,
   date_in_zone: inZone,
-  dateModify: modify((time) => time),
-  date_modify: modify((time) => time),
-  mustDateModify: modify(throwInvalidDuration),
-  must_date_modify: modify(throwInvalidDuration),
+  dateModify: defineDateModify((time) => time),
+  date_modify: defineDateModify((time) => time),
+  mustDateModify: defineDateModify(throwInvalidDuration),
+  must_date_modify: defineDateModify(throwInvalidDuration),
   htmlDate: define(["any"], ([value], context) =>
     formatTime(toTimestamp(value, context), "2006-01-02"),
   ),
@@ -37,7 +39,7 @@ function throwInvalidDuration(_: Time, text: string): never {
   throw new GoError(`time: invalid duration "${text}"`);
 }
 
-function modify(onError: (time: Time, text: string) => Value): GoFunction {
+function defineDateModify(onError: (time: Time, text: string) => Value): GoFunction {
   return define(["string", "time.Time"], ([text, time]) => {
     try {
       return new Time(time.ns + parseGoDuration(text), time.zone as Zone);

@@ -1,4 +1,7 @@
-/** Sprig's functions over values of any type: defaults, types, JSON, numbers. */
+/**
+ * The functions of Sprig (Go's template function library) for defaults, type inspection, JSON and
+ * number conversion.
+ */
 import { GoError } from "../../go/go-error.ts";
 import { escapeHtmlInJson, quoteJson } from "../../go/json-text.ts";
 import { formatTime, RFC3339_NANO } from "../../go/time-layout.ts";
@@ -14,9 +17,9 @@ export const SPRIG_VALUES: FunctionTable = {
   coalesce: defineVariadic([], "any", (_, values) => values.find(isTrue)),
   all: defineVariadic([], "any", (_, values) => values.every(isTrue)),
   any: defineVariadic([], "any", (_, values) => values.some(isTrue)),
-  ternary: define(["any", "any", "any"], ([yes, no, which]) => {
-    if (typeof which === "boolean") return which ? yes : no;
-    throw new GoError(`wrong type for value; expected bool; got ${typeName(which)}`);
+  ternary: define(["any", "any", "any"], ([yes, no, condition]) => {
+    if (typeof condition === "boolean") return condition ? yes : no;
+    throw new GoError(`wrong type for value; expected bool; got ${typeName(condition)}`);
   }),
   fail: define(["string"], ([message]) => {
     throw new GoError(message);

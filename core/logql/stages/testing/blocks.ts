@@ -1,4 +1,4 @@
-/** Blocks made of plain entries, for tests. */
+/** Test helpers that build columnar blocks and stream IDs from plain entries and labels. */
 
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";

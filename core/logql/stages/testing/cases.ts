@@ -1,4 +1,4 @@
-/** Reads the cases of fixtures/logql/stages; their form is described there. */
+/** Parses the test case files in fixtures/logql/stages, where the format is documented. */
 import { createLabels } from "../../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
 
@@ -23,6 +23,7 @@ export interface CaseLine {
 
 export interface Case {
   readonly place: string;
+  /** The description from the comment line above the case. */
   readonly about: string;
   readonly kind: "eval" | "samples";
   readonly stream: Labels;

@@ -1,4 +1,7 @@
-/** Reference implementations of line filters and label filters. */
+/**
+ * Simple reference implementations of line filters and label filters, which tests compare with the
+ * optimized pipeline.
+ */
 import { compileIp } from "../../../lib/regex/ip.ts";
 import { compileRegex } from "../../../lib/regex/regex.ts";
 import type { LabelFilter, LineFilterStage } from "../../syntax/ast-stages.ts";

@@ -1,4 +1,7 @@
-/** Simple, unoptimized reference implementations of the parsers. */
+/**
+ * Simple reference implementations of the `json`, `unpack`, `logfmt` and `pattern` parsers, which
+ * tests compare with the optimized ones.
+ */
 
 export interface Parsed {
   /** Names and values in line order. The value is undefined if the pair yields no label. */
@@ -11,7 +14,6 @@ const E_OBJECT = "Value looks like object, but can't find closing '}' symbol";
 const E_ARRAY = "Value is array, but can't find closing ']' symbol";
 const E_STRING = "Value is string, but can't find closing '\"' symbol";
 
-/** Half a surrogate pair. */
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 
 const E_ESCAPE = "Encountered an invalid escape sequence in a string";
@@ -46,9 +48,9 @@ function forEachMember(
     if (text[at] !== ":") throw new Failure("Malformed JSON error");
     at++;
     expectMore("Malformed JSON error");
-    const [kind, past] = valueAt(text, at);
-    member(key, kind, text.slice(at, past));
-    at = past;
+    const [kind, valueEnd] = valueAt(text, at);
+    member(key, kind, text.slice(at, valueEnd));
+    at = valueEnd;
     expectMore(E_ARRAY);
     if (text[at] === "}") return;
     if (text[at] !== ",") throw new Failure(E_OBJECT);
@@ -65,19 +67,19 @@ export function valueAt(text: string, at: number): [kind: string, past: number] 
     return ["string", end + 1];
   }
   if (first === "{" || first === "[") {
-    const past = blockEnd(text, at);
-    if (past < 0) throw new Failure(first === "{" ? E_OBJECT : E_ARRAY);
-    return [first === "{" ? "object" : "array", past];
+    const valueEnd = blockEnd(text, at);
+    if (valueEnd < 0) throw new Failure(first === "{" ? E_OBJECT : E_ARRAY);
+    return [first === "{" ? "object" : "array", valueEnd];
   }
-  let past = at;
-  while (past < text.length && !` \n\r\t,}]`.includes(text[past]!)) past++;
-  const token = text.slice(at, past);
-  if (/^[\d-]/.test(token) || token === "true" || token === "false") return ["plain", past];
-  if (token === "null") return ["null", past];
+  let valueEnd = at;
+  while (valueEnd < text.length && !` \n\r\t,}]`.includes(text[valueEnd]!)) valueEnd++;
+  const token = text.slice(at, valueEnd);
+  if (/^[\d-]/.test(token) || token === "true" || token === "false") return ["plain", valueEnd];
+  if (token === "null") return ["null", valueEnd];
   throw new Failure("Unknown value type");
 }
 
-/** The quote that closes the string that begins at `at`. */
+/** Returns the offset of the closing quote of the string that starts at `at`, or -1. */
 export function stringEnd(text: string, at: number): number {
   const match = /^"(?:[^"\\]|\\[\s\S])*"/.exec(text.slice(at));
   return match === null ? -1 : at + match[0].length - 1;
@@ -120,8 +122,8 @@ export function parseJson(line: string, enters: (name: string) => boolean = () =
   const fields: [string, string][] = [];
   const walk = (text: string, prefix: string): void =>
     forEachMember(text, (key, kind, raw) => {
-      const own = sanitizeSegment(key, prefix === "");
-      const name = [prefix, own].filter((part) => part !== "").join("_");
+      const segment = sanitizeSegment(key, prefix === "");
+      const name = [prefix, segment].filter((part) => part !== "").join("_");
       if (kind === "object") {
         if (enters(name)) walk(raw, name);
       } else if (kind === "string") fields.push([name, clean(unescapeJson(raw.slice(1, -1)))]);
@@ -130,7 +132,7 @@ export function parseJson(line: string, enters: (name: string) => boolean = () =
   return catchFailure(fields, () => walk(line, ""));
 }
 
-/** Strings only; keys as they are. */
+/** Parses a line for `unpack`. It returns only string members, with their keys unsanitized. */
 export function parsePacked(line: string): Parsed {
   const fields: [string, string][] = [];
   if (!line.startsWith("{")) return { fields, error: "expecting json object(6), but it is not" };
@@ -183,7 +185,8 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
       if (text === undefined) error = "invalid quoted value";
       else value = text;
     }
-    // An invalid quoted value loses only itself; other errors skip to the next space.
+    // After an invalid quoted value, parsing resumes at its closing quote. Other errors skip to the
+    // next space.
     const isRecoverable = error === undefined || error === "invalid quoted value";
     at = isRecoverable ? next : errorOffset;
     if (error === undefined) fields.push([sanitizeSegment(key, true), clean(value)]);
@@ -197,13 +200,13 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
 
 function unescapeLogfmt(quoted: string): string | undefined {
   if (!quoted.includes("\\")) return quoted;
-  const halves = /\\u[\da-fA-F]{4}/g;
+  const unicodeEscapes = /\\u[\da-fA-F]{4}/g;
   // Escapes are matched in sequence, so that an escaped backslash does not start another.
   const plain = quoted.replace(/(?:\\u[\da-fA-F]{4})+|\\[\s\S]/g, (run) => {
     if (run.length === 2) return run === "\\'" ? "'" : run;
     // A lone surrogate becomes U+FFFD here, whereas JSON rejects it.
     return run
-      .match(halves)!
+      .match(unicodeEscapes)!
       .map((unit) => String.fromCharCode(Number.parseInt(unit.slice(2), 16)))
       .join("")
       .replace(LONE_SURROGATE, "\ufffd")

@@ -1,4 +1,7 @@
-/** Reference implementations of `json a="b.c[0]"` and `logfmt a="b"`, one path at a time. */
+/**
+ * Simple reference implementations of `json a="b.c[0]"` and `logfmt a="b"` for tests. Unlike the
+ * real stages, they look up one path at a time.
+ */
 import type { Extraction } from "../../syntax/ast-stages.ts";
 import { parseJsonPath, parseLogfmtKey } from "../path-parser.ts";
 import {
@@ -49,7 +52,10 @@ export function findPath(line: string, path: string): FoundValue {
       return fail(at, (error as Failure).message);
     }
   };
-  /** Goes into the value at `at`, or takes it. */
+  /**
+   * Descends into the value at `at`, or captures it if no path steps remain. Returns the next
+   * offset.
+   */
   const visit = (at: number, steps: readonly (string | number)[]): number => {
     if (at >= line.length) {
       if (steps.length === 0 && found === undefined) fail(at, "Malformed JSON error");

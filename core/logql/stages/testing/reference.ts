@@ -19,7 +19,7 @@ import {
 } from "./reference-parsers.ts";
 import { findPath, logfmtNames } from "./reference-paths.ts";
 
-/** The names that a metric query asks for; undefined when all. */
+/** The labels that a metric query needs, or undefined if it needs all of them. */
 export type Wanted = ReadonlySet<string> | undefined;
 
 const ESCAPES =
@@ -64,7 +64,7 @@ const PARSERS: ReadonlySet<Stage["kind"]> = new Set([
   "unpack",
 ]);
 
-/** The one name that a filter is about. */
+/** Returns the label that a filter tests, or undefined for `and` and `or`. */
 function getLabelName(filter: LabelFilter): string | undefined {
   if (filter.kind === "string") return filter.matcher.name;
   return "left" in filter ? undefined : filter.name;
@@ -95,7 +95,7 @@ class Row {
   readonly deleted = new Set<string>();
   readonly stages: readonly Stage[];
   readonly wanted: Wanted;
-  /** Of the wanted names, how many parsers have found. */
+  /** The number of wanted labels that parsers have found so far. */
   found = 0;
   readonly time: bigint;
   line: string;
@@ -118,8 +118,8 @@ class Row {
   }
 
   get(name: string): string | undefined {
-    const own = this.parsed.get(name) ?? this.metadata.get(name);
-    return own ?? (this.deleted.has(name) ? undefined : this.base.get(name));
+    const added = this.parsed.get(name) ?? this.metadata.get(name);
+    return added ?? (this.deleted.has(name) ? undefined : this.base.get(name));
   }
 
   set(name: string, value: string): void {
@@ -294,7 +294,7 @@ class Row {
   }
 
   labelFormat({ formats }: Extract<Stage, { kind: "label-format" }>): void {
-    let seen: Map<string, string> | undefined;
+    let snapshot: Map<string, string> | undefined;
     for (const format of formats) {
       if (format.kind === "rename") {
         const value = this.get(format.source);
@@ -302,8 +302,8 @@ class Row {
         this.set(format.name, value);
         this.delete(format.source);
       } else {
-        seen ??= this.all();
-        const text = this.template("label", format.template, seen);
+        snapshot ??= this.all();
+        const text = this.template("label", format.template, snapshot);
         if (text !== undefined) this.set(format.name, text);
       }
     }

@@ -1,6 +1,7 @@
 /** Reads the cases in fixtures/logql-parse, whose README describes the format. */
 
 export interface Case {
+  /** The kind of check, such as `tree` or `print`. */
   readonly word: string;
   readonly query: string;
   readonly expected: string;
@@ -30,7 +31,9 @@ function unescapeWhitespace(text: string): string {
   return text.replaceAll("⏎", "\n").replaceAll("␠", " ");
 }
 
-/** A tree on one line: `log(matchers=[{a="b"}] …)`. What is empty or false is left out. */
+/**
+ * Prints an AST on one line, as `kind(field=value …)`. Empty arrays and false values are omitted.
+ */
 export function printTree(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "bigint") return `${value}n`;

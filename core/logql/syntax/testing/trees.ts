@@ -35,7 +35,9 @@ const matcher: Arbitrary<Matcher> = fc.oneof(
   fc.record({ name, op: fc.constantFrom("=", "!="), value: text }),
   fc.record({ name, op: fc.constantFrom("=~", "!~"), value: regex }),
 );
-/** Its first matcher keeps it from selecting every stream. */
+/**
+ * The first matcher is always an equality, because a selector that matches every stream is invalid.
+ */
 const matchers = fc
   .tuple(name, fc.array(matcher, { maxLength: 2 }))
   .map(([first, rest]): Matcher[] => [{ name: first, op: "=", value: "x" }, ...rest]);
@@ -90,7 +92,8 @@ const stage: Arbitrary<Stage> = fc.oneof(
     ip: fc.boolean(),
     or: alternatives,
   }),
-  // `!= "a" or "b"` is two filters.
+  // Negated filters have no alternatives, because the parser turns `!= "a" or "b"` into two
+  // filters.
   fc.record({
     kind: fc.constant("line-filter" as const),
     op: fc.constantFrom("!=", "!~", "!>"),
@@ -148,7 +151,7 @@ function parsesAsMatcher(stage: Stage, index: number, stages: readonly Stage[]):
 
 const grouping: Arbitrary<Grouping> = fc.record({ without: fc.boolean(), names });
 const maybeGrouped = optional("grouping", grouping);
-/** `sum by ()` is `sum`. */
+/** Excludes `by ()`, which the parser drops. */
 const vectorGrouped = optional(
   "grouping",
   grouping.filter(({ without, names }) => without || names.length > 0),
@@ -170,13 +173,17 @@ function logRange(unwrapped: Arbitrary<{ unwrap?: Unwrap }>): Arbitrary<LogRange
   return fc.tuple(plain, unwrapped).map(([range, generated]) => ({ ...range, ...generated }));
 }
 
-const wrapped = logRange(fc.constant({}));
+const rangeWithoutUnwrap = logRange(fc.constant({}));
 const unwrapped = logRange(unwrap.map((generated) => ({ unwrap: generated })));
-const either = logRange(optional("unwrap", unwrap));
+const anyRange = logRange(optional("unwrap", unwrap));
 
 const rangeAggregation: Arbitrary<MetricExpr> = fc.oneof(
-  rangeCall(["count_over_time", "bytes_over_time", "bytes_rate"], wrapped, fc.constant({})),
-  rangeCall(["rate", "absent_over_time"], either, fc.constant({})),
+  rangeCall(
+    ["count_over_time", "bytes_over_time", "bytes_rate"],
+    rangeWithoutUnwrap,
+    fc.constant({}),
+  ),
+  rangeCall(["rate", "absent_over_time"], anyRange, fc.constant({})),
   rangeCall(["sum_over_time", "rate_counter"], unwrapped, fc.constant({})),
   rangeCall(
     ["avg_over_time", "min_over_time", "max_over_time", "first_over_time", "last_over_time"],
@@ -193,16 +200,16 @@ const rangeAggregation: Arbitrary<MetricExpr> = fc.oneof(
 function rangeCall(
   ops: readonly RangeOp[],
   range: Arbitrary<LogRange>,
-  more: Arbitrary<{ parameter?: number; grouping?: Grouping }>,
+  extraFields: Arbitrary<{ parameter?: number; grouping?: Grouping }>,
 ): Arbitrary<MetricExpr> {
   return fc
-    .tuple(fc.constantFrom(...ops), range, more)
+    .tuple(fc.constantFrom(...ops), range, extraFields)
     .map(([op, generated, rest]) => ({ kind: "range", op, range: generated, ...rest }));
 }
 
 const ARITHMETIC: readonly BinaryOp[] = ["+", "-", "*", "/", "%", "^"];
 const COMPARISON: readonly BinaryOp[] = ["==", "!=", ">", ">=", "<", "<="];
-const SETS: readonly BinaryOp[] = ["or", "and", "unless"];
+const SET_OPS: readonly BinaryOp[] = ["or", "and", "unless"];
 const GROUPED: readonly VectorOp[] = ["sum", "avg", "count", "stddev", "count_distinct"];
 
 const matching: Arbitrary<VectorMatching> = fc.oneof(
@@ -251,7 +258,7 @@ const { metric } = fc.letrec<{ metric: MetricExpr }>((tie) => ({
     binary([...ARITHMETIC, ...COMPARISON], tie("metric")).filter(
       ({ left, right }) => left.kind !== "literal" || right.kind !== "literal",
     ),
-    binary(SETS, tie("metric")).filter(
+    binary(SET_OPS, tie("metric")).filter(
       ({ left, right }) => left.kind !== "literal" && right.kind !== "literal",
     ),
   ),
@@ -260,9 +267,9 @@ const { metric } = fc.letrec<{ metric: MetricExpr }>((tie) => ({
 function aggregation(
   ops: readonly VectorOp[],
   inner: Arbitrary<MetricExpr>,
-  more: Arbitrary<{ parameter?: number; grouping?: Grouping }>,
+  extraFields: Arbitrary<{ parameter?: number; grouping?: Grouping }>,
 ): Arbitrary<MetricExpr> {
-  return fc.tuple(fc.constantFrom(...ops), inner, more).map(([op, generated, rest]) => ({
+  return fc.tuple(fc.constantFrom(...ops), inner, extraFields).map(([op, generated, rest]) => ({
     kind: "vector-aggregation",
     op,
     inner: generated,
@@ -270,12 +277,12 @@ function aggregation(
   }));
 }
 
-function binary(ops: readonly BinaryOp[], leg: Arbitrary<MetricExpr>) {
+function binary(ops: readonly BinaryOp[], operand: Arbitrary<MetricExpr>) {
   const plain = fc.record({
     kind: fc.constant("binary" as const),
     op: fc.constantFrom(...ops),
-    left: leg,
-    right: leg,
+    left: operand,
+    right: operand,
     bool: fc.boolean(),
   });
   return fc
@@ -286,7 +293,7 @@ function binary(ops: readonly BinaryOp[], leg: Arbitrary<MetricExpr>) {
 const variants: Arbitrary<VariantsExpr> = fc.record({
   kind: fc.constant("variants"),
   variants: fc.array(metric, { minLength: 1, maxLength: 2 }),
-  of: either,
+  of: anyRange,
 });
 
 export const exprs: Arbitrary<Expr> = fc
@@ -298,7 +305,9 @@ export const exprs: Arbitrary<Expr> = fc
   // fast-check's records have no prototype; those of the parser are plain objects.
   .map((tree) => structuredClone(tree));
 
-/** `{}` or `{ [key]: … }`: a field that is absent, not undefined. */
+/**
+ * Generates `{}` or `{ [key]: value }`, so that a missing field is absent rather than undefined.
+ */
 function optional<Key extends string, Value>(
   key: Key,
   value: Arbitrary<Value>,

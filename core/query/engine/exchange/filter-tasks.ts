@@ -1,4 +1,7 @@
-/** Has workers filter the spans of a log query ahead of the merge, which then sees only their matches. */
+/**
+ * Offloads the filtering of a log query to worker threads. Spans (time ranges of one stream, such
+ * as chunks) are batched into tasks, and the ordered merge receives only the rows that matched.
+ */
 import type { Block } from "../../../model/block.ts";
 import { addStats } from "../../../model/stats.ts";
 import {
@@ -14,22 +17,36 @@ import type { FilterResult, FilterTask, TaskStream, TaskWorkers } from "./tasks.
 
 type Filter = Pick<FilterTask, "log" | "literals" | "from" | "through">;
 
-/** The first spans, this share of a task, are read block by block: they may be all a query needs. */
-const LOCAL_SHARE = 1 / 2;
-/** Tasks are smaller than a metric query's, because several must fit in the prefetch window. */
-const TASK_SHARE = 1 / 4;
-const TASK_SPANS = 32;
-/** When a larger share of a sample of rows passes, copying them costs more than the filter saves. */
-const PASSING_SHARE = 0.3;
+/**
+ * The first spans, up to this fraction of the task size, are read on the calling thread, because
+ * they often contain enough lines to reach the query's limit.
+ */
+const LOCAL_FRACTION = 1 / 2;
+/**
+ * The size of a filter task as a fraction of the usual task size. Filter tasks are smaller so that
+ * several fit in the prefetch window.
+ */
+const TASK_SIZE_FRACTION = 1 / 4;
+const TASK_SPANS_MAX = 32;
+/**
+ * If more than this fraction of the rows match, no further tasks are started: copying the matches
+ * between threads would cost more than it saves.
+ */
+const MATCH_FRACTION_MAX = 0.3;
+/** The number of rows to scan before the fraction of matches is trusted. */
 const SAMPLE_ROWS = 10_000;
 
+/** The spans of one task. `blocks` is set when the task starts. */
 interface Batch {
   readonly inputs: TaskInput[];
   lineBytes: number;
   blocks?: Promise<Block[][]>;
 }
 
-/** Neighbouring spans share a task, which starts when the first of them is opened. */
+/**
+ * Returns a function that wraps spans so that opening one returns only its matching rows.
+ * Consecutive spans share a task, which starts when any of them is opened.
+ */
 export function filterInTasks(
   filter: Filter,
   workers: TaskWorkers,
@@ -48,13 +65,15 @@ export function filterInTasks(
     for (const { rows } of result.blocks.flat()) passedRows += rows;
     return result.blocks;
   };
-  const addTo = (batch: Batch, { stream, span }: TaskInput) => {
+  const addToBatch = (batch: Batch, { stream, span }: TaskInput) => {
     const position = batch.inputs.push({ stream, span }) - 1;
     const open = async () => {
-      const isSelective = scannedRows <= SAMPLE_ROWS || passedRows <= PASSING_SHARE * scannedRows;
+      const isSelective =
+        scannedRows <= SAMPLE_ROWS || passedRows <= MATCH_FRACTION_MAX * scannedRows;
       if (batch.blocks === undefined && !isSelective) return await span.open();
       batch.blocks ??= run(batch);
-      // Spans live as long as the scan, so they must not keep their rows.
+      // Remove the blocks from the batch, which would otherwise keep them in memory until the scan
+      // ends.
       return (await batch.blocks)[position]!.splice(0).map(toBlockHandle);
     };
     return span.kind === "stored" ? deriveStoredSpan(span, { open }) : { ...span, open };
@@ -66,15 +85,18 @@ export function filterInTasks(
       if (
         span.kind === "remote" ||
         span.data === undefined ||
-        localBytes < LOCAL_SHARE * taskBytes
+        localBytes < LOCAL_FRACTION * taskBytes
       ) {
         localBytes += lineBytes;
         return span;
       }
-      if (batch.lineBytes >= TASK_SHARE * taskBytes || batch.inputs.length >= TASK_SPANS)
+      if (
+        batch.lineBytes >= TASK_SIZE_FRACTION * taskBytes ||
+        batch.inputs.length >= TASK_SPANS_MAX
+      )
         batch = { inputs: [], lineBytes: 0 };
       batch.lineBytes += lineBytes;
-      return addTo(batch, { stream, span });
+      return addToBatch(batch, { stream, span });
     });
   };
 }

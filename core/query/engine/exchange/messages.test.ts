@@ -1,4 +1,7 @@
-/** Sizes and counts from another process are checked before they are used. */
+/**
+ * Tests that query plans and partial results received from another process are rejected if their
+ * sizes or counts are out of range.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
@@ -12,7 +15,7 @@ import { decodeResult } from "./pushdown.ts";
 
 const SECOND = 1_000_000_000n;
 
-/** The most steps that a query can have. */
+/** A plan with the maximum number of steps. */
 const { scans, leaves, steps } = makePlan(parseQuery('rate({a="b"}[1m])'), {
   start: SECOND - 1n,
   end: 11_001n * SECOND + 1n,
@@ -32,36 +35,36 @@ test("the plan with the most steps is accepted", () => {
 });
 
 test("a plan with a number out of range is rejected", () => {
-  const reading = (leaves: unknown) => ({
+  const withReadLeaves = (leaves: unknown) => ({
     scan: { ...scan, reads: [{ ...scan.reads[0], leaves }] },
   });
-  for (const change of [
+  for (const overrides of [
     ...[1e8, 11_004, 0, 1.5, Number.NaN, "9"].map((count) => ({ steps: { ...steps, count } })),
     ...[0n, 2n ** 2000n, 1e9].map((step) => ({ steps: { ...steps, step } })),
     { steps: null },
     { leaves: new Array(100).fill(leaves[0]) },
     { leaves: { length: 1 } },
     { leaves: [{ ...leaves[0], range: -1n }] },
-    reading([0, 0]),
-    reading([1]),
+    withReadLeaves([0, 0]),
+    withReadLeaves([1]),
   ]) {
-    const bytes = encodeMessage({ ...fragment, ...change });
+    const bytes = encodeMessage({ ...fragment, ...overrides });
     assert.throws(() => decodeFragment(bytes), /invalid plan message/);
   }
 });
 
 test("a partial result whose counts exceed its columns is rejected", () => {
-  const decode = (leaf: number, change: object) => {
-    const partials = [[leaf, { ...packSeries(new Map()), ...change }]];
+  const decode = (leaf: number, overrides: object) => {
+    const partials = [[leaf, { ...packSeries(new Map()), ...overrides }]];
     return decodeResult(encodeMessage({ partials, stats: newScanStats() }), 1);
   };
   assert.equal(decode(0, {}).partials.length, 1);
   assert.throws(() => decode(1, {}), ReaderLost);
-  for (const change of [
+  for (const overrides of [
     { count: 1e9 },
     { count: 1, series: Uint32Array.of(0, 0, 4e9, 0, 0) },
     { count: 2, series: Uint32Array.of(0, 0, 0, 4e9, 0, 0, 0, 0, 0, 0) },
     { states: null },
   ])
-    assert.throws(() => decode(0, change), ReaderLost);
+    assert.throws(() => decode(0, overrides), ReaderLost);
 });

@@ -1,4 +1,8 @@
-/** Splits the spans of a metric query into the inputs of independent tasks: by stream, then by time. */
+/**
+ * Divides the input of a metric query into partitions, each of which becomes one worker task. The
+ * input consists of spans (time ranges of one stream, such as chunks), which are split first by
+ * stream and then by time.
+ */
 
 import type { StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
@@ -10,10 +14,13 @@ import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
 
 import type { TaskSpan, TaskStream } from "./tasks.ts";
 
-/** Object fetches per partition. */
-const PARTITION_SPANS = 32;
-/** Rows in memory are copied for a thread without yielding, so a task has fewer of them. */
-const IN_MEMORY_SHARE = 1 / 4;
+/** A partition is closed once it needs this many object fetches. */
+const PARTITION_FETCHES_MAX = 32;
+/**
+ * Limits in-memory data to this fraction of the task size, because copying it to a worker blocks
+ * the event loop.
+ */
+const IN_MEMORY_FRACTION = 1 / 4;
 /** The fixed cost of copying an in-memory span to a thread, expressed in bytes. */
 const IN_MEMORY_SPAN_BYTES = 8 << 10;
 
@@ -31,30 +38,30 @@ export interface ScanRange extends SpansInOrder {
 }
 
 /**
- * Groups each stream's spans that overlap or touch, as all chunks of a busy or replicated stream do.
- * A group larger than `bytesMax` is split at a timestamp, and spans that cross it are in both
- * ranges.
+ * Groups the spans of each stream that overlap or touch. In a busy or replicated stream that can be
+ * all spans, so a group larger than `bytesMax` is split at a timestamp. A span that crosses the
+ * split belongs to both ranges.
  */
 export function* scanRanges(
   streams: Iterable<SpansInOrder>,
   bytesMax: number,
 ): Generator<ScanRange> {
-  for (const { stream, spans: all } of streams) {
+  for (const { stream, spans: streamSpans } of streams) {
     let spans: OrderedSpan[] = [];
     let minTime: bigint | undefined;
     let high = 0n;
     let bytes = 0;
-    let cutBytes = bytesMax;
-    for (const next of all) {
-      if (spans.length > 0 && (next.low > high || bytes >= cutBytes)) {
+    let splitAtBytes = bytesMax;
+    for (const next of streamSpans) {
+      if (spans.length > 0 && (next.low > high || bytes >= splitAtBytes)) {
         const crossing = spans.filter((span) => span.high >= next.low);
         // A split is not worthwhile if many spans would be on both sides.
         if (3 * crossing.length <= spans.length) {
           const isCut = crossing.length > 0;
           yield { stream, spans, minTime, maxTime: isCut ? next.low - 1n : undefined };
-          [spans, bytes, cutBytes] = [crossing, 0, bytesMax];
+          [spans, bytes, splitAtBytes] = [crossing, 0, bytesMax];
           minTime = isCut ? next.low : undefined;
-        } else cutBytes = 1.25 * bytes + 1;
+        } else splitAtBytes = 1.25 * bytes + 1;
       }
       if (spans.length === 0 || next.high > high) high = next.high;
       spans.push(next);
@@ -64,6 +71,10 @@ export function* scanRanges(
   }
 }
 
+/**
+ * Returns the number of the slice (a fetch that several remote spans share) that these spans belong
+ * to, or -1.
+ */
 function sliceNumber({ spans }: SpansInOrder): number {
   for (const { span } of spans)
     if (span.kind === "remote" && span.slice !== undefined) return span.slice;
@@ -75,44 +86,51 @@ export interface Partition {
   readonly lineBytes: number;
 }
 
-/** The last partitions shrink, down to a quarter, so that the `width` threads finish together. */
+/**
+ * Packs the spans into partitions of about `taskBytes`. The last partitions shrink, down to a
+ * quarter of that size, so that all worker threads finish at about the same time.
+ */
 export function* partitionSpans(
   streams: readonly SpansInOrder[],
   { taskBytes, width }: { taskBytes: number; width: number },
 ): Generator<Partition> {
-  let all: Iterable<ScanRange> = scanRanges(streams, taskBytes);
-  // A slice stays in memory until all its ranges are read, so they must be adjacent.
+  let allRanges: Iterable<ScanRange> = scanRanges(streams, taskBytes);
+  // A fetched slice stays in memory until all its ranges are read, so schedule those ranges
+  // together.
   if (streams.some((stream) => sliceNumber(stream) >= 0))
-    all = [...all].sort((a, b) => sliceNumber(a) - sliceNumber(b));
+    allRanges = [...allRanges].sort((a, b) => sliceNumber(a) - sliceNumber(b));
   let remainingBytes = 0;
   for (const { spans } of streams)
     for (const { span } of spans) remainingBytes += span.lineBytes ?? span.bytes;
   let ranges: ScanRange[] = [];
   let lineBytes = 0;
-  let inMemory = 0;
+  let inMemoryBytes = 0;
   let fetches = 0;
-  for (const range of all) {
+  for (const range of allRanges) {
     ranges.push(range);
     for (const { span } of range.spans) {
       const bytes = span.lineBytes ?? span.bytes;
       lineBytes += bytes;
       const sharesFetch = span.kind === "remote" && span.slice !== undefined;
       if (span.bytes > 0 && !sharesFetch) fetches++;
-      else inMemory += bytes + IN_MEMORY_SPAN_BYTES;
+      else inMemoryBytes += bytes + IN_MEMORY_SPAN_BYTES;
     }
-    const fair = width === 1 ? Infinity : remainingBytes / (4 * width);
-    const bytesMax = Math.min(taskBytes, Math.max(fair, taskBytes / 4));
-    const isSmall = lineBytes < bytesMax && inMemory < IN_MEMORY_SHARE * taskBytes;
-    if (isSmall && fetches < PARTITION_SPANS) continue;
+    const fairShareBytes = width === 1 ? Infinity : remainingBytes / (4 * width);
+    const bytesMax = Math.min(taskBytes, Math.max(fairShareBytes, taskBytes / 4));
+    const isSmall = lineBytes < bytesMax && inMemoryBytes < IN_MEMORY_FRACTION * taskBytes;
+    if (isSmall && fetches < PARTITION_FETCHES_MAX) continue;
     yield { ranges, lineBytes };
     remainingBytes -= lineBytes;
     ranges = [];
-    [lineBytes, inMemory, fetches] = [0, 0, 0];
+    [lineBytes, inMemoryBytes, fetches] = [0, 0, 0];
   }
   if (ranges.length > 0) yield { ranges, lineBytes };
 }
 
-/** Fetches the partitions of one query, which must be passed in order. */
+/**
+ * Returns a function that fetches the data of a partition. Call it with one query's partitions in
+ * order.
+ */
 export function createTaskFetcher(
   stats: ScanStats,
 ): (partition: Partition) => Promise<TaskStream[]> {

@@ -1,3 +1,7 @@
+/**
+ * The ingester's side of aggregation pushdown: runs part of a querier's metric query over local
+ * data and returns partial aggregates instead of lines. pushdown.ts is the querier's side.
+ */
 import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
@@ -16,7 +20,7 @@ import type { SpansInOrder } from "./partition.ts";
 import type { TaskWorkers } from "./tasks.ts";
 
 export interface PushdownOptions {
-  /** Windows refer to them by index. */
+  /** The available streams. `StreamWindow.stream` is an index into this list. */
   readonly streams: readonly StreamSpans[];
   readonly workers: TaskWorkers;
   /** The memory pool of all queries in this process. */
@@ -28,7 +32,10 @@ export interface PushdownOptions {
   readonly signal: AbortSignal;
 }
 
-/** Takes an encoded plan fragment and returns its encoded partial result. */
+/**
+ * Runs an encoded plan fragment over the windows (time ranges of streams), and returns the encoded
+ * partial result.
+ */
 export async function aggregateWindows(
   encoded: Uint8Array,
   windows: readonly StreamWindow[],
@@ -38,26 +45,26 @@ export async function aggregateWindows(
   const plan = planMetricScan(decodeFragment(encoded));
   const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
   const pacer = new Pacer(clock, options.signal);
-  // Windows are disjoint, so each is scanned like a stream of its own.
+  // Windows do not overlap, so each can be scanned as a separate stream.
   const streams: SpansInOrder[] = [];
   for (const { stream: index, minTime: low, maxTime: high } of windows) {
     const { stream, spans } = options.streams[index]!;
-    const within = spans.flatMap((span, age) =>
+    const clippedSpans = spans.flatMap((span, age) =>
       clipSpan({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
     );
-    streams.push({ stream, spans: within.sort(byLow) });
+    streams.push({ stream, spans: clippedSpans.sort(byLow) });
     await pacer.step();
   }
   const aggregate = async (memory?: MemoryReservation) => {
     const stats = newScanStats();
-    const ended = new AbortController();
-    const signal = deriveSignal(options.signal, ended.signal);
+    const controller = new AbortController();
+    const signal = deriveSignal(options.signal, controller.signal);
     const leaves = openLeaves(plan, new Budget(memoryBytesMax, memory));
     const context = { stats, signal, search, clock, memory };
     try {
       await aggregateSpans(streams, plan, leaves, context, { workers, memoryBytesMax });
     } finally {
-      ended.abort();
+      controller.abort();
     }
     return encodeMessage(packResult(plan, leaves, stats));
   };

@@ -1,3 +1,8 @@
+/**
+ * The querier's side of aggregation pushdown. If only one ingester has data for a time window of a
+ * stream, that ingester aggregates the window and returns a partial result. Where sources overlap,
+ * the querier fetches the lines and deduplicates them itself.
+ */
 import { ReaderLost } from "../../../model/errors.ts";
 import type { RemoteReader, Span, StreamWindow } from "../../../ports/log-source.ts";
 import type { MetricResult } from "../operators/partial-aggregate.ts";
@@ -13,6 +18,7 @@ import {
 } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
 
+/** Collects the windows that each ingester will aggregate for one scan. */
 export class Pushdown {
   readonly #windows = new Map<RemoteReader, StreamWindow[]>();
 
@@ -22,17 +28,21 @@ export class Pushdown {
     if (spans.every(({ span }) => pushdownTarget(span) === undefined)) return input;
     const local = spans.filter(({ span }) => pushdownTarget(span) === undefined);
     const remotes = spans.flatMap(({ span }) => pushdownTarget(span) ?? []);
-    for (const remote of new Map(remotes.map((each) => [each.reader, each])).values()) {
-      const isOwn = ({ span }: OrderedSpan) => pushdownTarget(span)?.reader === remote.reader;
-      const own = spans.filter(isOwn);
-      const others = mergeIntervals(spans.filter((span) => !isOwn(span)).map(inWholeMs));
-      for (const { low, high } of subtractIntervals(mergeIntervals(own), others)) {
+    for (const remote of new Map(remotes.map((target) => [target.reader, target])).values()) {
+      const isFromReader = ({ span }: OrderedSpan) =>
+        pushdownTarget(span)?.reader === remote.reader;
+      const readerSpans = spans.filter(isFromReader);
+      const otherIntervals = mergeIntervals(
+        spans.filter((span) => !isFromReader(span)).map(inWholeMs),
+      );
+      for (const { low, high } of subtractIntervals(mergeIntervals(readerSpans), otherIntervals)) {
         const windows = this.#windows.get(remote.reader) ?? [];
         windows.push({ stream: remote.stream, minTime: low, maxTime: high });
         this.#windows.set(remote.reader, windows);
       }
-      for (const span of own)
-        for (const bounds of others) local.push(...clipSpan(span, bounds).map(fetchableSpan));
+      for (const span of readerSpans)
+        for (const bounds of otherIntervals)
+          local.push(...clipSpan(span, bounds).map(fetchableSpan));
     }
     return { stream, spans: local.sort(byLow) };
   }
@@ -64,28 +74,30 @@ function pushdownTarget(span: Span) {
   return span.kind === "remote" ? span.pushdown : undefined;
 }
 
-/** A span that fetches only the rows within these bounds. */
+/** Returns a remote span that fetches only the rows from `low` to `high`. */
 function fetchableSpan({ span, age, low, high }: OrderedSpan): OrderedSpan {
   const { reader, stream } = pushdownTarget(span)!;
-  const share = Number(high - low + 1n) / Number(span.maxTime - span.minTime + 1n);
+  const fraction = Number(high - low + 1n) / Number(span.maxTime - span.minTime + 1n);
   const window = { stream, minTime: low, maxTime: high };
-  return { span: reader.windowSpan(window, Math.ceil(share * span.bytes)), age, low, high };
+  return { span: reader.windowSpan(window, Math.ceil(fraction * span.bytes)), age, low, high };
 }
 
-/** The union, as sorted intervals that do not touch. */
-function mergeIntervals(all: readonly ScanBounds[]): ScanBounds[] {
-  const times: { low: bigint; high: bigint }[] = [];
-  for (const { low, high } of all.toSorted(byLow)) {
-    const last = times.at(-1);
-    if (last === undefined || low > last.high + 1n) times.push({ low, high });
+/** Returns the union of the intervals, sorted and with adjacent intervals merged. */
+function mergeIntervals(intervals: readonly ScanBounds[]): ScanBounds[] {
+  const merged: { low: bigint; high: bigint }[] = [];
+  for (const { low, high } of intervals.toSorted(byLow)) {
+    const last = merged.at(-1);
+    if (last === undefined || low > last.high + 1n) merged.push({ low, high });
     else if (high > last.high) last.high = high;
   }
-  return times;
+  return merged;
 }
 
-/** Both inputs must be sorted and disjoint. */
-function* subtractIntervals(times: readonly ScanBounds[], holes: readonly ScanBounds[]) {
-  for (let { low, high } of times) {
+/**
+ * Yields the parts of the intervals that no hole covers. Both inputs must be sorted and disjoint.
+ */
+function* subtractIntervals(intervals: readonly ScanBounds[], holes: readonly ScanBounds[]) {
+  for (let { low, high } of intervals) {
     for (const hole of holes) {
       if (hole.high < low || hole.low > high) continue;
       if (hole.low > low) yield { low, high: hole.low - 1n };

@@ -1,4 +1,7 @@
-/** The worker's side of a scan: decodes the spans of a task and runs its pipelines. */
+/**
+ * Executes a query task (see tasks.ts), usually on a worker thread: decodes the task's log data and
+ * runs the query's pipelines over it.
+ */
 
 import { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -36,14 +39,14 @@ import type {
 /** What a task needs from its thread. */
 export interface TaskDeps extends Pick<ScanContext, "search" | "clock"> {
   readonly codecs: Codecs;
-  /** Requests a garbage collection, which nothing else does on a worker thread. */
+  /** Requests a garbage collection on the worker thread. */
   readonly collect?: () => void;
 }
 
 type TaskContext = TaskDeps & ScanContext;
 
-/** After a task that held this much, its garbage is worth collecting. */
-const COLLECT_BYTES = 16 << 20;
+/** A garbage collection is requested after a task whose peak memory reached this size. */
+const GC_THRESHOLD_BYTES = 16 << 20;
 
 export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): Promise<TaskResult> {
   const context = { ...deps, stats: newScanStats(), signal };
@@ -60,19 +63,19 @@ async function runMetricTask(task: MetricTask, context: TaskContext): Promise<Me
   const { plan, streams, memoryBytesMax, claim } = task;
   const window: ScanWindow = { ...plan.scan, direction: "forward" };
   const decoder = new BlockDecoder(context, plan.literals);
-  const spans = taskSpans(streams, window, decoder, context);
+  const spans = createTaskSpans(streams, window, decoder, context);
   async function* blocks(): AsyncGenerator<StreamBlock> {
     for await (const next of readInOrder(listSpans([spans]), window, context)) {
       yield next;
       decoder.release(next.block);
     }
   }
-  const share = claim && new MemoryReservation(claim);
+  const reservation = claim && new MemoryReservation(claim);
   try {
-    return await aggregateBlocks(blocks(), plan, new Budget(memoryBytesMax, share), context);
+    return await aggregateBlocks(blocks(), plan, new Budget(memoryBytesMax, reservation), context);
   } finally {
-    share?.close();
-    if (share !== undefined && share.peak >= COLLECT_BYTES) context.collect?.();
+    reservation?.close();
+    if (reservation !== undefined && reservation.peak >= GC_THRESHOLD_BYTES) context.collect?.();
   }
 }
 
@@ -84,7 +87,7 @@ async function runFilterTask(task: FilterTask, context: TaskContext): Promise<Fi
   const decoder = new BlockDecoder(context, literals);
   const blocks: Block[][] = [];
   let rows = 0;
-  for (const { stream, spans } of taskSpans(streams, task, decoder, context)) {
+  for (const { stream, spans } of createTaskSpans(streams, task, decoder, context)) {
     const matches: Block[] = [];
     blocks.push(matches);
     for (const handle of (await spans[0]?.open()) ?? []) {
@@ -102,7 +105,7 @@ async function runFilterTask(task: FilterTask, context: TaskContext): Promise<Fi
 }
 
 /** The streams of a task, with their pending delete requests applied. */
-function taskSpans(
+function createTaskSpans(
   streams: readonly TaskStream[],
   { from, through }: Pick<ScanWindow, "from" | "through">,
   { codecs: blockCodecs }: BlockDecoder,
@@ -119,8 +122,10 @@ function taskSpans(
     const { deletes = [] } = data;
     if (deletes.length === 0) return [span];
     if (!filters.has(deletes)) filters.set(deletes, new DeleteFilter(deletes, { search }));
-    const own = filters.get(deletes)!.of(labels, from, through - 1n);
-    return own === undefined ? [span] : (new StreamView(own, select, deletes).span(span) ?? []);
+    const streamDeletes = filters.get(deletes)!.of(labels, from, through - 1n);
+    return streamDeletes === undefined
+      ? [span]
+      : (new StreamView(streamDeletes, select, deletes).span(span) ?? []);
   };
   return streams.map(({ stream, spans }) => ({
     stream,
@@ -128,7 +133,7 @@ function taskSpans(
   }));
 }
 
-/** The block clipped to the bounds. */
+/** Clips a block to the time bounds. Returns an empty array if the block lies outside them. */
 function clipBlock(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime">): BlockHandle[] {
   const minTime = handle.minTime > bounds.minTime ? handle.minTime : bounds.minTime;
   const maxTime = handle.maxTime < bounds.maxTime ? handle.maxTime : bounds.maxTime;

@@ -1,3 +1,4 @@
+/** Tests that preparing a task for a worker thread does not copy unused buffer capacity. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../../fixtures/chunk/rows.ts";

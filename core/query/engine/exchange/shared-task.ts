@@ -8,12 +8,17 @@ import { shareSymbols, withSymbols } from "../../../storage/chunk/shared-symbols
 import type { QueryTask, TaskSpan } from "./tasks.ts";
 
 /** Copying a smaller buffer is faster than allocating shared memory. */
-const SHARED_MIN = 32 << 10;
+const SHARED_BYTES_MIN = 32 << 10;
+/** A metadata symbol table with fewer entries is cloned instead of shared. */
 const SYMBOLS_MIN = 256;
 
+/** Returns the task with the large buffers of its in-memory blocks copied to shared memory. */
 export function toSharedTask(task: QueryTask): QueryTask {
   if (task.kind === "text") return task;
-  const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(toSharedSpan) }));
+  const streams = task.streams.map((stream) => ({
+    ...stream,
+    spans: stream.spans.map(toSharedSpan),
+  }));
   return { ...task, streams };
 }
 
@@ -33,5 +38,5 @@ function toSharedBlock(block: InMemoryBlock): InMemoryBlock {
 }
 
 function sharedIfLarge(bytes: Uint8Array): Uint8Array {
-  return bytes.buffer.byteLength < SHARED_MIN ? bytes : toSharedMemory(bytes);
+  return bytes.buffer.byteLength < SHARED_BYTES_MIN ? bytes : toSharedMemory(bytes);
 }

@@ -1,4 +1,7 @@
-/** Tasks: parts of a scan as plain data, which run on this thread or on another. */
+/**
+ * The types of query tasks and their results. A task is one part of a query's scan, described as
+ * plain data so that it can be sent to a worker thread.
+ */
 
 import type { TimestamperState } from "../../../analysis/logfile/line-timestamper.ts";
 import type { TimeSpan } from "../../../analysis/logfile/time-span.ts";
@@ -16,35 +19,39 @@ export type QueryTask = MetricTask | FilterTask | TextTask;
 export type TaskResult = MetricResult | FilterResult | TextResult;
 export type TaskWorkers = Workers<QueryTask, TaskResult>;
 
-/** Bytes of lines in a task: enough that sending it to a thread costs little beside the work. */
+/**
+ * The target size of a task in bytes of log lines. At this size, the cost of sending it to a thread
+ * is negligible.
+ */
 export const TASK_BYTES = 8 << 20;
 
 export interface TaskStream {
   readonly stream: StreamId;
-  /** Oldest data first, which orders entries with equal timestamps. */
+  /** Sorted with the oldest data first. Entries with equal timestamps follow this order. */
   readonly spans: readonly TaskSpan[];
 }
 
+/** A time range of one stream, such as a chunk, with its data already fetched. */
 export type TaskSpan = Pick<MemorySpan, "minTime" | "maxTime" | "isFilling"> & {
   readonly data: SpanData;
-  /** The data may have rows outside the bounds, which belong to another task. */
+  /** True if `data` may contain rows outside the time bounds. Those rows belong to another task. */
   readonly isCut?: boolean;
 };
 
-/** Spans of a metric query, for partial aggregation. */
+/** Computes a metric query's partial aggregates over some spans. */
 export interface MetricTask {
   readonly kind: "metric";
   readonly plan: MetricScan;
   readonly streams: readonly TaskStream[];
-  /** An estimate of the work. */
+  /** The size of the log lines, used as an estimate of the task's cost. */
   readonly lineBytes: number;
-  /** The memory that it may hold; 0 is no limit. */
+  /** The task's memory limit; 0 means unlimited. */
   readonly memoryBytesMax: number;
   /** The query's reservation in the shared memory pool. */
   readonly claim?: MemoryClaim;
 }
 
-/** Spans of a log query, of which only the rows that pass its pipeline are returned. */
+/** Runs a log query's pipeline over some spans and returns the matching rows. */
 export interface FilterTask {
   readonly kind: "filter";
   readonly log: LogExpr;
@@ -52,20 +59,26 @@ export interface FilterTask {
   /** Unix nanoseconds, `through` exclusive. */
   readonly from: bigint;
   readonly through: bigint;
-  /** Each has one span at most. */
+  /** Each element has at most one span. */
   readonly streams: readonly TaskStream[];
   readonly lineBytes: number;
 }
 
 export interface FilterResult {
-  /** For each of the task's streams, the matches of each block that has any. */
+  /**
+   * `blocks[i]` holds the matching rows of the task's `streams[i]`. Blocks without matches are
+   * omitted.
+   */
   readonly blocks: Block[][];
   /** Rows scanned. */
   readonly rows: number;
   readonly stats: ScanStats;
 }
 
-/** Whole lines of a log file for a metric query. */
+/**
+ * Computes a metric query's partial aggregates over a part of a log file that consists of whole
+ * lines.
+ */
 export interface TextTask {
   readonly kind: "text";
   readonly plan: MetricScan;

@@ -1,4 +1,7 @@
-/** Runs a log query over files without the querier, which takes longer to load than most searches. */
+/**
+ * Runs a log query over local files. It bypasses the Querier class, whose modules take longer to
+ * load than most searches take to run.
+ */
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { ContextSize } from "../../../ports/query-service.ts";
 import { LogQuery } from "../operators/log-query.ts";
@@ -12,14 +15,21 @@ import { fileScanner, type LineOptions } from "./file-scanner.ts";
 
 interface FileQuery extends LineOptions {
   readonly expr: LogExpr;
-  /** Forward is the order of the files. */
+  /** The direction "forward" means file order. */
   readonly params: QueryParams;
-  /** A limit takes the last lines, which are still returned in file order. */
+  /**
+   * If true, the limit selects the last lines instead of the first. They are still returned in file
+   * order.
+   */
   readonly isLast: boolean;
+  /** The number of context lines to show before and after each match. */
   readonly around?: ContextSize | undefined;
 }
 
-/** `hasMore` tells whether the limit left lines out, once all batches have been read. */
+/**
+ * Returns the matching lines in batches. After all batches have been read, `hasMore` reports
+ * whether the limit truncated the result.
+ */
 export function queryFiles(files: readonly FileStream[], query: FileQuery, context: ScanContext) {
   const { expr, params, around } = query;
   if (around !== undefined) checkContextSize(around, expr);

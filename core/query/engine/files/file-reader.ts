@@ -1,4 +1,7 @@
-/** Reads log files as blocks. */
+/**
+ * Reads local log files and converts their text to blocks, the batches of rows that the query
+ * engine processes.
+ */
 
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import type { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
@@ -8,9 +11,10 @@ import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 
+/** A log file, presented to queries as one stream. */
 export interface FileStream {
   readonly stream: StreamId;
-  /** Every selector matches it, because it is the only input. */
+  /** True if the file matches every stream selector, because it is the only input. */
   readonly isAny?: boolean;
   /** Whether a stack trace is joined to the preceding line. */
   readonly isMultiline?: boolean;
@@ -18,7 +22,7 @@ export interface FileStream {
   readonly bytes: number;
   /** The first timestamp, in Unix nanoseconds. */
   readonly first: bigint;
-  /** Starts from the beginning each time. */
+  /** Opens a new reader at the beginning of the file. */
   open(): Promise<LogReader>;
   /** Called when the reader has reached the end. */
   done(reader: LogReader): void;
@@ -29,14 +33,20 @@ export function selectFiles(files: readonly FileStream[], matchers: readonly Mat
   return files.filter(({ stream, isAny }) => isAny === true || matchesAll(compiled, stream.labels));
 }
 
-/** Whole lines of a file. */
+/**
+ * A part of a file that consists of whole lines, with the timestamper that assigns their
+ * timestamps.
+ */
 export interface FileText {
   readonly text: Uint8Array;
   readonly clock: LineTimestamper;
   readonly isMultiline: boolean;
 }
 
-/** Each text is valid until the next is requested. */
+/**
+ * Reads a file in parts. The buffer is reused, so each part is valid only until the next is
+ * requested.
+ */
 export async function* readTexts(file: FileStream): AsyncGenerator<FileText> {
   const reader = await file.open();
   try {
@@ -48,7 +58,10 @@ export async function* readTexts(file: FileStream): AsyncGenerator<FileText> {
   }
 }
 
-/** Rows keep the order of the file. Where lines were joined, `firstLines` has each row's first. */
+/**
+ * Builds a block from the lines in `bounds`, in file order. In multiline mode a row can span
+ * several lines, and `firstLines` holds the index of each row's first line.
+ */
 export function parseBlock(input: FileText, bounds: LineBounds, hasLineLabels = true) {
   const { text, clock, isMultiline } = input;
   const firstLines = isMultiline ? joinEvents(text, bounds, clock) : undefined;

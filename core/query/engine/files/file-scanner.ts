@@ -1,4 +1,7 @@
-/** The scan of log files. Blocks come in file order, not by time. */
+/**
+ * A Scanner that reads local log files. It returns blocks in file order rather than time order, and
+ * spreads large metric queries over worker threads.
+ */
 
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
@@ -16,12 +19,16 @@ import type { ScanContext, Scanner, ScanRequest, SequenceBlock } from "../runtim
 import { type FileStream, parseBlock, readTexts, selectFiles } from "./file-reader.ts";
 import { LineSelector } from "./line-selector.ts";
 
-/** What a log query needs to know about lines, besides their text and time. */
+/** Controls which per-line details a log query computes. */
 export interface LineOptions {
+  /** Whether to report line numbers. */
   readonly numbered?: boolean;
   /** Whether the statistics must count every line that was searched. */
   readonly isMeasured?: boolean;
-  /** Neither query nor output uses the labels of single lines, such as the level. */
+  /**
+   * Skips detecting per-line labels such as the level. Set it if neither the query nor the output
+   * uses them.
+   */
   readonly skipsLineLabels?: boolean;
 }
 
@@ -32,10 +39,10 @@ interface FileScannerOptions extends LineOptions {
   readonly onResult?: (result: TextResult) => void;
 }
 
-/** Scanning fewer bytes takes less time than starting a thread. */
+/** Smaller inputs use no workers, because scanning them is faster than starting a thread. */
 const THREAD_START_BYTES = 32 << 20;
-/** Results that may wait for an earlier one. */
-const WAITING_MAX = 16;
+/** The maximum number of results queued behind an unfinished task. */
+const QUEUED_RESULTS_MAX = 16;
 
 export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
   const sequences = ({ matchers, consumer }: ScanRequest, context: ScanContext) => {
@@ -89,7 +96,10 @@ async function* readBlocks(
   }
 }
 
-/** Results come in file order, on which floating-point sums depend. */
+/**
+ * Runs one task per part of a file. Results are yielded in file order, so that floating-point sums
+ * are deterministic.
+ */
 async function* runTextTasks(
   files: readonly FileStream[],
   plan: MetricScan,
@@ -97,25 +107,26 @@ async function* runTextTasks(
   { workers, memoryBytesMax = 0 }: FileScannerOptions,
 ): AsyncGenerator<TextResult> {
   const isLarge = files.reduce((sum, { bytes }) => sum + bytes, 0) > THREAD_START_BYTES;
-  // This thread reads, and runs a task itself whenever the others are busy.
+  // The calling thread reads the files, and runs a task itself whenever all workers are busy.
   const threads = isLarge && workers ? workers.width - 1 : 0;
-  let busy = 0;
+  let busyThreads = 0;
   const results: (TextResult | Promise<TextResult>)[] = [];
   for (const file of files) {
-    const common = { kind: "text", plan, stream: file.stream, memoryBytesMax } as const;
+    const baseTask = { kind: "text", plan, stream: file.stream, memoryBytesMax } as const;
     for await (const { text, clock, isMultiline } of readTexts(file)) {
-      const task = { ...common, text, clock: clock.state, isMultiline, lineBytes: text.length };
-      if (busy < threads) {
-        busy++;
-        // The reader reuses its buffer.
+      const task = { ...baseTask, text, clock: clock.state, isMultiline, lineBytes: text.length };
+      if (busyThreads < threads) {
+        busyThreads++;
+        // Copy the text, because the reader reuses its buffer.
         const result = workers!.run({ ...task, text: text.slice() }, context.signal);
         // A failure is thrown when the result is awaited.
-        result.finally(() => busy--).catch(() => {});
+        result.finally(() => busyThreads--).catch(() => {});
         results.push(result as Promise<TextResult>);
       } else {
         results.push(await runTextTask(task, context));
       }
-      while (results.length > (busy === 0 ? 0 : WAITING_MAX)) yield await results.shift()!;
+      while (results.length > (busyThreads === 0 ? 0 : QUEUED_RESULTS_MAX))
+        yield await results.shift()!;
     }
   }
   yield* results;
@@ -123,7 +134,8 @@ async function* runTextTasks(
 
 export async function runTextTask(task: TextTask, context: PipelineContext): Promise<TextResult> {
   const { plan, stream, text, isMultiline } = task;
-  // Detecting labels such as the level takes as long as counting the lines.
+  // Detect per-line labels only if the query uses them, because detection doubles the cost of a
+  // count.
   const needsLineLabels = plan.consumers.some(({ usage }) =>
     LINE_LABELS.some((name) => hasName(usage.required, name)),
   );

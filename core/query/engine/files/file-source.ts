@@ -1,4 +1,7 @@
-/** The labels and sizes of log files. Their lines come from the file scanner. */
+/**
+ * A LogSource that answers label, series and volume requests for local log files. It returns no
+ * lines, because queries read those through file-scanner.ts.
+ */
 import { compareText } from "../../../lib/bytes/text.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";

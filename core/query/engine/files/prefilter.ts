@@ -10,7 +10,7 @@ import type { LineSearch, LiteralSet } from "../plan/predicate.ts";
 export type Prefilter = (text: Uint8Array, bounds: LineBounds) => void;
 
 const NEWLINE = 10;
-/** Each literal needs a separate search. */
+/** The maximum number of literals in a prefilter, since each needs its own pass over the text. */
 const NEEDLES_MAX = 8;
 
 /** Finding and testing a candidate costs as much as running a regex over this many bytes. */
@@ -32,7 +32,7 @@ export function compilePrefilter(
       continue;
     }
     const { literals } = planned;
-    if (literals.length > 0 && literals.length <= NEEDLES_MAX && !literals.some(isUseless))
+    if (literals.length > 0 && literals.length <= NEEDLES_MAX && !literals.some(isUnsearchable))
       byLiterals ??= createLiteralPrefilter(literals, search);
   }
   return byLiterals && byRegex ? preferLiterals(byLiterals, byRegex) : (byLiterals ?? byRegex);
@@ -52,15 +52,16 @@ function createLiteralPrefilter(texts: LiteralSet, search: ByteSearch): Prefilte
   const needles = texts.map(utf8);
   return (text, bounds) => {
     bounds.count = 0;
-    const next = needles.map((needle) => search.indexOf(text, needle, 0));
+    const nextOffsets = needles.map((needle) => search.indexOf(text, needle, 0));
     for (;;) {
       let hit = -1;
-      for (const offset of next) if (offset >= 0 && (hit < 0 || offset < hit)) hit = offset;
+      for (const offset of nextOffsets) if (offset >= 0 && (hit < 0 || offset < hit)) hit = offset;
       if (hit < 0) return;
-      const stop = addLineAt(text, hit, bounds);
-      for (let index = 0; index < next.length; index++) {
-        const known = next[index]!;
-        if (known >= 0 && known <= stop) next[index] = search.indexOf(text, needles[index]!, stop);
+      const lineEnd = addLineAt(text, hit, bounds);
+      for (let index = 0; index < nextOffsets.length; index++) {
+        const cachedOffset = nextOffsets[index]!;
+        if (cachedOffset >= 0 && cachedOffset <= lineEnd)
+          nextOffsets[index] = search.indexOf(text, needles[index]!, lineEnd);
       }
     }
   };
@@ -71,7 +72,10 @@ function createLiteralPrefilter(texts: LiteralSet, search: ByteSearch): Prefilte
  */
 const WINDOW_CHARS = 1 << 16;
 
-/** A line that is too long for the pattern is a candidate without being searched. */
+/**
+ * Searches with a native regex. A line too long to search safely is accepted as a candidate without
+ * a search.
+ */
 function createRegexPrefilter(
   { source, lineBytesMax }: BytePattern,
   latin1: (bytes: Uint8Array) => string,
@@ -97,9 +101,9 @@ function createRegexPrefilter(
 function addLineAt(text: Uint8Array, at: number, bounds: LineBounds): number {
   const start = at === 0 ? 0 : text.lastIndexOf(NEWLINE, at - 1) + 1;
   const newline = text.indexOf(NEWLINE, at);
-  const stop = newline < 0 ? text.length : newline;
-  bounds.add(text, start, stop);
-  return stop;
+  const lineEnd = newline < 0 ? text.length : newline;
+  bounds.add(text, start, lineEnd);
+  return lineEnd;
 }
 
 /**
@@ -116,6 +120,6 @@ function findLongLine(text: Uint8Array, maxBytes: number): number | undefined {
 }
 
 /** A literal with a newline matches no line, and an empty one matches all. */
-function isUseless(text: string): boolean {
+function isUnsearchable(text: string): boolean {
   return text === "" || text.includes("\n");
 }

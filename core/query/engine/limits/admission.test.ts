@@ -20,7 +20,7 @@ import { Querier } from "../querier.ts";
 
 const SECOND = 10n ** 9n;
 
-function range(query: string, limit = 100): RangeRequest {
+function createRangeRequest(query: string, limit = 100): RangeRequest {
   return {
     kind: "range",
     query,
@@ -37,16 +37,16 @@ async function startServer(
   limits: Partial<Limits>,
   tenants: Record<string, Partial<Limits>> = {},
 ): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits, tenants }).start();
+  const server = await new InMemoryServer({ limits, tenants }).start();
   for (let app = 0; app < 8; app++) {
     const lines = Array.from(
       { length: 64 },
       (_, second): TestLine => [second, `user=${second} ${"x".repeat(200)}`],
     );
-    await served.push({ app: `a${app}` }, lines);
+    await server.push({ app: `a${app}` }, lines);
   }
-  await served.flush();
-  return served;
+  await server.flush();
+  return server;
 }
 
 const run = ({ querier }: InMemoryServer, request: RangeRequest) =>
@@ -62,91 +62,91 @@ const CASES: readonly (readonly [
   [
     "max_query_bytes_read",
     { maxQueryBytesRead: 50_000 },
-    range('{app=~".+"}'),
+    createRangeRequest('{app=~".+"}'),
     /^the query would read too many bytes \(query: \d+ KiB, limit: 49 KiB\); consider adding more specific stream selectors or reduce the time range of the query$/,
   ],
   [
     "max_query_bytes_read",
     { maxQueryBytesRead: 50_000 },
-    range('sum(rate({app=~".+"}[1m]))'),
+    createRangeRequest('sum(rate({app=~".+"}[1m]))'),
     /^the query would read too many bytes \(query: \d+ KiB, limit: 49 KiB\)/,
   ],
   [
     "max_entries_limit_per_query",
     { maxEntriesLimitPerQuery: 10 },
-    range('{app="a1"}', 11),
+    createRangeRequest('{app="a1"}', 11),
     /^max entries limit per query exceeded, limit > max_entries_limit \(11 > 10\)$/,
   ],
   [
     "max_query_series",
     { maxQuerySeries: 5 },
-    range('count_over_time({app=~".+"}[1m])'),
+    createRangeRequest('count_over_time({app=~".+"}[1m])'),
     /^maximum of series \(5\) reached for a single query$/,
   ],
   [
     "max_query_length",
     { maxQueryLengthMs: 60_000 },
-    range('{app="a1"}'),
+    createRangeRequest('{app="a1"}'),
     /^the query time range exceeds the limit \(query length: 1h0m0s, limit: 1m\); shorten the range or raise limits_config.max_query_length$/,
   ],
   [
     "max_query_range",
     { maxQueryRangeMs: 60_000 },
-    range('rate({app="a1"}[5m])'),
+    createRangeRequest('rate({app="a1"}[5m])'),
     /^\[interval\] value exceeds limit: \[5m\] > \[1m\]$/,
   ],
   [
     "max_chunks_per_query",
     { maxChunksPerQuery: 3 },
-    range('{app=~".+"}'),
+    createRangeRequest('{app=~".+"}'),
     /^the query would fetch too many chunks \(\d+ > max_chunks_per_query 3\): /,
   ],
   [
     "max_query_memory_bytes",
     { maxQueryMemoryBytes: 20_000 },
-    range('{app=~".+"}', 5000),
+    createRangeRequest('{app=~".+"}', 5000),
     /^the query holds too much in memory: \d+ bytes wanted, max_query_memory_bytes allows 20000; /,
   ],
   [
     "max_query_memory_bytes",
     { maxQueryMemoryBytes: 20_000 },
-    range('sum by (user) (count_over_time({app=~".+"} | logfmt [1m]))'),
+    createRangeRequest('sum by (user) (count_over_time({app=~".+"} | logfmt [1m]))'),
     /^the query holds too much in memory: \d+ bytes wanted, max_query_memory_bytes allows 20000; /,
   ],
   [
     "max_query_memory_bytes",
     { maxQueryMemoryBytes: 3000 },
-    range('{app=~".+"} | logfmt | distinct user, app | last 1'),
+    createRangeRequest('{app=~".+"} | logfmt | distinct user, app | last 1'),
     /^the query holds too much in memory: \d+ bytes wanted, max_query_memory_bytes allows 3000; /,
   ],
   [
     "max_query_parallelism",
     { maxQueryParallelism: 0 },
-    range('{app="a1"}'),
+    createRangeRequest('{app="a1"}'),
     /^querying is disabled, please contact your Loki operator$/,
   ],
   [
     "tsdb_max_query_parallelism",
     { tsdbMaxQueryParallelism: 0 },
-    range('rate({app="a1"}[1m])'),
+    createRangeRequest('rate({app="a1"}[1m])'),
     /^querying is disabled, please contact your Loki operator$/,
   ],
   [
     "max_streams_matchers_per_query",
     { maxStreamsMatchersPerQuery: 1 },
-    range('{app="a1", app=~"a.*"}'),
+    createRangeRequest('{app="a1", app=~"a.*"}'),
     /^max streams matchers per query exceeded, matchers-count > limit \(2 > 1\)$/,
   ],
   [
     "required_labels",
     { requiredLabels: ["zone"] },
-    range('{app="a1"}'),
+    createRangeRequest('{app="a1"}'),
     /^stream selector is missing required matchers \[zone\], labels present in the query were \[app\]$/,
   ],
   [
     "minimum_labels_number",
     { minimumLabelsNumber: 2 },
-    range('{app="a1"}'),
+    createRangeRequest('{app="a1"}'),
     /^stream selector has less label matchers than required: \(present: \[app\], number_present: 1, required_number_label_matchers: 2\)$/,
   ],
 ];
@@ -154,15 +154,15 @@ const CASES: readonly (readonly [
 for (const [name, limits, request, message] of CASES) {
   test(`${name} rejects ${request.query}`, async () => {
     const overrides: Record<string, Partial<Limits>> = { [SINGLE_TENANT]: limits };
-    const served = await startServer({}, overrides);
-    const error = await (async () => run(served, request))().catch((thrown: unknown) => thrown);
+    const server = await startServer({}, overrides);
+    const error = await (async () => run(server, request))().catch((thrown: unknown) => thrown);
     assert.ok(error instanceof LimitExceeded, String(error));
     assert.equal(error.limit, name);
     assert.match(error.message, message);
     assert.ok(error.status >= 400 && error.status < 500, `status ${error.status}`);
     // The rejection leaves nothing behind that affects the next query.
     overrides[SINGLE_TENANT] = {};
-    const { result } = await run(served, range('{app="a1"}'));
+    const { result } = await run(server, createRangeRequest('{app="a1"}'));
     assert.equal(result.kind, "streams");
     assert.equal(result.streams[0]?.entries.length, 64);
   });
@@ -171,7 +171,7 @@ for (const [name, limits, request, message] of CASES) {
 test("streamed queries obey all limits except the entry limit", async () => {
   const lines = async (limits: Partial<Limits>, query: string) => {
     const { querier } = await startServer(limits);
-    const request = range(query, Number.POSITIVE_INFINITY);
+    const request = createRangeRequest(query, Number.POSITIVE_INFINITY);
     const { signal } = new AbortController();
     const { batches } = querier.lines([SINGLE_TENANT], request, signal);
     let count = 0;
@@ -208,7 +208,7 @@ test("context and explain requests obey the query limits", async () => {
 
   const explain = async (analyze: boolean, query = '{app=~".+"}', bytes = 50_000) => {
     const { querier } = await startServer({ maxQueryBytesRead: bytes });
-    return await querier.explain([SINGLE_TENANT], range(query), { analyze, signal });
+    return await querier.explain([SINGLE_TENANT], createRangeRequest(query), { analyze, signal });
   };
   assert.match((await explain(false)).text, /would read 8 streams/);
   await assert.rejects(explain(true), /would read too many bytes/);
@@ -219,13 +219,13 @@ test("context and explain requests obey the query limits", async () => {
 });
 
 test("lines older than max_query_lookback have no context", async () => {
-  const served = await startServer({ maxQueryLookbackMs: 4000 });
-  await served.clock.advance(12_000);
+  const server = await startServer({ maxQueryLookbackMs: 4000 });
+  await server.clock.advance(12_000);
   const countContextLines = async (second: bigint) => {
     const matchers = [{ name: "app", op: "=", value: "a1" }] as const;
     const request = { matchers, time: START + second * SECOND, before: 20, after: 0 };
     const { signal } = new AbortController();
-    const { result } = await served.querier.context([SINGLE_TENANT], request, signal);
+    const { result } = await server.querier.context([SINGLE_TENANT], request, signal);
     return result.kind === "streams" ? result.streams[0]!.entries.length : -1;
   };
   assert.equal(await countContextLines(10n), 3);
@@ -233,12 +233,12 @@ test("lines older than max_query_lookback have no context", async () => {
 });
 
 test("query_timeout ends a query that takes too long by the clock", async () => {
-  const served = await startServer({ queryTimeoutMs: 5000 });
-  const { querier, clock } = served;
+  const server = await startServer({ queryTimeoutMs: 5000 });
+  const { querier, clock } = server;
   const { sleepers } = clock;
   const { batches } = querier.lines(
     [SINGLE_TENANT],
-    range('{app=~".+"}', Number.POSITIVE_INFINITY),
+    createRangeRequest('{app=~".+"}', Number.POSITIVE_INFINITY),
     new AbortController().signal,
   );
   const iterator = batches[Symbol.asyncIterator]();
@@ -257,7 +257,7 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
   const { signal } = new AbortController();
   for (const query of ['{app="a"}', 'rate({app="a"}[1m])']) {
     const running = slow
-      .prepare([SINGLE_TENANT], range(query))
+      .prepare([SINGLE_TENANT], createRangeRequest(query))
       .run(signal)
       .catch((thrown) => thrown);
     await clock.advance(6000);

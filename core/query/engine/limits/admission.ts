@@ -1,4 +1,7 @@
-/** A tenant's limits on the text and time range of a query, with Loki's error texts. */
+/**
+ * Checks a query's text and time range against the tenant's limits before the query runs. Error
+ * messages match Loki's.
+ */
 import { fnv1 } from "../../../lib/bytes/fnv1.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { printGoDuration, printPromDuration } from "../../../lib/go/duration.ts";
@@ -118,9 +121,9 @@ export function hashQueryText(text: string): number {
 export function checkQueryPolicy(expr: Expr, text: string, limits: Limits, tags = ""): void {
   checkMatchers(expr, limits);
   const pairs = tags.toLowerCase().split(",");
-  const sent = pairs.map((pair) => pair.replace(/[^=]+/g, (part) => part.trim()));
+  const requestTags = pairs.map((pair) => pair.replace(/[^=]+/g, (part) => part.trim()));
   for (const rule of limits.blockedQueries) {
-    if (rule.tags?.some((tag) => !sent.includes(tag))) continue;
+    if (rule.tags?.some((tag) => !requestTags.includes(tag))) continue;
     if (rule.types.length > 0 && !rule.types.includes(classifyQuery(expr))) continue;
     if (matchesText(rule, text)) throw new BadRequest("query blocked by policy");
   }
@@ -152,18 +155,25 @@ export function planWithinLimits(expr: Expr, params: QueryParams, now: bigint): 
   return clampToLookback(plan, params.limits, now);
 }
 
-/** A range reaches back from each step, so the scan is longer than the requested time range. */
+/**
+ * Applies `max_query_length` to the data that is read. A range selector such as `[5m]` looks back
+ * from each step, so the data covers more than the requested time range.
+ */
 function checkDataLength(expr: MetricExpr, { steps }: MetricPlan, limits: Limits): void {
   const range = longestRange(expr);
-  const whole = lastStep(steps) - steps.first;
-  // Loki's querier sees one time split, which is at least as long as the range and the step.
+  const queryLength = lastStep(steps) - steps.first;
+  // Loki applies this check to a single time split, which is at least as long as the range and the
+  // step.
   const split = msToNs(limits.splitQueriesByIntervalMs);
   const splitLength = [split, range, steps.step].reduce((a, b) => (a > b ? a : b));
-  const length = (split > 0n && splitLength < whole ? splitLength : whole) + range;
+  const length = (split > 0n && splitLength < queryLength ? splitLength : queryLength) + range;
   checkLength(length, limits, { atFrontend: false });
 }
 
-/** Ranges and offsets must not reach beyond the lookback either. */
+/**
+ * Clamps the plan's scans to `max_query_lookback`, since range selectors and offsets can reach
+ * further back than the query's start.
+ */
 function clampToLookback(plan: MetricPlan, limits: Limits, now: bigint): MetricPlan {
   const oldest = getLookbackStart(limits, now);
   if (oldest === undefined) return plan;

@@ -36,7 +36,7 @@ export function totalVolume(volumes: readonly StreamVolume[]): IndexStats {
     sum.bytes += bytes;
     sum.entries += entries;
   }
-  // Fractions may sum to slightly less than the whole number.
+  // The volumes can be fractional, so allow for floating-point error before rounding down.
   for (const key of ["chunks", "bytes", "entries"] as const) sum[key] = Math.floor(sum[key] + 1e-6);
   return sum;
 }
@@ -51,7 +51,10 @@ export async function checkBytesRead(
   if (maxQueryBytesRead <= 0 && maxQuerierBytesRead <= 0) return;
   const measure = async (scan: ScanSelection) => ({ ...scan, ...(await estimate(scan, deps)) });
 
-  /** Loki gives a querier one time split at once. Bisection skips ranges that are within the limit. */
+  /**
+   * Applies `max_querier_bytes_read` to each time split, as Loki does. The range is bisected, so
+   * that parts within the limit need no further estimates.
+   */
   async function checkSplits(scan: ScanSelection & IndexStats): Promise<void> {
     if (scan.bytes <= maxQuerierBytesRead) return;
     const first = getSplitIndex(scan.from, splitMs);
@@ -68,7 +71,7 @@ export async function checkBytesRead(
   if (maxQuerierBytesRead > 0) for (const scan of scans) await checkSplits(scan);
 }
 
-/** 0 is no limit. */
+/** Throws LimitExceeded if `bytes` exceeds `bytesMax`. A limit of 0 disables the check. */
 export function checkTotalBytes(bytes: number, bytesMax: number): void {
   if (bytesMax <= 0 || bytes <= bytesMax) return;
   const query = printBinarySize(bytes);

@@ -13,7 +13,7 @@ export class TimeLimit {
   readonly #expired = new AbortController();
   #remainingMs: number;
 
-  /** `ms` milliseconds; 0 is no limit. */
+  /** `ms` is the total time allowed; 0 means unlimited. */
   constructor(ms: number, clock: Clock, signal: AbortSignal) {
     this.#remainingMs = ms > 0 ? ms : Number.POSITIVE_INFINITY;
     this.#clock = clock;
@@ -21,7 +21,10 @@ export class TimeLimit {
     this.signal = deriveSignal(signal, this.#expired.signal);
   }
 
-  /** Runs one step of the query. Only time spent inside such steps counts. */
+  /**
+   * Runs one part of the query. Only time spent inside `run` counts toward the timeout, so a slow
+   * consumer cannot cause one.
+   */
   async run<T>(work: () => Promise<T>): Promise<T> {
     const started = this.#clock.ticksMs();
     const done = new AbortController();

@@ -24,7 +24,10 @@ type MetadataRequest = Omit<SeriesRequest, "groups"> & { readonly matchers?: rea
 export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): MetadataQueries {
   const { clock, schema } = deps;
 
-  /** Undefined when the whole range is beyond the tenants' lookback. */
+  /**
+   * Applies the tenants' limits and builds the index request. Returns undefined if the whole range
+   * is older than `max_query_lookback`.
+   */
   function prepare(tenants: readonly Tenant[], request: MetadataRequest, signal: AbortSignal) {
     const scope = createQueryScope(
       tenants,
@@ -49,7 +52,7 @@ export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): Me
       await pacer.step();
       return await source.volume({ ...select, from: start, through: end + 1n, wholeKb });
     };
-    /** Passes on the warnings about objects that could not be read. */
+    /** Reports any warnings about unreadable objects, and returns the result unchanged. */
     const finish = <T>(result: T) => {
       for (const text of stats.warnings) request.warn?.(text);
       return result;

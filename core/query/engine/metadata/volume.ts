@@ -1,4 +1,7 @@
-/** Volumes as Loki's index endpoints give them: bytes by label set or by label name, largest first. */
+/**
+ * Computes the responses of Loki's volume endpoints: log bytes summed by label set or by label
+ * name, largest first.
+ */
 import { comparePrinted } from "../../../lib/labels/compare-printed.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { numbersByValue } from "../../../lib/labels/stream-numbers.ts";
@@ -13,7 +16,7 @@ import { msToNs, nsToMs } from "../../../model/time.ts";
 import type { StreamVolume } from "../../../ports/log-source.ts";
 import type { VolumeRequest } from "../../../ports/query-service.ts";
 
-interface Sum {
+interface VolumeSum {
   readonly labels: Labels;
   bytes: number;
 }
@@ -22,7 +25,7 @@ interface Sum {
 export interface VolumeRange {
   readonly start: bigint;
   readonly end: bigint;
-  /** As `Select.wholeKb`. */
+  /** Count sizes in whole KiB, as Loki does. See `Select.wholeKb`. */
   readonly wholeKb?: boolean;
 }
 
@@ -30,11 +33,12 @@ export interface VolumeRange {
 const DAYS_MAX = 32;
 const DAY_NS = msToNs(DAY_MS);
 /** The index has millisecond resolution, so adjacent ranges must be a millisecond apart. */
-const MS = msToNs(1);
+const ONE_MS_NS = msToNs(1);
 
 /**
- * Sizes over several days are summed day by day, as in Loki, which counts a stream and a chunk that
- * crosses midnight once for each day, in whole KiB. Within a day they are as exact as the chunks allow.
+ * Splits a range at each UTC midnight. Loki sums sizes day by day in whole KiB, and so counts a
+ * stream or chunk that crosses midnight once per day. A range within one day is returned unchanged
+ * and is not rounded.
  */
 export function splitRangeByDay({ start, end }: VolumeRange): readonly VolumeRange[] {
   const midnightAfter = (time: bigint) => (time / DAY_NS + 1n) * DAY_NS;
@@ -44,7 +48,7 @@ export function splitRangeByDay({ start, end }: VolumeRange): readonly VolumeRan
   const days: VolumeRange[] = [];
   for (let from = start; from <= end; from = midnightAfter(from)) {
     const next = midnightAfter(from);
-    days.push({ start: from, end: end < next ? end : next - MS, wholeKb: true });
+    days.push({ start: from, end: end < next ? end : next - ONE_MS_NS, wholeKb: true });
   }
   return days;
 }
@@ -70,12 +74,12 @@ export async function computeVolume(
   if (stepMs === undefined) {
     const volumes: StreamVolume[] = [];
     for (const day of splitRangeByDay({ start, end }))
-      for (const one of await readVolumes(day)) volumes.push(one);
-    const found = rank(volumes, request, limits);
+      for (const volume of await readVolumes(day)) volumes.push(volume);
+    const totals = findLargestSums(volumes, request, limits);
     const timeMs = nsToMs(end);
     return {
       kind: "vector",
-      samples: found.map((sum) => ({ labels: sum.labels, timeMs, value: Math.round(sum.bytes) })),
+      samples: totals.map((sum) => ({ labels: sum.labels, timeMs, value: Math.round(sum.bytes) })),
     };
   }
   const series = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
@@ -83,8 +87,8 @@ export async function computeVolume(
   const wholeKb = stepMs >= LONG_STEP_MS;
   for (let at = start, next = start; at < end; at = next) {
     next = (at / step + 1n) * step;
-    const through = next < end ? next - MS : end;
-    for (const sum of rank(
+    const through = next < end ? next - ONE_MS_NS : end;
+    for (const sum of findLargestSums(
       await readVolumes({ start: at, end: through, wholeKb }),
       request,
       limits,
@@ -98,9 +102,9 @@ export async function computeVolume(
   return { kind: "matrix", series: [...series.values()] };
 }
 
-/** 0 is no limit. */
-function checkCount(found: readonly Sum[], seriesMax: number): void {
-  if (seriesMax <= 0 || found.length <= seriesMax) return;
+/** Enforces `volume_max_series`. A limit of 0 disables the check. */
+function checkSeriesLimit(totals: readonly VolumeSum[], seriesMax: number): void {
+  if (seriesMax <= 0 || totals.length <= seriesMax) return;
   throw new LimitExceeded(
     "volume_max_series",
     `the query hit the max number of series limit (limit: ${seriesMax} series)`,
@@ -109,31 +113,38 @@ function checkCount(found: readonly Sum[], seriesMax: number): void {
 }
 
 /** Returns the largest sums in order, without sorting all of them. */
-function rank(volumes: readonly StreamVolume[], request: VolumeRequest, limits: Limits): Sum[] {
+function findLargestSums(
+  volumes: readonly StreamVolume[],
+  request: VolumeRequest,
+  limits: Limits,
+): VolumeSum[] {
   const { aggregateBy, limit: count } = request;
   const group = aggregateBy === "labels" ? sumByLabelName : sumByLabelSet;
-  const found = group(volumes, request, limits.volumeMaxSeries);
-  checkCount(found, limits.volumeMaxSeries);
-  const first: Sum[] = [];
-  let last: Sum | undefined;
-  for (const sum of found) {
-    if (last !== undefined && compareSums(sum, last) >= 0) continue;
-    first.push(sum);
-    if (first.length < 2 * count) continue;
-    first.sort(compareSums).splice(count);
-    last = first.at(-1);
+  const totals = group(volumes, request, limits.volumeMaxSeries);
+  checkSeriesLimit(totals, limits.volumeMaxSeries);
+  const largest: VolumeSum[] = [];
+  let cutoff: VolumeSum | undefined;
+  for (const sum of totals) {
+    if (cutoff !== undefined && compareSums(sum, cutoff) >= 0) continue;
+    largest.push(sum);
+    if (largest.length < 2 * count) continue;
+    largest.sort(compareSums).splice(count);
+    cutoff = largest.at(-1);
   }
-  return first.sort(compareSums).slice(0, count);
+  return largest.sort(compareSums).slice(0, count);
 }
 
 /** Largest first. */
-function compareSums(a: Sum, b: Sum): number {
+function compareSums(a: VolumeSum, b: VolumeSum): number {
   return b.bytes - a.bytes || comparePrinted(a.labels, b.labels);
 }
 
 /** Sums by label name, over the streams that have all target labels. */
-function sumByLabelName(volumes: readonly StreamVolume[], { targetLabels }: VolumeRequest): Sum[] {
-  const sums = new Map<string, Sum>();
+function sumByLabelName(
+  volumes: readonly StreamVolume[],
+  { targetLabels }: VolumeRequest,
+): VolumeSum[] {
+  const sums = new Map<string, VolumeSum>();
   for (const { stream, bytes } of volumes) {
     if (!hasAll(stream.labels, targetLabels)) continue;
     for (const label of stream.labels) {
@@ -150,56 +161,68 @@ function hasAll(labels: Labels, names: readonly string[]): boolean {
   return names.every((name) => labels.some((label) => label[0] === name));
 }
 
-/** Sums by the target labels, which a stream must all have, or else by those of the matchers. */
+/**
+ * Sums bytes by the target labels, skipping streams that lack any of them. Without target labels,
+ * it groups by the labels that the matchers name.
+ */
 function sumByLabelSet(
   volumes: readonly StreamVolume[],
   request: VolumeRequest,
   seriesMax: number,
-): Sum[] {
+): VolumeSum[] {
   const { targetLabels, matchers } = request;
   const wanted = new Set(targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name));
   const isWanted = (label: Label) => wanted.size === 0 || wanted.has(label[0]);
-  // Fast path: the values of a single label keep their numbers between queries.
+  // Fast path: when grouping by a single label, the group IDs are cached between queries.
   const values = wanted.size === 1 ? numbersByValue(volumes, [...wanted][0]!) : undefined;
-  const numberSet = setNumbering(isWanted);
-  const groups = new Array<Sum | undefined>(values?.sets.length ?? 0);
-  const sums: Sum[] = [];
-  // No stream has `__all__`. It selects streams without any wanted label too, and they form one group.
-  const hasRest = targetLabels.length === 0 && wanted.has(ALL_LABEL);
-  let rest: Sum | undefined;
+  const getGroupId = createGroupIdLookup(isWanted);
+  const groups = new Array<VolumeSum | undefined>(values?.sets.length ?? 0);
+  const sums: VolumeSum[] = [];
+  // With the pseudo-label `__all__`, streams that have none of the grouping labels form one extra
+  // group.
+  const includesUnlabeled = targetLabels.length === 0 && wanted.has(ALL_LABEL);
+  let unlabeled: VolumeSum | undefined;
   volumes.forEach(({ stream, bytes }, at) => {
-    const number = values?.numbers[at] ?? numberSet(stream.labels);
-    if (number < 0) {
-      if (!hasRest) return;
-      rest ??= { labels: [], bytes: 0 };
-      rest.bytes += bytes;
+    const groupId = values?.numbers[at] ?? getGroupId(stream.labels);
+    if (groupId < 0) {
+      if (!includesUnlabeled) return;
+      unlabeled ??= { labels: [], bytes: 0 };
+      unlabeled.bytes += bytes;
       return;
     }
-    if (groups[number] === undefined) {
-      groups[number] = { labels: values?.sets[number] ?? stream.labels.filter(isWanted), bytes: 0 };
-      if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[number]);
+    if (groups[groupId] === undefined) {
+      groups[groupId] = {
+        labels: values?.sets[groupId] ?? stream.labels.filter(isWanted),
+        bytes: 0,
+      };
+      if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[groupId]);
       // Checking early avoids further work on a request that will be rejected.
-      checkCount(sums, seriesMax);
+      checkSeriesLimit(sums, seriesMax);
     }
-    groups[number].bytes += bytes;
+    groups[groupId].bytes += bytes;
   });
-  if (rest !== undefined) sums.push(rest);
+  if (unlabeled !== undefined) sums.push(unlabeled);
   return sums;
 }
 
-/** More labels than there can be, so that a set and a label make one number below 2^53. */
+/**
+ * An upper bound on distinct labels, used to pack a set ID and a label ID into one safe integer.
+ */
 const LABELS_MAX = 2 ** 26;
 
-/** Numbers the wanted part of label sets, -1 if it is empty. A text key would cost more than the sum. */
-function setNumbering(isWanted: (label: Label) => boolean): (labels: Labels) => number {
+/**
+ * Returns a function that maps a label set to a numeric group ID, based on the wanted labels only,
+ * or to -1 if it has none of them. String keys would cost more than the summation itself.
+ */
+function createGroupIdLookup(isWanted: (label: Label) => boolean): (labels: Labels) => number {
   const names = new Map<string, Map<string, number>>();
   const sets = new Map<number, number>();
   let labelCount = 0;
   const extend = (set: number, label: Label) => {
     if (!isWanted(label)) return set;
     const values = getOrInsert(names, label[0], () => new Map());
-    const number = getOrInsert(values, label[1], () => labelCount++);
-    return getOrInsert(sets, set * LABELS_MAX + number, () => sets.size);
+    const labelId = getOrInsert(values, label[1], () => labelCount++);
+    return getOrInsert(sets, set * LABELS_MAX + labelId, () => sets.size);
   };
   return (labels) => labels.reduce(extend, -1);
 }

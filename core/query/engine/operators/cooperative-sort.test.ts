@@ -1,3 +1,4 @@
+/** Tests the merge sort that yields to the event loop. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";

@@ -1,8 +1,11 @@
-/** A merge sort that yields the event loop, for inputs of any size. */
+/**
+ * A merge sort that periodically yields to the event loop, so that sorting a large input does not
+ * block other requests.
+ */
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 
 /** Items that are sorted or merged between two checks of the clock. */
-const RUN = 4096;
+const ITEMS_PER_CHECK = 4096;
 
 /** The sort is stable. */
 export async function sortCooperatively<T>(
@@ -11,7 +14,7 @@ export async function sortCooperatively<T>(
   pacer: Pacer,
 ): Promise<T[]> {
   await pacer.step();
-  if (items.length <= RUN) return items.toSorted(compare);
+  if (items.length <= ITEMS_PER_CHECK) return items.toSorted(compare);
   const left = await sortCooperatively(items.slice(0, items.length >> 1), compare, pacer);
   const right = await sortCooperatively(items.slice(left.length), compare, pacer);
   // Fast path: operators often pass on series that are sorted already.
@@ -19,7 +22,7 @@ export async function sortCooperatively<T>(
   const merged: T[] = [];
   for (let a = 0, b = 0; merged.length < items.length; ) {
     const isLeft = b === right.length || (a < left.length && compare(left[a]!, right[b]!) <= 0);
-    if (merged.push(isLeft ? left[a++]! : right[b++]!) % RUN === 0) await pacer.step();
+    if (merged.push(isLeft ? left[a++]! : right[b++]!) % ITEMS_PER_CHECK === 0) await pacer.step();
   }
   return merged;
 }

@@ -1,7 +1,8 @@
 /**
- * The stages that look at the sequence of lines as a whole: `distinct`, `sort`, `first`, `last`. Loki
- * has none of them. They see lines in the direction of the query, but `first` and `last` mean the
- * earliest and the latest, unless a `sort` came before: then they mean the ends of that order.
+ * Implements the global stages `distinct`, `sort`, `first` and `last`, which are extensions to
+ * Loki's LogQL that operate on all lines together. `first` and `last` select the earliest and
+ * latest lines regardless of the query's direction. After a `sort`, they select the start and end
+ * of the sorted order instead.
  */
 import { compareText } from "../../../lib/bytes/text.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -37,7 +38,10 @@ export function distinctFilter(names: readonly string[], budget?: Budget) {
   };
 }
 
-/** Takes lines in the order of `scanned`, and returns them sorted or in the order of `wanted`. */
+/**
+ * Applies the stages to lines that were read in the direction `scanned`. The result is in the
+ * direction `wanted`, unless a stage sorts it.
+ */
 export async function orderLines<T extends Labelled>(
   lines: readonly T[],
   stages: readonly ExtensionStage[],
@@ -57,7 +61,10 @@ export async function orderLines<T extends Labelled>(
 
 type SortKey = Extract<ExtensionStage, { kind: "sort" }>["by"][number];
 
-/** Each value is looked up and read once, not in every comparison. */
+/**
+ * Sorts lines by label values. The values are parsed once in advance rather than in every
+ * comparison.
+ */
 async function sortByLabels<T extends Labelled>(
   lines: readonly T[],
   by: readonly SortKey[],
@@ -77,7 +84,7 @@ async function sortByLabels<T extends Labelled>(
   return (await sortCooperatively([...lines.keys()], compare, pacer)).map((index) => lines[index]!);
 }
 
-/** Numbers by value and before other texts; texts by their bytes. */
+/** Numbers sort numerically and before all strings. Strings sort by their bytes. */
 function compareValues(a: number | string, b: number | string): number {
   if (typeof a === "number") return typeof b === "number" ? a - b : -1;
   return typeof b === "number" ? 1 : compareText(a, b);

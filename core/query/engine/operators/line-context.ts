@@ -1,4 +1,7 @@
-/** The neighbours of a line: those just before and after it in the same stream. */
+/**
+ * Serves context requests: finds one log line by its timestamp, and returns the lines just before
+ * and after it in the same stream.
+ */
 import { fnv1 } from "../../../lib/bytes/fnv1.ts";
 import { labelsEqual } from "../../../lib/labels/labels.ts";
 import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
@@ -27,23 +30,26 @@ export async function lineContext(
   const { from, through } = searchRange(time, limits, context.clock.now());
   const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
   const pipeline = new LinePipeline({ kind: "log", matchers, stages: [] }, context);
-  /** A selector also finds streams with further labels, which `only` excludes. */
-  const read = async (request: ScanRequest, count = Infinity, only?: Labels) => {
+  /**
+   * Reads up to `count` lines. A selector also matches streams with extra labels, so the last
+   * argument can require an exact label set.
+   */
+  const read = async (request: ScanRequest, count = Infinity, exactLabels?: Labels) => {
     const lines: OrderedLine[] = [];
     if (count <= 0 || request.from >= request.through) return lines;
     const batches = orderedLines({ pipeline, request, limit: Infinity, budget, context });
     for await (const batch of batches) {
-      for (const found of batch) {
-        budget.hold(lineMemory(found));
-        if (only !== undefined && !labelsEqual(found.stream.labels, only)) continue;
-        if (lines.push(found) === count) return lines;
+      for (const entry of batch) {
+        budget.hold(lineMemory(entry));
+        if (exactLabels !== undefined && !labelsEqual(entry.stream.labels, exactLabels)) continue;
+        if (lines.push(entry) === count) return lines;
       }
     }
     return lines;
   };
-  const isMatch = (found: OrderedLine) =>
-    (line === undefined || found.line === line) &&
-    (lineHash === undefined || fnv1(new TextEncoder().encode(found.line)) === lineHash);
+  const isMatch = (entry: OrderedLine) =>
+    (line === undefined || entry.line === line) &&
+    (lineHash === undefined || fnv1(new TextEncoder().encode(entry.line)) === lineHash);
 
   const instant = { matchers, from: time, through: time + 1n, direction: "forward" } as const;
   const candidates = time < from ? [] : await read(instant);
@@ -57,14 +63,27 @@ export async function lineContext(
   }
   const result: OrderedLine[][] = [];
   for (const { labels } of streams) {
-    const ties = candidates.filter(({ stream }) => stream.labels === labels);
-    const first = ties.findIndex(isMatch) - before;
-    const end = ties.findLastIndex(isMatch) + 1 + after;
-    const exact = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
-    const earlier = { matchers: exact, from, through: time, direction: "backward" } as const;
-    const later = { matchers: exact, from: time + 1n, through, direction: "forward" } as const;
+    const sameTimeLines = candidates.filter(({ stream }) => stream.labels === labels);
+    const first = sameTimeLines.findIndex(isMatch) - before;
+    const end = sameTimeLines.findLastIndex(isMatch) + 1 + after;
+    const exactMatchers = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
+    const earlier = {
+      matchers: exactMatchers,
+      from,
+      through: time,
+      direction: "backward",
+    } as const;
+    const later = {
+      matchers: exactMatchers,
+      from: time + 1n,
+      through,
+      direction: "forward",
+    } as const;
     result.push((await read(earlier, -first, labels)).reverse());
-    result.push(ties.slice(Math.max(0, first), end), await read(later, end - ties.length, labels));
+    result.push(
+      sameTimeLines.slice(Math.max(0, first), end),
+      await read(later, end - sameTimeLines.length, labels),
+    );
   }
   return { kind: "streams", streams: groupLines(result.flat()) };
 }

@@ -107,13 +107,13 @@ test("lines are ordered by timestamp, fingerprint and arrival, up to the limit",
     assert.equal(run.hasMore, false);
     const limit = testCase.random.int(1, 40);
     const hits = expected.filter(({ line }) => line.endsWith("hit"));
-    const few = logQuery(HITS, { ...testCase.params, limit }, testCase.context());
+    const limited = logQuery(HITS, { ...testCase.params, limit }, testCase.context());
     assert.deepEqual(
-      getTexts(await collect(few.lines())),
+      getTexts(await collect(limited.lines())),
       getTexts(hits.slice(0, limit)),
       `seed ${seed}, limit ${limit}`,
     );
-    assert.equal(few.hasMore, hits.length > limit, `seed ${seed}`);
+    assert.equal(limited.hasMore, hits.length > limit, `seed ${seed}`);
   }
 });
 
@@ -138,21 +138,21 @@ test("pagination returns every line once, however many share a timestamp", async
   }
 });
 
-test("neighbours are those that grep would show, stream by stream", async () => {
+test("the context lines of each stream match the output of `grep -C`", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
     const testCase = generateCase(seed, 15);
-    const around = { before: testCase.random.int(0, 4), after: testCase.random.int(0, 4) };
+    const contextSize = { before: testCase.random.int(0, 4), after: testCase.random.int(0, 4) };
     const found = await collect(
-      logQuery(HITS, testCase.params, testCase.context()).withContext(around),
+      logQuery(HITS, testCase.params, testCase.context()).withContext(contextSize),
     );
     const forward = testCase.params.direction === "forward";
     for (const app of ["0", "1", "2", "3", "4"]) {
-      const own = getExpectedEntries(testCase).filter(
+      const streamEntries = getExpectedEntries(testCase).filter(
         ({ labels }) => labelValue(labels, "app") === app,
       );
       const expected = grep(
-        getTexts(own),
-        forward ? around : { before: around.after, after: around.before },
+        getTexts(streamEntries),
+        forward ? contextSize : { before: contextSize.after, after: contextSize.before },
       );
       const got = formatGroups(
         found.filter(({ labels }) => labelValue(labels.labels, "app") === app),
@@ -177,7 +177,10 @@ test("with a limit, context is returned for the first matches in query order", a
   }
 });
 
-/** Groups of neighbouring lines, `:` before those that match and `-` before others. */
+/**
+ * Emulates `grep -C`: returns groups of adjacent lines, with matches prefixed by `:` and context
+ * lines by `-`.
+ */
 function grep(lines: readonly string[], { before, after }: { before: number; after: number }) {
   const shown = lines.map((_, index) =>
     lines

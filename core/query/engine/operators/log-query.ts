@@ -1,4 +1,7 @@
-/** The operators of a log query above the merge: cursor, interval, global stages and limit. */
+/**
+ * Executes a log query. It reads the matching lines in order, and then applies the pagination
+ * cursor, `interval` sampling, global stages such as `sort`, and the limit.
+ */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -29,7 +32,7 @@ type LineFilter = (line: OrderedLine) => boolean;
 interface LogQueryOptions {
   /** The query resumes after this position. */
   readonly after?: Position | undefined;
-  /** Saves the search for one line past the limit; `hasMore` is then meaningless. */
+  /** Skips looking for one more line past the limit. `hasMore` is then meaningless. */
   readonly ignoresRest?: boolean;
 }
 
@@ -60,15 +63,15 @@ export class LogQuery {
     const context = this.#context;
     const consumer = planLogScan(log);
     const pipeline = new LinePipeline(consumer.log, context);
-    const { from, through } = this.#range();
+    const { from, through } = this.#getRemainingRange();
     if (from >= through) return;
     const order = scanOrder(pipeline.globalStages, this.#plan);
     const { enough } = order;
     const filters = interval > 0n ? [intervalFilter(this.#plan)] : [];
-    // Leading `distinct` stages can stream.
-    const blocking = [...pipeline.globalStages];
-    for (; blocking[0]?.kind === "distinct"; blocking.shift())
-      filters.push(distinctFilter(blocking[0].names, budget));
+    // Leading `distinct` stages run as streaming filters. The other stages need all lines first.
+    const blockingStages = [...pipeline.globalStages];
+    for (; blockingStages[0]?.kind === "distinct"; blockingStages.shift())
+      filters.push(distinctFilter(blockingStages[0].names, budget));
     const merged = readLines({
       pipeline,
       request: { matchers, from, through, direction: order.direction, consumer },
@@ -76,22 +79,23 @@ export class LogQuery {
       budget,
       context,
     });
-    if (blocking.length === 0) return yield* this.#take(merged, filters, limit, !ignoresRest);
+    if (blockingStages.length === 0) return yield* this.#take(merged, filters, limit, !ignoresRest);
 
     const all = await collectLines(this.#take(merged, filters, enough, false), budget);
     const pacer = new Pacer(context.clock, context.signal);
     const directions = { scanned: order.direction, wanted: direction, pacer };
-    const result = (await orderLines(all, blocking, directions)).slice(0, limit);
+    const result = (await orderLines(all, blockingStages, directions)).slice(0, limit);
     budget.release(linesMemory(all.splice(0)));
     for (let at = 0; at < result.length; at += BATCH_LINES)
       yield result.slice(at, at + BATCH_LINES);
   }
 
-  /** The matches within the limit, in groups with their neighbouring lines. */
+  /** Yields the matches within the limit, grouped with their context lines. */
   async *withContext(around: ContextSize): AsyncGenerator<readonly OrderedLine[]> {
     const { log, from, through, direction, limit } = this.#plan;
     const context = this.#context;
-    // The request has no consumer, because lines that do not match are needed too.
+    // Omit `consumer`, which would let the scanner skip the non-matching lines that serve as
+    // context.
     const request = { matchers: log.matchers, from, through, direction };
     const sequences = context.scanner.sequences?.(request, context);
     if (sequences !== undefined) {
@@ -100,7 +104,8 @@ export class LogQuery {
       this.hasMore = yield* sequenceLinesWithContext(sequences, input, around);
       return;
     }
-    // Under a limit, a first scan finds the last match, since groups do not come in time order.
+    // Groups do not arrive in time order, so a limit needs a first scan to find the last match to
+    // return.
     if (Number.isFinite(limit)) {
       for await (const _ of this.lines());
       if (this.position === undefined) return;
@@ -109,7 +114,7 @@ export class LogQuery {
     yield* readMatchesWithContext(this.#plan, options, context);
   }
 
-  #range(): { from: bigint; through: bigint } {
+  #getRemainingRange(): { from: bigint; through: bigint } {
     const { from, through, direction } = this.#plan;
     const time = this.#options.after?.time;
     if (time === undefined) return { from, through };
@@ -119,7 +124,7 @@ export class LogQuery {
   }
 
   /** Yields the first lines after the cursor that pass the filters. */
-  async *#take(batches: LineBatches, filters: LineFilter[], limit: number, findsRest: boolean) {
+  async *#take(batches: LineBatches, filters: LineFilter[], limit: number, detectsMore: boolean) {
     const { after } = this.#options;
     let skipped = 0;
     for await (const batch of batches) {
@@ -130,11 +135,11 @@ export class LogQuery {
       const taken = passed.slice(0, limit);
       limit -= taken.length;
       if (taken.length > 0) {
-        this.position = advance(this.position ?? after, taken);
+        this.position = advancePosition(this.position ?? after, taken);
         yield taken;
       }
-      this.hasMore = findsRest && taken.length < passed.length;
-      if (findsRest ? this.hasMore : limit <= 0) return;
+      this.hasMore = detectsMore && taken.length < passed.length;
+      if (detectsMore ? this.hasMore : limit <= 0) return;
     }
   }
 }
@@ -144,7 +149,7 @@ function readLines(input: LinesInput): LineBatches {
   return sequences === undefined ? orderedLines(input) : sequenceLines(sequences, input);
 }
 
-function advance(position: Position | undefined, lines: readonly OrderedLine[]): Position {
+function advancePosition(position: Position | undefined, lines: readonly OrderedLine[]): Position {
   const { time } = lines.at(-1)!;
   const count = lines.length - 1 - lines.findLastIndex((line) => line.time !== time);
   return { time, count: count + (position?.time === time ? position.count : 0) };
@@ -161,7 +166,10 @@ function intervalFilter({ interval, splitMs }: LogPlan): LineFilter {
   };
 }
 
-/** A cursor is a position in the stored order, so it cannot follow an order that the query makes. */
+/**
+ * Throws BadRequest if the query cannot be paginated. A cursor is only a position in time order, so
+ * it cannot resume a global stage or interval sampling.
+ */
 export function checkCursor(expr: LogExpr, interval: bigint): void {
   const global = expr.stages.find(isExtensionStage);
   if (global !== undefined)

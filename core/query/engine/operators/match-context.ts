@@ -1,4 +1,7 @@
-/** Matches with their neighbouring lines, as `grep -C` shows them. One scan finds both. */
+/**
+ * Returns the matches of a log query together with the lines around them, like `grep -C`. A group
+ * is a run of adjacent lines from one stream.
+ */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { MatchedRows } from "../../../logql/stages/pipeline.ts";
@@ -41,64 +44,75 @@ export function checkContextSize({ before, after }: ContextSize, expr?: LogExpr)
     throw new BadRequest(`context lines cannot be combined with | ${globalStage.kind}`);
 }
 
-/** Selects the lines to show of one stream or file, block by block. */
+/**
+ * Selects the matches and context lines of one stream or file, keeping state from block to block.
+ */
 export class ContextWindow<Line extends LineEntry> {
-  /** The last lines that were not shown, as many as the next match would need. */
+  /**
+   * The most recent lines that were not shown. They become the leading context of the next match.
+   */
   preceding: Line[] = [];
   /** Lines still to show after the last match. */
   remainingAfter = 0;
-  /** The number of the open group. Omitting a line closes it. */
+  /** The ID of the current group. It becomes undefined when a skipped line ends the group. */
   group: number | undefined;
-  readonly #around: ContextSize;
+  readonly #contextSize: ContextSize;
   readonly #nextGroup: () => number;
 
   constructor(around: ContextSize, nextGroup: () => number) {
-    this.#around = around;
+    this.#contextSize = around;
     this.#nextGroup = nextGroup;
   }
 
-  /** `matches` are keyed by row, ascending. `read` is called only for rows that may be shown. */
+  /**
+   * Processes a block of `rows` rows and returns the lines to show. `matches` is keyed by ascending
+   * row. `read` is called only for rows that may be shown.
+   */
   push(rows: number, matches: Map<number, Line>, read: (rows: RowRange) => Line[]): Line[] {
-    const { before, after } = this.#around;
+    const { before, after } = this.#contextSize;
     const shown: Line[] = [];
     const show = (line: Line, match: boolean) =>
       shown.push({ ...line, group: (this.group ??= this.#nextGroup()), match });
     const readRange = (first: number, end: number) => (first < end ? read({ first, end }) : []);
-    const passOver = (first: number, end: number) => {
-      const hidden = Math.min(first + this.remainingAfter, end);
-      for (const line of readRange(first, hidden)) show(line, false);
-      this.remainingAfter -= hidden - first;
-      if (this.preceding.length + end - hidden > before) this.group = undefined;
-      this.preceding.push(...readRange(Math.max(hidden, end - before), end));
+    const consumeNonMatches = (first: number, end: number) => {
+      const firstHidden = Math.min(first + this.remainingAfter, end);
+      for (const line of readRange(first, firstHidden)) show(line, false);
+      this.remainingAfter -= firstHidden - first;
+      if (this.preceding.length + end - firstHidden > before) this.group = undefined;
+      this.preceding.push(...readRange(Math.max(firstHidden, end - before), end));
       this.preceding.splice(0, this.preceding.length - before);
     };
     let next = 0;
     for (const [row, match] of matches) {
-      passOver(next, row);
+      consumeNonMatches(next, row);
       for (const line of this.preceding.splice(0)) show(line, false);
       show(match, true);
       this.remainingAfter = after;
       next = row + 1;
     }
-    passOver(next, rows);
+    consumeNonMatches(next, rows);
     return shown;
   }
 }
 
-/** Groups of lines, each of one stream and in the query's direction. Matches count up to `last`. */
+/**
+ * Yields groups of lines, each from one stream and in the query's direction. Matches after the
+ * position `last` are ignored.
+ */
 export async function* readMatchesWithContext(
   { log, from, through, direction }: LogPlan,
   { around, last, budget }: { around: ContextSize; last: Position | undefined; budget: Budget },
   context: QueryContext,
 ): AsyncGenerator<readonly OrderedLine[]> {
   const backward = direction === "backward";
-  const matching = new LinePipeline(log, context);
-  const plain = new LinePipeline({ ...log, stages: [] }, context);
+  const matchPipeline = new LinePipeline(log, context);
+  const contextPipeline = new LinePipeline({ ...log, stages: [] }, context);
   if (from >= through) return;
   const pacer = new Pacer(context.clock, context.signal);
   const inScanOrder = backward ? { before: around.after, after: around.before } : around;
-  const pastLast = (time: bigint) => (!last ? -1n : backward ? last.time - time : time - last.time);
-  let tiesLeft = last?.count ?? 0;
+  const distancePastLast = (time: bigint) =>
+    !last ? -1n : backward ? last.time - time : time - last.time;
+  let matchesLeftAtLast = last?.count ?? 0;
   let groups = 0;
   const streams = new Map<StreamId, { window: ContextWindow<OrderedLine>; open: OrderedLine[] }>();
   const awaitingContext = new Set<StreamId>();
@@ -108,32 +122,36 @@ export async function* readMatchesWithContext(
     const { stream, block } = input;
     const rows = rowsWithin(block, from, through);
     if (rows.first === rows.end) continue;
-    // Blocks are ordered by their own bounds, even where those lie outside the range.
+    // Blocks arrive ordered by their own first timestamp, even if it is outside the query's range,
+    // so test that timestamp.
     if (
-      pastLast(block.times[backward ? block.rows - 1 : 0]!) >
+      distancePastLast(block.times[backward ? block.rows - 1 : 0]!) >
       (awaitingContext.size > 0 ? SEARCH_DISTANCE_NS : 0n)
     )
       break;
 
-    const found = await matching.run(input, rows, { backward });
+    const found = await matchPipeline.run(input, rows, { backward });
     context.stats.postFilterLines += found.count;
-    const all = plain.runSync(input, rows);
-    const flip = (index: number, { count }: MatchedRows) => (backward ? count - 1 - index : index);
+    const all = contextPipeline.runSync(input, rows);
+    const toScanIndex = (index: number, { count }: MatchedRows) =>
+      backward ? count - 1 - index : index;
     const matches = new Map<number, OrderedLine>();
     for (let index = 0; index < found.count; index++) {
-      const at = flip(index, found);
-      const distance = pastLast(found.time(at));
-      if (distance > 0n || (distance === 0n && tiesLeft-- <= 0)) break;
-      matches.set(flip(found.rows[at]! - rows.first, all), lineAt(found, at, stream));
+      const at = toScanIndex(index, found);
+      const distance = distancePastLast(found.time(at));
+      if (distance > 0n || (distance === 0n && matchesLeftAtLast-- <= 0)) break;
+      matches.set(toScanIndex(found.rows[at]! - rows.first, all), lineAt(found, at, stream));
     }
     const read = ({ first, end }: RowRange) =>
-      Array.from({ length: end - first }, (_, at) => lineAt(all, flip(first + at, all), stream));
+      Array.from({ length: end - first }, (_, at) =>
+        lineAt(all, toScanIndex(first + at, all), stream),
+      );
 
     if (!streams.has(stream))
       streams.set(stream, { window: new ContextWindow(inScanOrder, () => ++groups), open: [] });
     const { window, open } = streams.get(stream)!;
     budget.release(linesMemory(open) + linesMemory(window.preceding));
-    // An open group is held back, so that those of other streams do not interrupt it.
+    // Buffer an unfinished group, so that groups of other streams are not interleaved with it.
     for (const line of window.push(all.count, matches, read)) {
       if (open.length > 0 && open[0]!.group !== line.group) yield open.splice(0);
       if (open.push(line) === BATCH_LINES) yield open.splice(0);

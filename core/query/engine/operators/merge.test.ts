@@ -1,3 +1,4 @@
+/** Compares the k-way merge with a stable sort on random inputs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../sim/random.ts";

@@ -1,4 +1,8 @@
-/** The ordered merge: lines, samples and the lines of files all get their order here. */
+/**
+ * A lazy k-way merge of sorted inputs, called runs, into timestamp order. Open runs are kept in a
+ * heap, and an item is emitted once no run that is still to come can precede it. It is used for
+ * both log lines and samples.
+ */
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { Budget } from "../runtime/budget.ts";
@@ -15,29 +19,35 @@ export interface SortedBatch<T> {
 
 /** A sorted input that is evaluated on demand. "Before" is meant in the direction of the merge. */
 export interface Run<T> {
-  /** No item of this or any later run is before it. */
+  /** No item of this run, or of any later run, comes before this timestamp. */
   readonly watermark: bigint;
-  /** No item of this run is before it. */
+  /** No item of this run comes before this timestamp. */
   readonly start: bigint;
-  /** The memory it keeps alive. */
+  /** The memory that the run retains while it is open. */
   readonly bytes: number;
-  /** Undefined at the end. */
+  /** Returns the next batch, or undefined at the end of the run. */
   next(): Promise<SortedBatch<T> | undefined>;
 }
 
 export interface MergeOptions<T> {
   readonly direction: Direction;
-  /** The memory of a materialized item. */
+  /** Estimates an item's size in bytes. */
   readonly size: (item: T) => number;
   readonly limit?: number;
   readonly budget?: Budget;
   readonly pacer?: Pacer;
 }
 
-const OUTPUT_BYTES = 512 << 10;
-/** Under a limit, open runs are reduced to their best items once they hold this much. */
+const OUTPUT_BATCH_BYTES = 512 << 10;
+/**
+ * With a limit, the open runs are compacted to the items that can still be returned once they
+ * retain this much memory.
+ */
 const COMPACT_BYTES = 8 << 20;
-/** And this much per item still wanted, so that compaction costs no more than reading did. */
+/**
+ * Compaction also waits for this many bytes per remaining item, so that it costs no more than
+ * reading did.
+ */
 const COMPACT_BYTES_PER_ITEM = 1024;
 
 interface Cursor<T> {
@@ -70,7 +80,7 @@ export async function* mergeRuns<T>(
     openBytes -= run.bytes;
   }
 
-  function hasBefore(bound: bigint | undefined): boolean {
+  function hasItemBefore(bound: bigint | undefined): boolean {
     const top = heap.peek();
     if (top === undefined || remaining <= 0) return false;
     return bound === undefined || (isForward ? top.time < bound : top.time > bound);
@@ -78,10 +88,10 @@ export async function* mergeRuns<T>(
 
   /** Consumes items in order, until `visit` returns false. */
   async function drain(visit: (batch: SortedBatch<T>, index: number) => boolean, bound?: bigint) {
-    for (let goesOn = true; goesOn && hasBefore(bound); ) {
+    for (let shouldContinue = true; shouldContinue && hasItemBefore(bound); ) {
       const cursor = heap.pop()!;
       if (cursor.batch !== undefined) {
-        goesOn = visit(cursor.batch, cursor.index++);
+        shouldContinue = visit(cursor.batch, cursor.index++);
       } else {
         await pacer?.step();
         cursor.batch = await cursor.run.next();
@@ -98,42 +108,42 @@ export async function* mergeRuns<T>(
   }
 
   async function* emit(bound?: bigint): AsyncGenerator<T[]> {
-    while (hasBefore(bound)) {
+    while (hasItemBefore(bound)) {
       const items: T[] = [];
       let bytes = 0;
       await drain((batch, index) => {
         const item = batch.item(index);
         items.push(item);
         bytes += size(item);
-        return --remaining > 0 && bytes < OUTPUT_BYTES;
+        return --remaining > 0 && bytes < OUTPUT_BATCH_BYTES;
       }, bound);
       if (items.length > 0) yield items;
     }
   }
 
-  /** Replaces all open runs with one that has as many of their first items as may still be wanted. */
+  /** Frees memory by replacing all open runs with a single run of their first `remaining` items. */
   async function compact(): Promise<void> {
-    const best: { time: bigint; rank: bigint; item: T }[] = [];
+    const retained: { time: bigint; rank: bigint; item: T }[] = [];
     await drain((batch, index) => {
-      best.push({ time: batch.time(index), rank: batch.rank(index), item: batch.item(index) });
-      return best.length < remaining;
+      retained.push({ time: batch.time(index), rank: batch.rank(index), item: batch.item(index) });
+      return retained.length < remaining;
     });
     while (heap.size > 0) close(heap.pop()!);
-    compactedBytes = best.reduce((sum, { item }) => sum + size(item), 0);
-    if (best.length === 0) return;
-    const run = { start: best[0]!.time, bytes: compactedBytes, next: async () => undefined };
+    compactedBytes = retained.reduce((sum, { item }) => sum + size(item), 0);
+    if (retained.length === 0) return;
+    const run = { start: retained[0]!.time, bytes: compactedBytes, next: async () => undefined };
     open(run, {
-      count: best.length,
-      time: (index) => best[index]!.time,
-      rank: (index) => best[index]!.rank,
-      item: (index) => best[index]!.item,
+      count: retained.length,
+      time: (index) => retained[index]!.time,
+      rank: (index) => retained[index]!.rank,
+      item: (index) => retained[index]!.item,
     });
   }
 
   if (remaining <= 0) return;
   try {
     for await (const run of runs) {
-      if (hasBefore(run.watermark)) yield* emit(run.watermark);
+      if (hasItemBefore(run.watermark)) yield* emit(run.watermark);
       if (remaining <= 0) return;
       open(run);
       const allowed = Math.max(COMPACT_BYTES, COMPACT_BYTES_PER_ITEM * remaining);
@@ -148,7 +158,7 @@ export async function* mergeRuns<T>(
 
 function precedes<T>(a: Cursor<T>, b: Cursor<T>, isForward: boolean): boolean {
   if (a.time !== b.time) return a.time < b.time === isForward;
-  // A run whose next item is not known yet may win the tie.
+  // A cursor without a loaded batch goes first, because its next item might win the tie.
   if (a.batch === undefined || b.batch === undefined) return b.batch !== undefined;
   const left = a.batch.rank(a.index);
   const right = b.batch.rank(b.index);

@@ -1,6 +1,7 @@
 /**
- * Scan, pipeline and merge: lines or samples in time order. Memory is bounded by one block per
- * stream, however long the range is. Equal timestamps go by stream fingerprint, then by arrival.
+ * Produces a query's lines or samples in time order, by running the pipeline over each scanned
+ * block and merging the results. It holds about one block per stream in memory, however long the
+ * time range is. Equal timestamps are ordered by stream fingerprint, then by arrival.
  */
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -33,7 +34,7 @@ export interface OrderedSample {
   readonly value: number;
   readonly labels: LabelSet;
   readonly stream: StreamId;
-  /** A view of the line that it was taken from. */
+  /** The bytes of the line that produced the sample, as a view into its block. */
   readonly line: Uint8Array;
 }
 
@@ -49,6 +50,7 @@ export interface LinesInput {
 const FIRST_BATCH_LINES = 8;
 const RUN_OVERHEAD_BYTES = 512;
 
+/** Estimates a line's heap size in bytes: a fixed overhead plus its UTF-16 text. */
 export function lineMemory({ line }: { readonly line: string }): number {
   return 120 + 2 * line.length;
 }
@@ -117,12 +119,18 @@ function lineReader(
   };
 }
 
-/** Tenants' streams may share a fingerprint, and a cursor needs the same order on every page. */
+/**
+ * Ranks a stream for breaking timestamp ties. The tenant is included because streams of different
+ * tenants can share a fingerprint, and pagination needs a deterministic order.
+ */
 function streamRank({ fingerprint, labels }: StreamId): bigint {
   return (fingerprint << 32n) + BigInt(hashText(labelValue(labels, TENANT_ID)) >>> 0);
 }
 
-/** As Loki's queriers expect them of an ingester: pipeline errors stay in the labels. */
+/**
+ * Yields samples in time order, in the form that Loki's queriers expect from an ingester: a
+ * pipeline error is reported in the sample's labels instead of being thrown.
+ */
 export async function* orderedSamples(
   aggregation: RangeAggregation,
   { from, through }: Pick<ScanRequest, "from" | "through">,
@@ -169,7 +177,7 @@ async function* blockRuns<T>(
     yield {
       watermark: times[isForward ? 0 : rows - 1]!,
       start: times[isForward ? range.first : range.end - 1]!,
-      // Blocks in memory share their text with others.
+      // In-memory blocks can share one text buffer, so count only this block's part of it.
       bytes: RUN_OVERHEAD_BYTES + (scattered ? text.length : ends[rows - 1]! - starts[0]!),
       next: reader(input, range),
     };

@@ -1,4 +1,8 @@
-/** Partial aggregation of blocks of text, and the merge of its results. */
+/**
+ * Computes partial results of a metric query over a subset of its blocks, and merges such results.
+ * This lets worker threads and ingesters each aggregate part of the data. A leaf is one range
+ * aggregation of the plan.
+ */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { StreamBlock } from "../../../model/block.ts";
@@ -11,13 +15,19 @@ import { SamplePipeline } from "./pipeline.ts";
 import { LeafRun } from "./range/leaf.ts";
 import type { PackedSeries } from "./range/packed-series.ts";
 
-/** The state of a scan's leaves, by their index in the plan, as plain data. */
+/**
+ * A serializable partial result: the accumulated state of each leaf, with the leaf's index in the
+ * plan.
+ */
 export interface MetricResult {
   readonly partials: readonly (readonly [leaf: number, series: PackedSeries])[];
   readonly stats: ScanStats;
 }
 
-/** The blocks may come in any order, but must hold each entry once. */
+/**
+ * Aggregates blocks into a partial result. The blocks may come in any order, but must already be
+ * deduplicated.
+ */
 export async function aggregateBlocks(
   blocks: AsyncIterable<StreamBlock> | Iterable<StreamBlock>,
   plan: MetricScan,
@@ -25,10 +35,10 @@ export async function aggregateBlocks(
   context: ScanContext,
 ): Promise<MetricResult> {
   const pacer = new Pacer(context.clock, context.signal);
-  const all = openLeaves(plan, budget);
+  const allLeaves = openLeaves(plan, budget);
   const consumers = plan.consumers.map((consumer) => {
     const { aggregation, output, metadataNames, usedFields, from, through } = consumer;
-    const leaves = consumer.leaves.map((leaf) => all[leaf]!);
+    const leaves = consumer.leaves.map((leaf) => allLeaves[leaf]!);
     const pipeline = new SamplePipeline(aggregation, context, {
       output,
       metadataNames,
@@ -48,7 +58,7 @@ export async function aggregateBlocks(
       await pacer.step();
     }
   }
-  return packResult(plan, all, context.stats);
+  return packResult(plan, allLeaves, context.stats);
 }
 
 export function openLeaves({ leaves, steps }: Omit<MetricFragment, "scan">, budget: Budget) {
@@ -64,7 +74,10 @@ export function packResult(
   return { partials: used.map((leaf) => [leaf, leaves[leaf]!.pack()]), stats };
 }
 
-/** Floating-point sums depend on the order of these calls, so callers keep a fixed one. */
+/**
+ * Merges a partial result into `leaves`. Callers must merge in a fixed order to keep floating-point
+ * sums deterministic.
+ */
 export async function mergeResult(
   result: MetricResult,
   leaves: readonly LeafRun[],

@@ -1,3 +1,7 @@
+/**
+ * Adapts compiled LogQL pipelines to the query engine. The wrappers run a pipeline over a block in
+ * short batches, so that a slow pipeline does not block the event loop.
+ */
 import type { Substitute } from "../../../logql/stages/compile.ts";
 import { concatMatchedRows, type MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import { NameTable } from "../../../logql/stages/name-table.ts";
@@ -21,16 +25,19 @@ import { TimeSlicer } from "./time-slices.ts";
 
 export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
 
-/** The stages of a log query over blocks of text. Throws BadRequest for an invalid stage. */
+/**
+ * Runs the stages of a log query over blocks. The constructor throws BadRequest for an invalid
+ * stage.
+ */
 export class LinePipeline {
   /** Stages that need all lines; the caller applies them after the merge. */
   readonly globalStages: readonly ExtensionStage[];
   readonly #pipeline: Pipeline;
-  readonly #slices: TimeSlicer;
+  readonly #slicer: TimeSlicer;
 
   constructor(log: LogExpr, { search, clock, signal }: PipelineContext) {
     this.#pipeline = compilePipeline(log, { search, now: () => clock.now(), categorize: true });
-    this.#slices = new TimeSlicer(clock, signal);
+    this.#slicer = new TimeSlicer(clock, signal);
     this.globalStages = this.#pipeline.tail;
   }
 
@@ -39,20 +46,23 @@ export class LinePipeline {
     rows: RowRange = { first: 0, end: block.rows },
     options: { readonly limit?: number; readonly backward?: boolean } = {},
   ): Promise<MatchedRows> {
-    const batches = await this.#slices.run(this.#pipeline.forStream(stream), block, rows, options);
+    const batches = await this.#slicer.run(this.#pipeline.forStream(stream), block, rows, options);
     return concatMatchedRows(block, batches);
   }
 
-  /** For work that is known to be short. */
+  /** Like `run`, but never yields to the event loop. Use it only for short work. */
   runSync({ stream, block }: StreamBlock, rows = { first: 0, end: block.rows }): MatchedRows {
     return this.#pipeline.forStream(stream).run(block, rows);
   }
 }
 
-/** The stages of a range aggregation over blocks of text. Throws BadRequest for an invalid stage. */
+/**
+ * Extracts the samples of a range aggregation from blocks. The constructor throws BadRequest for an
+ * invalid stage.
+ */
 export class SamplePipeline {
   readonly #extractor: Extractor;
-  readonly #slices: TimeSlicer;
+  readonly #slicer: TimeSlicer;
 
   constructor(
     aggregation: RangeAggregation,
@@ -63,7 +73,7 @@ export class SamplePipeline {
     >,
   ) {
     this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
-    this.#slices = new TimeSlicer(clock, signal);
+    this.#slicer = new TimeSlicer(clock, signal);
   }
 
   async run(input: StreamBlock, rows: RowRange): Promise<Samples> {
@@ -72,11 +82,14 @@ export class SamplePipeline {
 
   /** The samples of consecutive row ranges, which saves joining them. */
   runBatches({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples[]> {
-    return this.#slices.run(this.#extractor.forStream(stream), block, rows);
+    return this.#slicer.run(this.#extractor.forStream(stream), block, rows);
   }
 }
 
-/** The same stages with the same parser hints, but with those that read the line replaced. */
+/**
+ * Compiles a pipeline to run over index columns. `substitute` replaces the stages that would read
+ * the line's text.
+ */
 export function compileForColumns(
   consumer: Consumer,
   { search, clock }: PipelineContext,

@@ -1,6 +1,7 @@
 /**
- * Pipeline and merge for sequences, such as files. Each keeps its own order, and several are merged
- * by time. A sequence may be a pipe, so it is read once and forward, whatever the query's direction.
+ * Runs a log query over sequences: inputs such as files, whose lines keep their original order even
+ * if their timestamps do not ascend. Several sequences are merged by time. A sequence may be a
+ * pipe, so it is read once and forward, regardless of the query's direction.
  */
 import { rawText } from "../../../lib/bytes/raw-text.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
@@ -21,31 +22,36 @@ import { LinePipeline } from "./pipeline.ts";
 
 type Batches = AsyncGenerator<readonly OrderedLine[]>;
 
-/** The matches in the requested direction. Only a backward query is cut at the limit here. */
+/**
+ * Yields the matches in the requested direction. For a forward query, the caller applies the limit.
+ */
 export async function* sequenceLines(sequences: readonly Sequence[], input: LinesInput): Batches {
   const batches = mergeSequences(sequences, (sequence) => readMatches(sequence, input));
   if (input.request.direction === "forward") yield* batches;
   else yield (await lastMatches(batches, input.limit, 0, input.budget)).lines.reverse();
 }
 
-/** The matches within the limit, with their context. Returns whether earlier ones were left out. */
+/**
+ * Yields the matches within the limit, with their context lines. Returns true if the limit dropped
+ * the earlier matches of a backward query.
+ */
 export async function* sequenceLinesWithContext(
   sequences: readonly Sequence[],
   input: LinesInput,
-  around: ContextSize,
+  contextSize: ContextSize,
 ): AsyncGenerator<readonly OrderedLine[], boolean> {
   const batches = mergeSequences(sequences, (sequence, index) => {
     // Sequences use disjoint group numbers.
     let group = index + 1;
-    const window = new ContextWindow<OrderedLine>(around, () => (group += sequences.length));
+    const window = new ContextWindow<OrderedLine>(contextSize, () => (group += sequences.length));
     window.group = group;
     return readMatches(sequence, input, window);
   });
   if (input.request.direction === "forward") {
-    yield* firstMatches(batches, input.limit, around.after);
+    yield* firstMatches(batches, input.limit, contextSize.after);
     return false;
   }
-  const { lines, isTruncated } = await lastMatches(batches, input.limit, around.before);
+  const { lines, isTruncated } = await lastMatches(batches, input.limit, contextSize.before);
   yield lines.reverse();
   return isTruncated;
 }
@@ -58,7 +64,8 @@ async function* readMatches(
 ): Batches {
   const { matchers, from, through } = request;
   const isInRange = ({ time }: OrderedLine) => time >= from && time < through;
-  const plain = window && new LinePipeline({ kind: "log", matchers, stages: [] }, context);
+  const contextPipeline =
+    window && new LinePipeline({ kind: "log", matchers, stages: [] }, context);
   for await (const input of blocks) {
     const found = await pipeline.run(input);
     const all = materialize(found, input);
@@ -67,7 +74,7 @@ async function* readMatches(
     if (window !== undefined) {
       const rows = found.rows.filter((_, at) => isInRange(all[at]!));
       const matches = new Map(lines.map((line, at) => [rows[at]!, line]));
-      const read = (range: RowRange) => materialize(plain!.runSync(input, range), input);
+      const read = (range: RowRange) => materialize(contextPipeline!.runSync(input, range), input);
       lines = window.push(input.block.rows, matches, read);
     }
     if (lines.length > 0) yield lines;
@@ -96,7 +103,11 @@ function mergeSequences(
   return mergeRuns(runs, { direction: "forward", size: lineMemory });
 }
 
-/** A line sorts by the latest timestamp so far in its sequence, and a group by that of its first line. */
+/**
+ * Adapts a sequence for the merge, which needs ascending keys. A line's key is the highest
+ * timestamp so far. The lines of a context group share their first line's key, so that they stay
+ * together.
+ */
 function sequenceRun(batches: Batches, start: bigint, rank: bigint): Run<OrderedLine> {
   let latest = start;
   let key = start;
@@ -120,7 +131,7 @@ function sequenceRun(batches: Batches, start: bigint, rank: bigint): Run<Ordered
   return { watermark: start, start, bytes: 0, next };
 }
 
-/** Ends after the last match within the limit and its context. */
+/** Yields the first `limit` matches with their context lines. */
 async function* firstMatches(batches: Batches, limit: number, after: number): Batches {
   let lastGroup: number | undefined;
   for await (const batch of batches) {
@@ -136,7 +147,10 @@ async function* firstMatches(batches: Batches, limit: number, after: number): Ba
   }
 }
 
-/** The last matches and their context. Memory is proportional to the limit. */
+/**
+ * Returns the last `limit` matches with their context lines, using memory proportional to the
+ * limit.
+ */
 async function lastMatches(batches: Batches, limit: number, before: number, budget?: Budget) {
   const lines: OrderedLine[] = [];
   let matches = 0;

@@ -71,7 +71,7 @@ function createBlock(count: number, size = 10): Block {
 function createRunner(clock: WorkClock) {
   const slicer = new TimeSlicer(clock);
   return {
-    survivors: async (stages: SlowStages, block: Block, rows: RowRange, options?: RunOptions) =>
+    runStages: async (stages: SlowStages, block: Block, rows: RowRange, options?: RunOptions) =>
       concatMatchedRows(block, await slicer.run(stages, block, rows, options)),
   };
 }
@@ -81,7 +81,7 @@ test("fast stages process a block in one batch", async () => {
   const runner = createRunner(clock);
   const stages = new SlowStages(clock, { msOf: () => 0 });
   for (let round = 0; round < 5; round++) {
-    await runner.survivors(stages, createBlock(5000), { first: 0, end: 5000 });
+    await runner.runStages(stages, createBlock(5000), { first: 0, end: 5000 });
   }
   assert.deepEqual(stages.ranges.at(-1), { first: 0, end: 5000 });
   assert.ok(stages.ranges.length < 20);
@@ -90,24 +90,24 @@ test("fast stages process a block in one batch", async () => {
 
 test("once the batch size has adapted, the event loop is blocked for at most 50 ms", async () => {
   // Slow rows imply many stages, for which the first batch is already smaller than a block.
-  for (const [msOfRow, steps, learning] of [
+  for (const [msPerRow, steps, firstWaitMaxMs] of [
     [0.01, 1, 75],
     [0.1, 100, 60],
     [1, 1000, 60],
     [5, 1000, 300],
   ] as const) {
     const clock = new WorkClock();
-    const stages = new SlowStages(clock, { msOf: () => msOfRow, steps });
+    const stages = new SlowStages(clock, { msOf: () => msPerRow, steps });
     const runner = createRunner(clock);
     for (const backward of [false, true]) {
       const rows = { first: 100, end: 5000 };
-      const found = await runner.survivors(stages, createBlock(5000), rows, { backward });
+      const found = await runner.runStages(stages, createBlock(5000), rows, { backward });
       assert.equal(found.count, 4900);
       assert.ok(found.rows.every((row, index) => row === 100 + index));
     }
     const [first, ...others] = clock.waits;
-    assert.ok(first! <= learning, `${first} ms at first, ${msOfRow} ms a row`);
-    assert.ok(Math.max(...others) <= 50, `${Math.max(...others)} ms, ${msOfRow} ms a row`);
+    assert.ok(first! <= firstWaitMaxMs, `${first} ms at first, ${msPerRow} ms a row`);
+    assert.ok(Math.max(...others) <= 50, `${Math.max(...others)} ms, ${msPerRow} ms a row`);
   }
 });
 
@@ -117,10 +117,10 @@ test("batches stay small for many stages, even after fast blocks", async () => {
   // The first blocks take no time: a filter drops all. Then each row takes 0.2 ms, as 1000 stages may.
   const idle = new SlowStages(clock, { msOf: () => 0, steps: 1000 });
   for (let round = 0; round < 20; round++) {
-    await runner.survivors(idle, createBlock(5000, 200), { first: 0, end: 5000 });
+    await runner.runStages(idle, createBlock(5000, 200), { first: 0, end: 5000 });
   }
   const busy = new SlowStages(clock, { msOf: () => 0.2, steps: 1000 });
-  await runner.survivors(busy, createBlock(5000, 200), { first: 0, end: 5000 });
+  await runner.runStages(busy, createBlock(5000, 200), { first: 0, end: 5000 });
   assert.ok(Math.max(...clock.waits) <= 50, `${Math.max(...clock.waits)} ms`);
 });
 
@@ -130,12 +130,12 @@ test("a limit applies across batches", async () => {
   const checkLimit = async (limit: number, backward: boolean, first: number) => {
     const stages = new SlowStages(clock, { msOf: () => 1 });
     const runner = createRunner(clock);
-    await runner.survivors(stages, createBlock(3000), rows);
+    await runner.runStages(stages, createBlock(3000), rows);
     const before = stages.ranges.length;
-    const found = await runner.survivors(stages, createBlock(3000), rows, { limit, backward });
+    const found = await runner.runStages(stages, createBlock(3000), rows, { limit, backward });
     assert.equal(found.count, limit);
     assert.deepEqual([found.rows[0], found.rows[limit - 1]], [first, first + limit - 1]);
-    assert.ok(stages.ranges.length - before < limit, "it stops when there are enough");
+    assert.ok(stages.ranges.length - before < limit, "no batches run after the limit is reached");
   };
   await checkLimit(100, false, 0);
   await checkLimit(100, true, 2900);
@@ -198,8 +198,8 @@ test("a query returns the same result in batches as over whole blocks", async ()
           );
         // Each reading advances this clock by a second, which forces the smallest batches.
         let ms = 0;
-        const late = { ...FROZEN_CLOCK, ticksMs: () => (ms += 1000) };
-        assert.deepEqual(await runQuery(late), await runQuery(FROZEN_CLOCK), query);
+        const fastClock = { ...FROZEN_CLOCK, ticksMs: () => (ms += 1000) };
+        assert.deepEqual(await runQuery(fastClock), await runQuery(FROZEN_CLOCK), query);
       },
     ),
     { seed: 61, numRuns: 150 },
@@ -213,7 +213,7 @@ const FROZEN_CLOCK: Clock = {
   sleep: async () => {},
 };
 
-test("a query is stopped within a block", async () => {
+test("a query can be aborted in the middle of a block", async () => {
   const lines = Array.from({ length: 20_000 }, (_, index) => ({
     labels: createLabels({ app: "x" }),
     time: BASE + BigInt(index % 10_000),

@@ -11,17 +11,17 @@ import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { Block } from "../../../model/block.ts";
 import type { Clock } from "../../../ports/clock.ts";
 
-/** The weight of a batch is its bytes plus this much per row. */
+/** A batch's cost, or weight, is estimated as its bytes plus this amount per row. */
 const ROW_WEIGHT = 64;
-const WEIGHT_FIRST = 1 << 19;
+const INITIAL_BATCH_WEIGHT = 1 << 19;
 
 /**
- * A fixed cap on weight times stages: rows that an early filter drops say nothing about the cost of
- * those that pass.
+ * A hard cap on a batch's weight multiplied by the number of stages. Timing alone is not enough: a
+ * batch is fast if an early filter drops its rows, but the next batch may reach every stage.
  */
 const WORK_MAX = 1 << 22;
 
-/** The stages of one stream: what pipelines and extractors have in common. */
+/** A log pipeline or a sample extractor, compiled for one stream. */
 interface Stages<T> {
   /** The approximate number of operations per row. */
   readonly steps: number;
@@ -31,14 +31,14 @@ interface Stages<T> {
 export class TimeSlicer {
   readonly #clock: Clock;
   readonly #pacer: Pacer;
-  #weight = WEIGHT_FIRST;
+  #batchWeight = INITIAL_BATCH_WEIGHT;
 
   constructor(clock: Clock, signal?: AbortSignal) {
     this.#clock = clock;
     this.#pacer = new Pacer(clock, signal);
   }
 
-  /** The results of all batches, in row order. There is at least one. */
+  /** Returns one result per batch, in row order. There is always at least one batch. */
   async run<T extends { readonly count: number }>(
     stages: Stages<T>,
     block: Block,
@@ -47,8 +47,8 @@ export class TimeSlicer {
   ): Promise<T[]> {
     const results: T[] = [];
     for (;;) {
-      const allowed = Math.min(this.#weight, WORK_MAX / Math.max(1, stages.steps));
-      const { count, weight } = nextBatch(block, { first, end }, allowed, backward);
+      const weightMax = Math.min(this.#batchWeight, WORK_MAX / Math.max(1, stages.steps));
+      const { count, weight } = nextBatch(block, { first, end }, weightMax, backward);
       const rows = backward ? { first: end - count, end } : { first, end: first + count };
       const startMs = this.#clock.ticksMs();
       const result = stages.run(block, rows, { backward, limit });
@@ -64,24 +64,24 @@ export class TimeSlicer {
 
   #adapt(weight: number, ms: number): void {
     if (ms > 2 * TIME_SLICE_MS) {
-      this.#weight = Math.max(ROW_WEIGHT, Math.floor((weight * TIME_SLICE_MS) / ms));
-    } else if (ms < TIME_SLICE_MS / 2 && weight > this.#weight / 2) {
-      this.#weight = Math.min(WORK_MAX, 4 * this.#weight);
+      this.#batchWeight = Math.max(ROW_WEIGHT, Math.floor((weight * TIME_SLICE_MS) / ms));
+    } else if (ms < TIME_SLICE_MS / 2 && weight > this.#batchWeight / 2) {
+      this.#batchWeight = Math.min(WORK_MAX, 4 * this.#batchWeight);
     }
   }
 }
 
 /** Takes rows from one end of the range until they have the allowed weight. */
-function nextBatch(block: Block, { first, end }: RowRange, allowed: number, backward: boolean) {
+function nextBatch(block: Block, { first, end }: RowRange, weightMax: number, backward: boolean) {
   const { starts, ends, scattered } = block;
   // Fast path: the whole range fits in one batch.
   if (!scattered && end > first) {
     const weight = ends[end - 1]! - starts[first]! + ROW_WEIGHT * (end - first);
-    if (weight <= allowed) return { count: end - first, weight };
+    if (weight <= weightMax) return { count: end - first, weight };
   }
   let weight = 0;
   let count = 0;
-  for (; count < end - first && weight < allowed; count++) {
+  for (; count < end - first && weight < weightMax; count++) {
     const row = backward ? end - 1 - count : first + count;
     weight += ends[row]! - starts[row]! + ROW_WEIGHT;
   }

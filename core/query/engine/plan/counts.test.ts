@@ -1,3 +1,4 @@
+/** Tests that count requests are planned so that the index alone can answer them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
@@ -6,7 +7,7 @@ import { buildNode } from "./nodes.ts";
 import { planMetricScan } from "./physical.ts";
 import { LeafSet } from "./scans.ts";
 
-test("common counts need one scan of one column, and no text", () => {
+test("a top-values count reads a single label and no line text", () => {
   for (const stages of [
     "",
     "| json",

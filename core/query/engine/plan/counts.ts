@@ -1,7 +1,10 @@
 /**
- * Plans exact counts over the lines of a log query. Where it can, it expresses them as metric queries,
- * which use the index, threads, shards and caches. As in Loki, a metric query skips the fields and stages
- * that look unused, and so may see other lines and labels; `countBy` writes one that does not.
+ * Plans exact counts over the lines of a log query. Where possible, a count is expressed as metric
+ * queries, which benefit from the index, worker threads, sharding and caching.
+ *
+ * As in Loki, a metric query skips fields and stages that appear unused, so it can see different
+ * lines and labels than the log query. `countBy` builds a metric query that avoids those
+ * differences.
  */
 import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
 import { isExtensionStage } from "../../../logql/stages/reorder.ts";
@@ -17,9 +20,12 @@ import { hasOpenTemplate, readsError } from "./label-usage.ts";
 import { floorTo, type Steps } from "./steps.ts";
 
 export interface CountPlan {
-  /** The lines to scan when there is no aggregation, or when a limit refuses it. */
+  /**
+   * The log query to fall back to if there is no aggregation, or if a limit rejects the
+   * aggregation.
+   */
   readonly log: LogExpr;
-  /** A stage needs all lines in one process. */
+  /** True if a stage such as `distinct` needs to see all lines in one process. */
   readonly isGlobal: boolean;
   readonly aggregation: TopValuesPlan | LineCountsPlan | undefined;
 }
@@ -27,7 +33,10 @@ export interface CountPlan {
 export interface TopValuesPlan {
   readonly kind: "top_values";
   readonly field: string;
-  /** Its series are the most frequent values, and two totals that have `TOTAL_LABEL`. */
+  /**
+   * Returns one series for each of the most frequent values, and two totals marked with
+   * `TOTAL_LABEL`.
+   */
   readonly query: CountQuery;
 }
 
@@ -35,9 +44,11 @@ export interface LineCountsPlan {
   readonly kind: "line_counts";
   readonly by: string;
   readonly stepMs: number;
-  /** All lines, by their stored level. */
+  /** Queries that count all lines by the level that was stored with them. */
   readonly stored: readonly CountQuery[];
-  /** The lines without a stored level, by the level in their text. Only these need to be read. */
+  /**
+   * Queries that count the lines without a stored level, by detecting the level from their text.
+   */
   readonly detected: readonly CountQuery[];
 }
 
@@ -47,31 +58,37 @@ export interface CountQuery {
   readonly steps: Steps;
 }
 
-/** Is "sum" for the number of lines, and "count" for the number of distinct values. */
+/**
+ * Marks the series that hold totals. Its value is "sum" for the number of lines, and "count" for
+ * the number of distinct values.
+ */
 export const TOTAL_LABEL = "__total__";
 
 const DETECT_LEVEL: Stage = {
   kind: "label-format",
   formats: [{ kind: "template", name: DETECTED_LEVEL, template: DETECT_LEVEL_TEMPLATE }],
 };
+/** A filter that passes every line. Appending it forces an earlier `line_format` to run. */
 const READ_LINE: Stage = { kind: "line-filter", op: "|=", match: "", ip: false, or: [] };
 
-export function planCount(written: LogExpr, request: CountRequest): CountPlan {
-  // A final `sort` changes no count.
-  const end = written.stages.findLastIndex(({ kind }) => kind !== "sort") + 1;
+export function planCount(original: LogExpr, request: CountRequest): CountPlan {
+  // Drop trailing `sort` stages, which do not affect counts.
+  const end = original.stages.findLastIndex(({ kind }) => kind !== "sort") + 1;
   const log =
-    end < written.stages.length ? { ...written, stages: written.stages.slice(0, end) } : written;
+    end < original.stages.length
+      ? { ...original, stages: original.stages.slice(0, end) }
+      : original;
   const isGlobal = log.stages.some(isExtensionStage);
   return { log, isGlobal, aggregation: isGlobal ? undefined : planAggregation(log, request) };
 }
 
 function planAggregation(log: LogExpr, request: CountRequest): CountPlan["aggregation"] {
   const { start, end } = request;
-  // The range of a metric query has whole milliseconds.
+  // A metric query can only cover whole milliseconds.
   if (start >= end || start % NS_PER_MS !== 0n || end % NS_PER_MS !== 0n) return undefined;
   if (request.kind === "top_values" && canGroupBy(request.field)) {
     const { kind, field, limit } = request;
-    const counts = countBy(withEmptyTest(log, field, "!="), [field], end - start);
+    const counts = countBy(withEmptinessFilter(log, field, "!="), [field], end - start);
     return {
       kind,
       field,
@@ -86,26 +103,33 @@ function planAggregation(log: LogExpr, request: CountRequest): CountPlan["aggreg
         expr: countBy(lines, names, steps.step),
         steps,
       }));
-    const detecting = append(withEmptyTest(log, DETECTED_LEVEL, "="), DETECT_LEVEL);
+    const detecting = append(withEmptinessFilter(log, DETECTED_LEVEL, "="), DETECT_LEVEL);
     return { kind, by, stepMs, stored: queries(log), detected: queries(detecting) };
   }
   return undefined;
 }
 
-/** Queriers receive LogQL, in which a keyword is no label name. Internal labels have rules of their own. */
+/**
+ * Keywords are excluded because the query is sent as LogQL text, where they are invalid label
+ * names. Internal `__` labels are excluded because stages treat them specially.
+ */
 function canGroupBy(name: string): boolean {
   return !RESERVED.has(name.toLowerCase()) && !name.startsWith("__");
 }
 
-/** Counts exactly the lines that the log query returns, by the labels that it gives them. */
+/**
+ * Builds a metric query that counts exactly the lines that the log query returns, grouped by
+ * `names`.
+ */
 function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricExpr {
   const stages = [...log.stages];
   if (needsSkippedFormat(stages)) stages.push(READ_LINE);
-  // A log query returns the lines that a stage fails on; a metric query would fail with them.
+  // Drop pipeline errors: a log query returns lines that have one, but a metric query would fail.
   if (stages.some(({ kind }) => kind !== "line-filter"))
     stages.push({ kind: "drop", names: [ERROR, DETAILS, PRESERVE].map((name) => ({ name })) });
-  // `by` would change what parsers extract, and where they fail. `keep` does not, and `splitProjection`
-  // makes it as cheap. `without ()` stops an outer `sum` from passing its own grouping to the parsers.
+  // Group with `keep` instead of `by`, because `by` changes which fields parsers extract and which
+  // lines they fail on. `splitProjection` makes `keep` equally fast. `without ()` stops an outer
+  // `sum` from pushing its grouping down to the parsers.
   const hasParser = stages.some(({ kind }) => TRAITS[kind].isParser);
   if (hasParser) stages.push({ kind: "keep", names: names.map((name) => ({ name })) });
   return {
@@ -115,13 +139,17 @@ function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricE
     inner: {
       kind: "range",
       op: "count_over_time",
-      // A range includes its end and a log query its start; the offset makes both cover the same lines.
+      // A range selector covers (start, end] and a log query [start, end). An offset of 1 ns aligns
+      // them.
       range: { log: { ...log, stages }, range, offset: 1n },
     },
   };
 }
 
-/** A metric query skips a `line_format` that no parser or line filter follows, even if its line or error is used. */
+/**
+ * Whether a later stage uses the output or error of a `line_format` that a metric query would skip.
+ * Metric queries skip a `line_format` unless a parser or line filter follows it.
+ */
 function needsSkippedFormat(stages: readonly Stage[]): boolean {
   const tail = stages.slice(stages.findLastIndex(({ kind }) => TRAITS[kind].readsLine) + 1);
   const skipped = tail.findIndex(({ kind }) => TRAITS[kind].replacesLine);
@@ -130,11 +158,12 @@ function needsSkippedFormat(stages: readonly Stage[]): boolean {
 }
 
 /** Adds a filter that compares the final value of a label with "". */
-function withEmptyTest(log: LogExpr, name: string, op: "=" | "!="): LogExpr {
+function withEmptinessFilter(log: LogExpr, name: string, op: "=" | "!="): LogExpr {
   const test: LabelFilter = { kind: "string", matcher: { name, op, value: "" } };
-  // Parsers apply a filter with a single test early, and `unpack` also to a value that a repeated key replaces.
-  const mustWait = log.stages.some(({ kind }) => kind === "unpack");
-  const filter: LabelFilter = mustWait ? { kind: "and", left: test, right: test } : test;
+  // Parsers apply a simple filter while parsing, and `unpack` could apply it to a value that a
+  // repeated key later replaces. Doubling the test with `and` disables that optimization.
+  const mustRunAfterParser = log.stages.some(({ kind }) => kind === "unpack");
+  const filter: LabelFilter = mustRunAfterParser ? { kind: "and", left: test, right: test } : test;
   return append(log, { kind: "label-filter", filter });
 }
 
@@ -142,7 +171,10 @@ function append(log: LogExpr, stage: Stage): LogExpr {
   return { ...log, stages: [...log.stages, stage] };
 }
 
-/** The three uses of `counts` share one scan. */
+/**
+ * Builds an expression for the top `limit` series and the two totals. Its three uses of `counts`
+ * share one scan.
+ */
 function topWithTotals(counts: MetricExpr, limit: number): MetricExpr {
   let expr: MetricExpr = {
     kind: "vector-aggregation",
@@ -164,13 +196,13 @@ function topWithTotals(counts: MetricExpr, limit: number): MetricExpr {
   return expr;
 }
 
-/** The whole steps of a time range, and the partial step at either end. */
+/** Covers a time range with aligned full steps, plus a shorter step at each end where needed. */
 function coveringSteps(start: bigint, end: bigint, step: bigint): Steps[] {
   const first = -floorTo(-start, step);
   const last = floorTo(end, step);
   if (first > last) return [oneStep(start, end)];
-  const whole = { first: first + step, step, count: Number((last - first) / step) };
-  return [oneStep(start, first), whole, oneStep(last, end)].filter(
+  const fullSteps = { first: first + step, step, count: Number((last - first) / step) };
+  return [oneStep(start, first), fullSteps, oneStep(last, end)].filter(
     (steps) => steps.step > 0n && steps.count > 0,
   );
 }

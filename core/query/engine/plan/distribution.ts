@@ -1,6 +1,6 @@
 /**
- * How each operator splits its input by time and by stream. The tables are total: a new operator
- * does not compile until it is declared here.
+ * Declares which query operators can run in parallel on partitions of their input, split by time or
+ * by stream. The tables are exhaustive, so a new operator does not compile until it is listed here.
  */
 import type { LogExpr, RangeOp } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
@@ -9,14 +9,17 @@ import type { Plan } from "./plan.ts";
 
 export type Dimension = "time" | "stream";
 
-/** Whether the results over disjoint partitions, put together, are the result over the whole. */
-type Split = Readonly<Record<Dimension, boolean>>;
+/**
+ * For each dimension, whether concatenating the results of disjoint partitions gives the correct
+ * overall result.
+ */
+type Splittability = Readonly<Record<Dimension, boolean>>;
 
-const PER_ROW: Split = { time: true, stream: true };
-const PER_STEP: Split = { time: true, stream: false };
-const GLOBAL: Split = { time: false, stream: false };
+const PER_ROW: Splittability = { time: true, stream: true };
+const PER_STEP: Splittability = { time: true, stream: false };
+const GLOBAL: Splittability = { time: false, stream: false };
 
-const STAGES: Readonly<Record<Stage["kind"], Split>> = {
+const STAGES: Readonly<Record<Stage["kind"], Splittability>> = {
   "line-filter": PER_ROW,
   "label-filter": PER_ROW,
   json: PER_ROW,
@@ -40,8 +43,9 @@ export type Combine = (a: number, b: number) => number;
 export const ADD: Combine = (a, b) => a + b;
 
 /**
- * Every range aggregation splits both ways as partial state (`Accumulator.join`), which threads and
- * ingesters return. Shards behind a frontend return finished values, and only some of those combine.
+ * How to combine the values that two shards return for a range aggregation. "partial state" means
+ * that final values cannot be combined, so a frontend cannot shard the aggregation. Threads and
+ * ingesters can split any aggregation, because they return accumulator state (`Accumulator.join`).
  */
 const RANGE_AGGREGATIONS: Readonly<Record<RangeOp, Combine | "partial state">> = {
   rate: ADD,
@@ -62,8 +66,8 @@ const RANGE_AGGREGATIONS: Readonly<Record<RangeOp, Combine | "partial state">> =
   absent_over_time: "partial state",
 };
 
-/** Vector operators need all series of a step, so a split by stream always ends at the leaves. */
-const NODES: Readonly<Record<Node["kind"], Split>> = {
+/** Vector operators need all series of a step, so they can be split by time but not by stream. */
+const NODES: Readonly<Record<Node["kind"], Splittability>> = {
   leaf: PER_STEP,
   absent: PER_STEP,
   aggregate: PER_STEP,
@@ -77,14 +81,14 @@ const NODES: Readonly<Record<Node["kind"], Split>> = {
 };
 
 /** Whether a frontend can merge the finished results of time splits, or of shards. */
-export function planSplits(plan: Plan, by: Dimension): boolean {
+export function canSplitPlan(plan: Plan, by: Dimension): boolean {
   if (plan.kind === "log") return plan.log.stages.every(({ kind }) => STAGES[kind][by]);
-  if (by === "time") return nodeSplits(plan.root, by);
+  if (by === "time") return canSplitNode(plan.root, by);
   return plan.leaves.length > 0 && plan.leaves.every(({ op }) => shardCombiner(op) !== undefined);
 }
 
-function nodeSplits(node: Node, by: Dimension): boolean {
-  return NODES[node.kind][by] && inputs(node).every((input) => nodeSplits(input, by));
+function canSplitNode(node: Node, by: Dimension): boolean {
+  return NODES[node.kind][by] && getChildNodes(node).every((input) => canSplitNode(input, by));
 }
 
 /** The leading stages that a thread or an ingester may run over its own part of the rows. */
@@ -99,7 +103,7 @@ export function shardCombiner(op: RangeOp): Combine | undefined {
   return combine === "partial state" ? undefined : combine;
 }
 
-function inputs(node: Node): readonly Node[] {
+function getChildNodes(node: Node): readonly Node[] {
   if ("inner" in node) return [node.inner];
   if ("left" in node) return [node.left, node.right];
   return "variants" in node ? node.variants : [];

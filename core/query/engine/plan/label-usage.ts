@@ -1,4 +1,7 @@
-/** Which labels a pipeline depends on, and in what way. */
+/**
+ * Analyzes which labels a pipeline depends on, so that a scan can avoid parsing or loading the
+ * others.
+ */
 import { DETAILS, ERROR } from "../../../logql/stages/error-labels.ts";
 import { bareName } from "../../../logql/stages/name-table.ts";
 import type { UsedFields } from "../../../logql/stages/parser-hints.ts";
@@ -12,11 +15,17 @@ export type NameSet = ReadonlySet<string> | "all";
 /** A label filter that tests one label. */
 export type Comparison = Exclude<LabelFilter, { kind: "and" | "or" }>;
 
-/** Every set that has `x_extracted` also has `x`, from which a name collision produces it. */
+/**
+ * The labels that a pipeline uses. A set that contains `x_extracted` also contains `x`, because `x`
+ * is renamed to `x_extracted` when it collides with a stream label.
+ */
 export interface LabelUsage {
-  /** No other label affects whether a row passes, nor its series or value unless it has an error. */
+  /**
+   * The labels that can affect whether a row passes, its series or its value. The exception is a
+   * row with an error, whose series keeps all labels.
+   */
   readonly required: NameSet;
-  /** Labels whose text matters. The others matter only through `comparisons` and `unwrap`. */
+  /** The labels whose exact value matters. Other required labels are only compared or unwrapped. */
   readonly verbatim: NameSet;
   readonly comparisons: readonly Comparison[];
 }
@@ -28,7 +37,7 @@ export function labelUsage(
   unwrap?: Unwrap,
 ): LabelUsage {
   const filters = stages.flatMap((stage) => (stage.kind === "label-filter" ? [stage.filter] : []));
-  const comparisons = [...filters, ...(unwrap?.filters ?? [])].flatMap(flatten);
+  const comparisons = [...filters, ...(unwrap?.filters ?? [])].flatMap(collectComparisons);
   if (output === undefined || output.without)
     return { required: "all", verbatim: "all", comparisons };
   const verbatim = [...output.names, ...stages.flatMap(verbatimNames)];
@@ -48,7 +57,10 @@ export function hasName(names: NameSet, name: string): boolean {
   return names === "all" || names.has(name);
 }
 
-/** The names under which a label's value can arrive: `x_extracted` and `x` for `x_extracted`. */
+/**
+ * Returns the field names that can supply a label. For `x_extracted`, these are `x_extracted` and
+ * `x`.
+ */
 export function sourceNames(name: string): string[] {
   const bare = bareName(name);
   return bare === name ? [name] : [name, ...sourceNames(bare)];
@@ -58,11 +70,16 @@ export function comparedName(comparison: Comparison): string {
   return comparison.kind === "string" ? comparison.matcher.name : comparison.name;
 }
 
-/** A variable, or `.` by itself, which is all labels. */
+/**
+ * Matches template syntax that can read any label without naming it: a `$` variable or a bare `.`.
+ */
 const UNNAMED_LABELS = /\$|\.(?![A-Za-z_])/;
 const LINE_OR_TIME = /__line__|__timestamp__|\bnow\b/;
 
-/** Whether a template of the stage may read more than the labels it names. Errs toward true. */
+/**
+ * Whether a template in the stage may read the line, the time, or labels that it does not name.
+ * False positives are possible.
+ */
 export function hasOpenTemplate(stage: Stage): boolean {
   return readsUnnamedLabels(stage) || templateTexts(stage).some((text) => LINE_OR_TIME.test(text));
 }
@@ -77,22 +94,30 @@ export function readsError(stage: Stage): boolean {
   if (stage.kind !== "label-filter")
     return readsUnnamedLabels(stage) || verbatimNames(stage).some(isErrorLabel);
   // `ip()` passes every row that has an error.
-  return flatten(stage.filter).some((it) => it.kind === "ip" || isErrorLabel(comparedName(it)));
+  return collectComparisons(stage.filter).some(
+    (comparison) => comparison.kind === "ip" || isErrorLabel(comparedName(comparison)),
+  );
 }
 
-/** What parsers must extract in a pipeline that ends by dropping its errors; undefined for everything. */
+/**
+ * Returns the fields that parsers must extract, or undefined for all. Valid only for a pipeline
+ * that ends by dropping its errors.
+ */
 export function usedFields(stages: readonly Stage[], required: NameSet): UsedFields | undefined {
   const lastParser = stages.findLastIndex(({ kind }) => TRAITS[kind].isParser);
   if (lastParser < 0 || required === "all" || stages.some(readsUnnamedLabels)) return undefined;
-  // A field that was found and then removed can be found again.
+  // Parsing cannot stop early if a stage may remove a field, because a later parser could extract
+  // it again.
   const keepsFields = stages
     .slice(0, lastParser)
     .every(({ kind }) => TRAITS[kind].keepsStreamLabels);
   return { names: required, stopsEarly: keepsFields && !stages.some(readsError) };
 }
 
-function flatten(filter: LabelFilter): Comparison[] {
-  return "left" in filter ? [...flatten(filter.left), ...flatten(filter.right)] : [filter];
+function collectComparisons(filter: LabelFilter): Comparison[] {
+  return "left" in filter
+    ? [...collectComparisons(filter.left), ...collectComparisons(filter.right)]
+    : [filter];
 }
 
 function verbatimNames(stage: Stage): readonly string[] {
@@ -100,7 +125,9 @@ function verbatimNames(stage: Stage): readonly string[] {
     case "label-format":
       return [
         ...templateFields(stage),
-        ...stage.formats.flatMap((it) => (it.kind === "rename" ? [it.name, it.source] : [it.name])),
+        ...stage.formats.flatMap((format) =>
+          format.kind === "rename" ? [format.name, format.source] : [format.name],
+        ),
       ];
     case "drop":
     case "keep":

@@ -1,4 +1,7 @@
-/** Plans and partial results as they cross to another process. */
+/**
+ * Encodes and validates the query plans and partial results that queriers and ingesters exchange
+ * for aggregation pushdown.
+ */
 import { decodePlain, encodePlain } from "../../../lib/bytes/plain-data.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { NS_PER_MS } from "../../../model/time.ts";
@@ -6,16 +9,23 @@ import { STEPS_MAX } from "./params.ts";
 import type { MetricFragment } from "./physical.ts";
 
 /**
- * Changes with the form or meaning of the syntax tree, `MetricFragment` or `MetricResult`. Members
- * compare it before they exchange a plan, and use Loki's own calls when it differs.
+ * Change this whenever the structure or meaning of the syntax tree, `MetricFragment` or
+ * `MetricResult` changes. Cluster members compare versions before they exchange a plan, and fall
+ * back to Loki's RPCs on a mismatch.
  */
 export const PLAN_VERSION = "plan/1";
 
-/** A result is one message. Larger aggregations are left to the querier, and so are larger plans. */
+/**
+ * Size limits for a result, which must fit in one message, and for a plan. The querier runs
+ * anything larger itself.
+ */
 export const RESULT_BYTES_MAX = 64 << 20;
 const FRAGMENT_BYTES_MAX = 4 << 20;
 const LEAVES_MAX = 1024;
-/** Each step of each leaf takes about 34 bytes before any line is read. */
+/**
+ * Limits leaves (range aggregations) times steps. Each pair takes about 34 bytes before any line is
+ * read.
+ */
 const LEAF_STEPS_MAX = 1 << 20;
 /** A range includes both its ends, and aligning them to the step adds up to two more. */
 const STEP_COUNT_MAX = STEPS_MAX + 3;
@@ -48,7 +58,7 @@ export function decodeFragment(bytes: Uint8Array): MetricFragment {
     checkNanoseconds("the range of a leaf", leaf?.range, 0n);
     checkNanoseconds("the offset of a leaf", leaf.offset);
   }
-  // Each use of a leaf puts a copy of its series into the result.
+  // A leaf may be used only once, because each use adds a copy of its series to the result.
   const unused = new Set(leaves.keys());
   for (const read of scan.reads) {
     if (!isList(read?.leaves) || !read.leaves.every((leaf) => unused.delete(leaf)))

@@ -24,7 +24,7 @@ export type Node = VectorNode | ConstantNode;
 /** A node that produces series. */
 export type VectorNode =
   | { readonly kind: "leaf"; readonly leaf: number }
-  /** 1 at each step at which the leaf has no samples at all. */
+  /** `absent_over_time`: produces 1 at each step where the leaf has no samples. */
   | { readonly kind: "absent"; readonly leaf: number; readonly labels: Labels }
   | AggregateNode
   | ScalarNode
@@ -49,7 +49,7 @@ export interface AggregateNode {
   readonly inner: VectorNode;
 }
 
-/** A vector and a number; `side` is where the number stands. */
+/** A binary operation between a vector and a scalar. `side` says which operand is the scalar. */
 export interface ScalarNode {
   readonly kind: "scalar";
   readonly op: NumberOp;
@@ -59,7 +59,7 @@ export interface ScalarNode {
   readonly inner: VectorNode;
 }
 
-/** Two vectors, sample by sample. */
+/** An arithmetic or comparison operation between the matching samples of two vectors. */
 export interface MatchNode {
   readonly kind: "match";
   readonly op: NumberOp;
@@ -69,6 +69,7 @@ export interface MatchNode {
   readonly right: VectorNode;
 }
 
+/** `and`, `or` or `unless` between two vectors. */
 export interface SetNode extends Pick<MatchNode, "matching" | "left" | "right"> {
   readonly kind: "set";
   readonly op: SetOp;
@@ -78,7 +79,7 @@ export interface LabelReplaceNode extends Omit<LabelReplaceExpr, "inner"> {
   readonly inner: VectorNode;
 }
 
-/** The node of an expression; its range aggregations go into `leaves`. */
+/** Builds the operator tree of an expression, and registers its range aggregations in `leaves`. */
 export function buildNode(expr: MetricExpr, leaves: LeafSet): Node {
   switch (expr.kind) {
     case "range":
@@ -94,7 +95,10 @@ export function buildNode(expr: MetricExpr, leaves: LeafSet): Node {
     case "label-replace":
       return { ...expr, inner: buildVectorNode(expr.inner, leaves) };
     case "variants":
-      return { kind: "variants", variants: expr.variants.map((it) => buildVectorNode(it, leaves)) };
+      return {
+        kind: "variants",
+        variants: expr.variants.map((variant) => buildVectorNode(variant, leaves)),
+      };
   }
 }
 
@@ -106,8 +110,9 @@ function rangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
 
 /** The labels of `absent_over_time`: the names that have exactly one matcher, an equality. */
 function absentLabels(matchers: readonly Matcher[]): Labels {
-  const isOnly = ({ name }: Matcher) => matchers.filter((it) => it.name === name).length === 1;
-  const fixed = matchers.filter((matcher) => matcher.op === "=" && isOnly(matcher));
+  const hasUniqueName = ({ name }: Matcher) =>
+    matchers.filter((other) => other.name === name).length === 1;
+  const fixed = matchers.filter((matcher) => matcher.op === "=" && hasUniqueName(matcher));
   return createLabels(fixed.map(({ name, value }) => [name, value]));
 }
 
@@ -118,16 +123,19 @@ function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
     op,
     ...(parameter === undefined ? {} : { parameter }),
     grouping,
-    // Adding up by stream and then by group is adding up by group, which needs fewer labels.
-    inner: extremeLeaf(expr, leaves) ?? buildVectorNode(pushGrouping(expr) ?? expr.inner, leaves),
+    // Push the grouping down into the range aggregation where possible, so that it tracks fewer
+    // labels.
+    inner:
+      pushDownMinMax(expr, leaves) ?? buildVectorNode(pushGrouping(expr) ?? expr.inner, leaves),
   };
 }
 
 /**
- * The maximum of maxima is the maximum, so the leaf can group its samples at once. Unlike a written
- * `by`, this does not change what parsers extract, and so not which lines fail.
+ * Pushes the grouping of `max(max_over_time(...))`, or its `min` equivalent, down into the leaf.
+ * Unlike an explicit `by` on the range aggregation, this does not change what parsers extract or
+ * which lines fail. Returns undefined for other expressions.
  */
-function extremeLeaf(expr: VectorAggregation, leaves: LeafSet): VectorNode | undefined {
+function pushDownMinMax(expr: VectorAggregation, leaves: LeafSet): VectorNode | undefined {
   const { op, inner, grouping = ONE_GROUP } = expr;
   if ((op !== "min" && op !== "max") || inner.kind !== "range") return undefined;
   if (inner.op !== `${op}_over_time` || inner.grouping || grouping.without) return undefined;

@@ -1,6 +1,7 @@
 /**
- * The physical plan of a scan: for each consumer its rewritten pipeline, the predicates that prune
- * rows for it and the labels it needs. Scans and operators use these and analyse no stage themselves.
+ * Builds the physical plan of a scan. A consumer is one pipeline that reads the scan's rows. For
+ * each consumer, the plan holds the optimized pipeline, the predicates with which the index can
+ * skip rows, and the labels that it needs. All pipeline analysis happens here, before execution.
  */
 
 import type { UsedFields } from "../../../logql/stages/parser-hints.ts";
@@ -29,6 +30,7 @@ import { rewriteStages, splitProjection } from "./rewrite.ts";
 import type { Leaf, Read, Scan } from "./scans.ts";
 import type { Steps } from "./steps.ts";
 
+/** What a scan needs to know in order to skip rows and labels for a consumer. */
 interface Pruning {
   readonly linePredicate: Predicate;
   readonly labelPredicates: readonly LabelPredicate[];
@@ -40,7 +42,7 @@ export interface LogConsumer extends Pruning {
   readonly kind: "log";
   readonly log: LogExpr;
   readonly literals: readonly LiteralSet[];
-  /** For text that is not yet split into lines, best first. */
+  /** Searches that find candidate lines in raw file text, in order of preference. */
   readonly searches: readonly LineSearch[];
   readonly hasFilter: boolean;
 }
@@ -59,13 +61,19 @@ export interface MetricConsumer extends Pruning {
   readonly through: bigint;
   /** Indexes into the plan's leaves. */
   readonly leaves: readonly number[];
-  /** Why no row that passes the filters can be aggregated from the index, if the plan shows that. */
+  /**
+   * Set if matching rows cannot be aggregated from the index alone: the reason why their text must
+   * be read.
+   */
   readonly textReason: string | undefined;
 }
 
 export type Consumer = LogConsumer | MetricConsumer;
 
-/** Scan, pipelines and partial aggregation: the part of a metric query that runs near the data. */
+/**
+ * The part of a metric query that can run where the data is: one scan, its pipelines and partial
+ * aggregation.
+ */
 export interface MetricFragment {
   readonly scan: Scan;
   /** All leaves of the plan. */
@@ -76,7 +84,7 @@ export interface MetricFragment {
 /** A fragment with its physical plan. It survives `structuredClone`, so threads do not plan again. */
 export interface MetricScan extends MetricFragment {
   readonly consumers: readonly MetricConsumer[];
-  /** No consumer wants a line that lacks these. */
+  /** A line can be skipped unless it contains a literal from each of these sets. */
   readonly literals: readonly LiteralSet[];
 }
 
@@ -97,11 +105,11 @@ export function planLogScan(log: LogExpr): LogConsumer {
 
 export function planMetricScan({ scan, leaves, steps }: MetricFragment): MetricScan {
   const consumers = scan.reads.map((read) => planConsumer(read, leaves));
-  const literals = requiredLiterals(or(consumers.map((it) => it.linePredicate)));
+  const literals = requiredLiterals(or(consumers.map((consumer) => consumer.linePredicate)));
   return { scan, leaves, steps, consumers, literals };
 }
 
-/** Whether a stage that runs row by row needs more of a row than the index has columns for. */
+/** Whether a stage needs the line's text, rather than only the index's columns. */
 export function needsText(stage: Stage): boolean {
   switch (stage.kind) {
     case "json":
@@ -117,6 +125,7 @@ export function needsText(stage: Stage): boolean {
   }
 }
 
+/** Aggregations that depend on the exact time order of their samples. */
 const ORDERED_OPS: ReadonlySet<Leaf["op"]> = new Set([
   "first_over_time",
   "last_over_time",
@@ -126,14 +135,17 @@ const ORDERED_OPS: ReadonlySet<Leaf["op"]> = new Set([
 function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
   const { op, range } = read.aggregation;
   const grouping = read.output ?? sampleGrouping(read.aggregation);
-  const all = sampleStages(read.aggregation);
-  // `unwrap` runs after the stages, and may fail.
-  const projection = range.unwrap ? undefined : splitProjection(all, grouping);
+  const allStages = sampleStages(read.aggregation);
+  // A final `keep` cannot become a grouping if `unwrap` follows, because `unwrap` may still set an
+  // error.
+  const projection = range.unwrap ? undefined : splitProjection(allStages, grouping);
   const output = projection?.output ?? grouping;
-  const written = projection?.stages ?? all;
-  const { required } = labelUsage(written, output, range.unwrap);
-  const stages = rewriteStages(written, { labels: required, line: countsBytes(op) });
-  const ordered = read.leaves.map((leaf) => leaves[leaf]!.op).find((it) => ORDERED_OPS.has(it));
+  const originalStages = projection?.stages ?? allStages;
+  const { required } = labelUsage(originalStages, output, range.unwrap);
+  const stages = rewriteStages(originalStages, { labels: required, line: countsBytes(op) });
+  const orderedOp = read.leaves
+    .map((leaf) => leaves[leaf]!.op)
+    .find((leafOp) => ORDERED_OPS.has(leafOp));
   const textStage = stages.find((stage) => stage.kind !== "line-filter" && needsText(stage));
   return {
     kind: "metric",
@@ -147,7 +159,9 @@ function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
     linePredicate: linePredicate(stages),
     labelPredicates: labelPredicates(stages),
     usage: labelUsage(stages, output, range.unwrap),
-    textReason: textStage ? stageReason(textStage) : ordered && `${ordered} needs exact timestamps`,
+    textReason: textStage
+      ? stageReason(textStage)
+      : orderedOp && `${orderedOp} needs exact timestamps`,
   };
 }
 

@@ -14,7 +14,7 @@ import { getSplitIndex, spansSplits, stepsSpanSplits } from "./time-splits.ts";
 const HOUR = 3600n * NS_PER_SECOND;
 const START = 472_223n * HOUR;
 
-function createParams(change: Partial<QueryParams> = {}): QueryParams {
+function createParams(overrides: Partial<QueryParams> = {}): QueryParams {
   return {
     start: START,
     end: START + HOUR,
@@ -24,12 +24,12 @@ function createParams(change: Partial<QueryParams> = {}): QueryParams {
     direction: "backward",
     instant: false,
     limits: DEFAULT_LIMITS,
-    ...change,
+    ...overrides,
   };
 }
 
-function planMetric(query: string, change: Partial<QueryParams> = {}): MetricPlan {
-  const plan = makePlan(parseQuery(query), createParams(change));
+function planMetric(query: string, overrides: Partial<QueryParams> = {}): MetricPlan {
+  const plan = makePlan(parseQuery(query), createParams(overrides));
   assert.equal(plan.kind, "metric");
   return plan;
 }
@@ -158,7 +158,7 @@ test("a shared scan is narrowed only by filters common to all its reads", () => 
   );
 });
 
-test("a sum around an ungrouped count groups while it extracts", () => {
+test("the grouping of a sum is pushed down into an additive range aggregation", () => {
   const check = (query: string, want: unknown) =>
     assert.deepEqual(planMetric(query).scans[0]!.reads[0]!.aggregation.grouping, want, query);
   check('sum(rate({a="b"}[5m]))', { without: false, names: [] });
@@ -174,13 +174,13 @@ test("a sum around an ungrouped count groups while it extracts", () => {
 });
 
 test("makePlan() rejects invalid parameters and exceeded limits", () => {
-  const check = (query: string, change: Partial<QueryParams>, message: string) =>
+  const check = (query: string, overrides: Partial<QueryParams>, message: string) =>
     assert.throws(
-      () => makePlan(parseQuery(query), createParams(change)),
+      () => makePlan(parseQuery(query), createParams(overrides)),
       { message, status: 400 },
       query,
     );
-  const limits = (change: Partial<Limits>) => ({ limits: { ...DEFAULT_LIMITS, ...change } });
+  const limits = (overrides: Partial<Limits>) => ({ limits: { ...DEFAULT_LIMITS, ...overrides } });
   check(
     'rate({a="b"}[2h])',
     limits({ maxQueryRangeMs: 3_600_000 }),

@@ -30,7 +30,7 @@ export interface LogPlan {
   readonly log: LogExpr;
   readonly direction: Direction;
   readonly limit: number;
-  /** Nanoseconds that entries must be apart. */
+  /** The minimum time between returned entries, in nanoseconds; 0 returns every entry. */
   readonly interval: bigint;
   /** The length of a time split. `interval` sampling restarts in each. */
   readonly splitMs: number;
@@ -41,6 +41,7 @@ export interface MetricPlan {
   readonly steps: Steps;
   readonly instant: boolean;
   readonly scans: readonly Scan[];
+  /** The range aggregations, which `root` and `scans` refer to by index. */
   readonly leaves: readonly Leaf[];
   readonly root: Node;
   /** Result series are ordered by labels, by printed labels, or as evaluated. */

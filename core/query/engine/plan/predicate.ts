@@ -1,4 +1,7 @@
-/** Conditions on stored rows, derived from a pipeline, in a form that an index can evaluate. */
+/**
+ * Derives predicates from a pipeline's filters, in a form that the index can evaluate. A scan uses
+ * them to skip rows without reading their text.
+ */
 
 import type { Node } from "../../../lib/regex/ast.ts";
 import { parseRegex } from "../../../lib/regex/parse.ts";
@@ -14,15 +17,24 @@ import { splitLineFilters } from "./rewrite.ts";
 export type Predicate =
   | { readonly kind: "and" | "or"; readonly operands: readonly Predicate[] }
   | { readonly kind: "not"; readonly operand: Predicate }
-  /** Only the text can tell. `and(UNDECIDED, p)` makes `p` a necessary condition. */
+  /**
+   * A condition that the index cannot evaluate. `and(UNDECIDED, p)` means that `p` is necessary but
+   * not sufficient.
+   */
   | { readonly kind: "undecided" }
   /** With `ignoreCase` the text is lower-case ASCII. */
   | { readonly kind: "contains"; readonly text: string; readonly ignoreCase: boolean }
   | { readonly kind: "metadata"; readonly name: string; readonly value: string }
-  /** The line writes an ordinary character as a `\u` escape. */
+  /**
+   * The line encodes an ordinary character as a `\u` escape, so a substring search could miss a
+   * parsed value.
+   */
   | { readonly kind: "escaped" };
 
-/** Holds for every row that passes a label filter, unless its stream has one of `names`. */
+/**
+ * A necessary condition for passing a label filter. It does not apply to a stream that has one of
+ * `names` as a stream label.
+ */
 export interface LabelPredicate {
   readonly names: readonly string[];
   readonly predicate: Predicate;
@@ -39,31 +51,39 @@ export type LineSearch =
 export const TRUE: Predicate = { kind: "and", operands: [] };
 const UNDECIDED: Predicate = { kind: "undecided" };
 
-/** Each literal costs a lookup per row group, or a pass over each block. */
+/**
+ * The maximum number of operands of one `and` or `or`. Each literal costs an index lookup per row
+ * group, or a pass over each block.
+ */
 const OPERANDS_MAX = 64;
-/** The same bound for a whole tree, whose levels would multiply. */
+/**
+ * The maximum number of searches in a whole predicate tree, since nesting would multiply the
+ * operand limit.
+ */
 const SEARCHES_MAX = 256;
 const LITERAL_SETS_MAX = 3;
 /** Shorter fragments of a pattern are in too many lines to be worth a search. */
 const FRAGMENT_MIN = 3;
 
 export function and(all: readonly Predicate[]): Predicate {
-  const operands = all.flatMap((it) => (it.kind === "and" ? it.operands : [it]));
+  const operands = all.flatMap((operand) =>
+    operand.kind === "and" ? operand.operands : [operand],
+  );
   if (operands.length <= 1) return operands[0] ?? TRUE;
-  const excess = firstExcess(operands);
+  const excess = findFirstOverLimit(operands);
   if (excess >= 0) operands.splice(excess, Infinity, UNDECIDED);
   return { kind: "and", operands };
 }
 
 export function or(all: readonly Predicate[]): Predicate {
-  const operands = all.flatMap((it) => (it.kind === "or" ? it.operands : [it]));
+  const operands = all.flatMap((operand) => (operand.kind === "or" ? operand.operands : [operand]));
   if (operands.includes(TRUE)) return TRUE;
-  if (firstExcess(operands) >= 0) return UNDECIDED;
+  if (findFirstOverLimit(operands) >= 0) return UNDECIDED;
   return operands.length === 1 ? operands[0]! : { kind: "or", operands };
 }
 
-/** The first operand that is over a limit, or -1. */
-function firstExcess(operands: readonly Predicate[]): number {
+/** Returns the index of the first operand that exceeds the operand or search limit, or -1. */
+function findFirstOverLimit(operands: readonly Predicate[]): number {
   let searches = 0;
   return operands.findIndex(
     (operand, at) => at >= OPERANDS_MAX || (searches += countSearches(operand)) > SEARCHES_MAX,
@@ -78,7 +98,7 @@ export function countSearches(predicate: Predicate): number {
   return predicate.kind === "undecided" ? 0 : 1;
 }
 
-/** Equivalent to the filters on the stored line. */
+/** Returns the predicate for the line filters that see the original, unmodified line. */
 export function linePredicate(stages: readonly Stage[]): Predicate {
   return unlessInvalid(() => and(splitLineFilters(stages).filters.map(fromLineFilter)), UNDECIDED);
 }
@@ -97,19 +117,23 @@ export function labelPredicates(stages: readonly Stage[]): LabelPredicate[] {
   return predicates.slice(0, OPERANDS_MAX);
 }
 
-/** A matching line has a literal of each set. The most selective sets come first. */
+/**
+ * Returns sets of literals such that a matching line contains at least one literal from each set.
+ * The most selective sets come first.
+ */
 export function requiredLiterals(predicate: Predicate): LiteralSet[] {
   switch (predicate.kind) {
     case "contains": {
       const { text, ignoreCase } = predicate;
-      // Literals travel as UTF-8, in which invalid bytes and U+FFFD cannot be told apart.
+      // Literals are sent as UTF-8, which turns invalid bytes into U+FFFD, so skip literals with
+      // either.
       const isPortable = !text.toWellFormed().includes("\ufffd");
       return isPortable && !(ignoreCase && /[a-z]/.test(text)) ? [[text]] : [];
     }
     case "and":
       return predicate.operands
         .flatMap(requiredLiterals)
-        .sort((a, b) => shortest(b) - shortest(a) || a.length - b.length)
+        .sort((a, b) => shortestLength(b) - shortestLength(a) || a.length - b.length)
         .slice(0, LITERAL_SETS_MAX);
     case "or": {
       const sets = predicate.operands.map((operand) => requiredLiterals(operand)[0]);
@@ -142,11 +166,11 @@ function literalSearches(predicate: Predicate): LineSearch[] {
     .map((literals) => ({ kind: "literals", literals }));
 }
 
-function shortest(literals: LiteralSet): number {
+function shortestLength(literals: LiteralSet): number {
   return Math.min(...literals.map(({ length }) => length));
 }
 
-/** An invalid regex is for the pipeline compiler to report. */
+/** Returns `fallback` for an invalid regex, which the pipeline compiler reports later. */
 function unlessInvalid<T>(derive: () => T, fallback: T): T {
   try {
     return derive();
@@ -163,7 +187,7 @@ function fromLineFilter(filter: LineFilterStage): Predicate {
     if (op.endsWith("=")) return contains(match);
     if (op.endsWith("~")) return or(simplifyRegex(match, "line").map(fromRegex));
     const literals = splitPattern(match).filter((part) => captureName(part) === undefined);
-    return and([UNDECIDED, ...literals.map((literal) => fragments(literal, NOT_EXACT))]);
+    return and([UNDECIDED, ...literals.map((literal) => containsFragments(literal, NOT_EXACT))]);
   });
   return op.startsWith("!") ? { kind: "not", operand: or(alternatives) } : or(alternatives);
 }
@@ -174,36 +198,38 @@ function contains(text: string, ignoreCase = false): Predicate {
 }
 
 const NOT_ASCII = /[^\x00-\x7f]/;
-/** Characters that may match other bytes than their own. */
+/** Characters that can match invalid UTF-8, and so cannot be searched for literally. */
 const NOT_EXACT = /[\ufffd\p{Surrogate}]/u;
 /** Characters that a parser may have unescaped or cleaned. */
 const NOT_VERBATIM = /[^A-Za-z0-9_.:-]/;
 
-function fragments(text: string, separator: RegExp, ignoreCase = false): Predicate {
+/** Splits `text` at `separator`, and requires the line to contain each part that is long enough. */
+function containsFragments(text: string, separator: RegExp, ignoreCase = false): Predicate {
   const parts = text.split(separator).filter(({ length }) => length >= FRAGMENT_MIN);
   return and(parts.map((part) => contains(part, ignoreCase)));
 }
 
 function fromRegex(filter: Simplified<"line">): Predicate {
   if (filter.kind === "contains") return contains(filter.literal, filter.fold);
-  return and([UNDECIDED, necessaryFor(parseRegex(filter.regex.source))]);
+  return and([UNDECIDED, deriveRegexCondition(parseRegex(filter.regex.source))]);
 }
 
-function necessaryFor(node: Node): Predicate {
+/** Returns a condition that every match of the regex satisfies. */
+function deriveRegexCondition(node: Node): Predicate {
   switch (node.kind) {
     case "literal": {
       const text = node.runes.map((rune) => String.fromCodePoint(rune)).join("");
-      return fragments(text, node.fold ? NOT_ASCII : NOT_EXACT, node.fold);
+      return containsFragments(text, node.fold ? NOT_ASCII : NOT_EXACT, node.fold);
     }
     case "capture":
     case "plus":
-      return necessaryFor(node.sub);
+      return deriveRegexCondition(node.sub);
     case "repeat":
-      return node.min > 0 ? necessaryFor(node.sub) : TRUE;
+      return node.min > 0 ? deriveRegexCondition(node.sub) : TRUE;
     case "concat":
-      return and(node.subs.map(necessaryFor));
+      return and(node.subs.map(deriveRegexCondition));
     case "alternate":
-      return or(node.subs.map(necessaryFor));
+      return or(node.subs.map(deriveRegexCondition));
     default:
       return TRUE;
   }
@@ -232,6 +258,6 @@ function hasValue(label: string, value: string | undefined, isParsed: boolean): 
   // A missing label equals "".
   if (value === undefined || value === "" || NOT_EXACT.test(value)) return TRUE;
   const origins = sourceNames(label).map((name): Predicate => ({ kind: "metadata", name, value }));
-  if (isParsed) origins.push(fragments(value, NOT_VERBATIM), { kind: "escaped" });
+  if (isParsed) origins.push(containsFragments(value, NOT_VERBATIM), { kind: "escaped" });
   return or(origins);
 }

@@ -37,7 +37,10 @@ for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".txt"))) 
   });
 }
 
-/** `range` or `instant`, the query, a line of dashes, the plan. */
+/**
+ * Recomputes one snapshot. A snapshot consists of `range` or `instant` followed by the query, a
+ * line of dashes, and the printed plan.
+ */
 function regenerate(block: string): string {
   const head = block.split("\n----")[0]!.trimEnd();
   const [, form, query] = /^(range|instant) (.*)$/s.exec(head) ?? [];
@@ -45,7 +48,7 @@ function regenerate(block: string): string {
   return `${head}\n----\n${explainPlan(makePlan(parseQuery(query ?? ""), params))}`;
 }
 
-test("planToJson() writes times so that people can read them", () => {
+test("planToJson() formats times as RFC 3339 timestamps and Go durations", () => {
   const plan = planToJson(makePlan(parseQuery('rate({a="b"}[5m] offset 1h)'), RANGE)) as {
     steps: unknown;
     leaves: unknown;

@@ -36,9 +36,9 @@ const TIMESTAMP_KEYS: ReadonlySet<string> = new Set(["from", "through", "first"]
 
 function explainLog(plan: LogPlan, [notes = []]: ScanNotes): string {
   const { log, direction, limit, interval } = plan;
-  const apart = interval > 0n ? `, ${printGoDuration(interval)} apart` : "";
+  const intervalText = interval > 0n ? `, ${printGoDuration(interval)} apart` : "";
   return [
-    `${Number.isFinite(limit) ? limit : "all"} lines ${direction}${apart}`,
+    `${Number.isFinite(limit) ? limit : "all"} lines ${direction}${intervalText}`,
     ...log.stages.toReversed().map((stage) => `  ${printStage(stage)}`),
     `  ${printScan(plan)}`,
     ...notes.map((note) => `    ${note}`),
@@ -62,16 +62,16 @@ function explainRead({ aggregation, leaves }: Read): string {
     ...range.log.stages.map(printStage),
     ...(range.unwrap === undefined ? [] : printUnwrap(range.unwrap)),
   ];
-  const what = parts.length === 0 ? "all lines" : parts.join(" ");
-  return `${what}${printGrouping(grouping, ",")} for ${leaves.map((leaf) => `leaf ${leaf}`).join(", ")}`;
+  const pipelineText = parts.length === 0 ? "all lines" : parts.join(" ");
+  return `${pipelineText}${printGrouping(grouping, ",")} for ${leaves.map((leaf) => `leaf ${leaf}`).join(", ")}`;
 }
 
-/** A node and, below it, the nodes that it takes. */
+/** Formats a node, with its children indented below it. */
 function explainNode(node: Node, leaves: readonly Leaf[]): string[] {
   const [text, ...children] = describeNode(node, leaves);
   return [
     text,
-    ...children.flatMap((part) => explainNode(part, leaves)).map((line) => `  ${line}`),
+    ...children.flatMap((child) => explainNode(child, leaves)).map((line) => `  ${line}`),
   ];
 }
 
@@ -110,16 +110,16 @@ function describeNode(node: Node, leaves: readonly Leaf[]): [text: string, ...be
 }
 
 function printLeaf({ op, parameter, range, offset }: Leaf): string {
-  const front = parameter === undefined ? "" : ` ${parameter}`;
-  const moved = offset === 0n ? "" : ` offset ${printGoDuration(offset)}`;
-  return `${op}${front} [${printPromDuration(range)}]${moved}`;
+  const parameterText = parameter === undefined ? "" : ` ${parameter}`;
+  const offsetText = offset === 0n ? "" : ` offset ${printGoDuration(offset)}`;
+  return `${op}${parameterText} [${printPromDuration(range)}]${offsetText}`;
 }
 
 function printMatching({ on, names, card, include }: VectorMatching): string {
   if (!on && names.length === 0) return "";
-  const joint = ` ${on ? "on" : "ignoring"} (${names.join(",")})`;
-  if (card === "one-to-one") return joint;
-  return `${joint} ${card === "many-to-one" ? "group_left" : "group_right"} (${include.join(",")})`;
+  const matchingText = ` ${on ? "on" : "ignoring"} (${names.join(",")})`;
+  if (card === "one-to-one") return matchingText;
+  return `${matchingText} ${card === "many-to-one" ? "group_left" : "group_right"} (${include.join(",")})`;
 }
 
 function printScan({ matchers, from, through }: Scan | LogPlan): string {

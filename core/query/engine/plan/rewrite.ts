@@ -1,4 +1,7 @@
-/** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
+/**
+ * Optimizes a pipeline so that equivalent queries are equally fast: it moves filters forward, turns
+ * simple regexes into literals and drops unused stages. No rewrite changes a query's result.
+ */
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { compileRegex } from "../../../lib/regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
@@ -11,7 +14,10 @@ import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/
 import { BadRequest } from "../../../model/errors.ts";
 import { hasName, hasOpenTemplate, type NameSet, sourceNames } from "./label-usage.ts";
 
-/** What is used of the rows that pass. */
+/**
+ * The parts of the pipeline's output that the query uses: which labels, and whether it uses the
+ * line.
+ */
 export interface Demand {
   readonly labels: NameSet;
   readonly line: boolean;
@@ -24,7 +30,7 @@ export function rewriteStages(stages: readonly Stage[], demand: Demand): readonl
     const labelStages = dropUnusedStages(rest, demand).map(simplifyLabelStage);
     return [...filters.flatMap(simplifyLineFilter), ...hoistLabelFilters(labelStages)];
   } catch (error) {
-    // The compiler reports an invalid stage, and quotes the query as it was written.
+    // Leave an invalid pipeline unchanged, so that the compiler's error quotes the original query.
     if (error instanceof BadRequest) return stages;
     throw error;
   }
@@ -51,7 +57,7 @@ export function splitProjection(
   return { stages: stages.slice(0, -1), output: { without: false, names } };
 }
 
-/** The filters that see the stored line, wherever they were written, and all other stages. */
+/** Separates the line filters that see the original, unmodified line from all other stages. */
 export function splitLineFilters(stages: readonly Stage[]): {
   filters: LineFilterStage[];
   rest: Stage[];
@@ -103,7 +109,10 @@ function simplifyLabelFilter(filter: LabelFilter): LabelFilter {
   return { kind: "string", matcher: { name, op: op === "=~" ? "=" : "!=", value: only.literal } };
 }
 
-/** Only stages that cannot fail: an error is part of the result even when no label is. */
+/**
+ * Drops stages whose output is unused. Stages that can fail are kept, because their errors affect
+ * the result.
+ */
 function dropUnusedStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
   if (stages.some(hasOpenTemplate)) return stages;
   // A `line_format` runs, and may fail, only if a later stage reads the line.
@@ -112,17 +121,18 @@ function dropUnusedStages(stages: readonly Stage[], demand: Demand): readonly St
   return stages.filter((stage, index) => {
     if (firstFormat >= 0 && index > firstFormat) return true;
     if (stage.kind === "decolorize") return demand.line || index < lastReader;
-    return captures(stage)?.some((name) => hasName(demand.labels, name)) ?? true;
+    return getCaptureNames(stage)?.some((name) => hasName(demand.labels, name)) ?? true;
   });
 }
 
 /** Moves string filters in front of a `pattern` or `regexp` that cannot set their label. */
 function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
   const result: Stage[] = [];
-  const captured = new Map(stages.map((stage) => [stage, captures(stage)]));
+  const captured = new Map(stages.map((stage) => [stage, getCaptureNames(stage)]));
   for (const stage of stages) {
     let at = result.length;
-    // Any parser can set the error, through a later filter that it applies early.
+    // A filter on `__error__` must stay in place: any parser can set the error when it applies a
+    // later filter early.
     if (
       stage.kind === "label-filter" &&
       stage.filter.kind === "string" &&
@@ -136,8 +146,8 @@ function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
   return result;
 }
 
-/** The labels of a parser whose only effect is to set them; undefined for any other stage. */
-function captures(stage: Stage): readonly string[] | undefined {
+/** Returns the labels that a `regexp` or `pattern` stage sets, or undefined for any other stage. */
+function getCaptureNames(stage: Stage): readonly string[] | undefined {
   if (stage.kind === "regexp") return compileRegex(stage.pattern).groupNames;
   if (stage.kind !== "pattern") return undefined;
   return patternParts(stage.pattern).flatMap((part) => ("name" in part && part.name) || []);

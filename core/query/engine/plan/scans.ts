@@ -1,7 +1,7 @@
 /**
- * Plans which lines a metric query reads, each as few times as possible. Range aggregations that look at
- * the same streams over overlapping times share a scan; those that also run the same stages share
- * what comes out of them; equal ones are one.
+ * Plans the scans of a metric query so that lines are read as few times as possible. Range
+ * aggregations with the same selector and overlapping time ranges share a `Scan`. Those that also
+ * have the same pipeline share a `Read`, and identical ones share a `Leaf`.
  */
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import {
@@ -14,10 +14,10 @@ import type { Matcher } from "../../../model/matcher.ts";
 import { lastStep, type Steps } from "./steps.ts";
 import { scanMatchers } from "./stream-matchers.ts";
 
-/** One range aggregation: how samples become a number at each step. */
+/** A range aggregation such as `rate(...[5m])`, which is a leaf of the operator tree. */
 export interface Leaf {
   readonly op: RangeOp;
-  /** φ of `quantile_over_time`. */
+  /** The quantile of `quantile_over_time`. */
   readonly parameter?: number;
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
@@ -26,11 +26,14 @@ export interface Leaf {
   readonly answer?: { readonly seriesMax: number; readonly grouping: Grouping | undefined };
 }
 
-/** One run of stages over the lines of a scan, and the leaves that take its samples. */
+/** One pipeline that runs over the lines of a scan, and the leaves that receive its samples. */
 export interface Read {
-  /** What to extract. Leaves that share a read differ only in what they make of the samples. */
+  /**
+   * Defines the samples to extract. Leaves that share a read differ only in how they aggregate the
+   * samples.
+   */
   readonly aggregation: RangeAggregation;
-  /** The only labels of the samples that the operator above uses. */
+  /** If set, the parent operator uses only these labels of the samples. */
   readonly output?: Grouping;
   /** Unix nanoseconds, `through` exclusive. */
   readonly from: bigint;
@@ -39,7 +42,10 @@ export interface Read {
   readonly leaves: readonly number[];
 }
 
-/** Blocks that are fetched and decoded once. */
+/**
+ * One pass over the selected streams in a time range. Its blocks are fetched and decoded once for
+ * all reads.
+ */
 export interface Scan {
   readonly matchers: readonly Matcher[];
   readonly from: bigint;
@@ -66,8 +72,8 @@ export class LeafSet {
     const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
     const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
     const key = treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) });
-    const known = this.#indexes.get(key + treeKey(leaf));
-    if (known !== undefined) return known;
+    const existing = this.#indexes.get(key + treeKey(leaf));
+    if (existing !== undefined) return existing;
     const index = this.leaves.push(leaf) - 1;
     this.#indexes.set(key + treeKey(leaf), index);
     const from = this.#steps.first - offset - range + 1n;
@@ -101,9 +107,10 @@ export class LeafSet {
   }
 }
 
+/** The grouping `by ()`, which puts all series in one group. */
 export const ONE_GROUP: Grouping = { without: false, names: [] };
 
-/** Text that is equal for equal trees. */
+/** Serializes a syntax tree for use as a map key. */
 function treeKey(tree: unknown): string {
   return JSON.stringify(tree, (_, value: unknown) =>
     typeof value === "bigint" ? `${value}n` : typeof value === "number" ? `${value}` : value,

@@ -1,4 +1,7 @@
-/** The cost of a query depends on its meaning, not its spelling, and `analyze` reports that cost. */
+/**
+ * Tests that equivalent ways of writing a query read the same number of blocks, and that `explain`
+ * with `analyze` reports that number.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../../lib/labels/labels.ts";
@@ -36,22 +39,28 @@ const ENTRIES = IDS.flatMap((id, row) => {
   }));
 });
 
-const indexed = createLayoutQuerier(
+const indexedQuerier = createLayoutQuerier(
   ENTRIES,
   { ...MEMORY, blockSize: 16_384, flushed: 10, skips: true },
   1e6,
 );
-const plain = createLayoutQuerier(ENTRIES, MEMORY);
+const unindexedQuerier = createLayoutQuerier(ENTRIES, MEMORY);
 
-/** Also checks the result against a plain scan, and the analysis against the statistics. */
+/**
+ * Returns the number of blocks that a query reads. Also checks its result against a scan without an
+ * index, and the `explain` output against its statistics.
+ */
 async function blocksRead(query: string): Promise<number> {
   const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 15_000, interval: 0n };
   const request = { kind: "range", query, limit: 100, direction: "forward", ...times } as const;
   const { signal } = new AbortController();
-  const { result, stats } = await (await indexed).prepare([SINGLE_TENANT], request).run(signal);
-  const expected = (await (await plain).prepare([SINGLE_TENANT], request).run(signal)).result;
+  const { result, stats } = await (await indexedQuerier)
+    .prepare([SINGLE_TENANT], request)
+    .run(signal);
+  const expected = (await (await unindexedQuerier).prepare([SINGLE_TENANT], request).run(signal))
+    .result;
   if (!isSameMatrix(result, expected)) assert.deepEqual(result, expected, query);
-  const { json, text } = await (await indexed).explain([SINGLE_TENANT], request, {
+  const { json, text } = await (await indexedQuerier).explain([SINGLE_TENANT], request, {
     analyze: true,
     signal,
   });
@@ -62,14 +71,21 @@ async function blocksRead(query: string): Promise<number> {
   return stats.scan.blocksRead;
 }
 
-const count = (stages: string, by = "", s = "json") =>
+const countQuery = (stages: string, by = "", s = "json") =>
   `sum by (${by}) (count_over_time({s="${s}"} ${stages} [15s]))`;
-const VALID = '| __error__=""';
+const NO_ERROR_FILTER = '| __error__=""';
 const PATTERN = '| pattern "<_> <method> <_>"';
-const MAX = `max_over_time({s="json"} | json | unwrap ms ${VALID} [15s])`;
+const MAX_QUERY = `max_over_time({s="json"} | json | unwrap ms ${NO_ERROR_FILTER} [15s])`;
 
+/** Each case lists the expected number of blocks read, followed by the queries. */
 const CASES: Readonly<Record<string, readonly [blocks: number, ...queries: string[]]>> = {
-  "no-op filters": [0, count(""), count('|= ""'), count('|~ ".*"'), count('|~ "(?i)"')],
+  "no-op filters": [
+    0,
+    countQuery(""),
+    countQuery('|= ""'),
+    countQuery('|~ ".*"'),
+    countQuery('|~ "(?i)"'),
+  ],
   "a word": [
     0,
     ...[
@@ -81,43 +97,46 @@ const CASES: Readonly<Record<string, readonly [blocks: number, ...queries: strin
       '|~ "(?i)ERROR"',
       '!= "served"',
       '|= "error" or "warn"',
-    ].map((it) => count(it)),
+    ].map((stage) => countQuery(stage)),
   ],
   "a line filter behind a parser": [
     0,
-    count(`|= "error" | json`, "status"),
-    count(`| json |= "error"`, "status"),
+    countQuery(`|= "error" | json`, "status"),
+    countQuery(`| json |= "error"`, "status"),
   ],
   "json fields": [
     0,
-    ...["json", "json level, status", 'json status="status"'].map((it) =>
-      count(`| ${it} ${VALID}`, "status"),
+    ...["json", "json level, status", 'json status="status"'].map((stage) =>
+      countQuery(`| ${stage} ${NO_ERROR_FILTER}`, "status"),
     ),
-    count("| json | logfmt | drop __error__, __error_details__", "status"),
+    countQuery("| json | logfmt | drop __error__, __error_details__", "status"),
   ],
   "logfmt fields": [
     0,
-    count("| logfmt", "level", "logfmt"),
-    count("| logfmt level", "level", "logfmt"),
+    countQuery("| logfmt", "level", "logfmt"),
+    countQuery("| logfmt level", "level", "logfmt"),
   ],
   "a label filter beside pattern": [
     1,
-    count(`${PATTERN} | zone="z1"`, "method", "access"),
-    count(`| zone="z1" ${PATTERN}`, "method", "access"),
-    count(`${PATTERN} | zone!="z2"`, "method", "access"),
+    countQuery(`${PATTERN} | zone="z1"`, "method", "access"),
+    countQuery(`| zone="z1" ${PATTERN}`, "method", "access"),
+    countQuery(`${PATTERN} | zone!="z2"`, "method", "access"),
   ],
-  "grouping of a maximum": [0, `${MAX} by (level)`, `max by (level) (${MAX})`],
+  "grouping of a maximum": [0, `${MAX_QUERY} by (level)`, `max by (level) (${MAX_QUERY})`],
   "absent metadata": [0, '{s="json"} | trace="absent"', '{s="json"} | trace=~"absent"'],
   "unused stages": [
     0,
-    count(PATTERN, "zone"),
-    count("| decolorize"),
-    count('| line_format "{{.a}}"'),
+    countQuery(PATTERN, "zone"),
+    countQuery("| decolorize"),
+    countQuery('| line_format "{{.a}}"'),
   ],
-  "a label template": [0, count(`| json ${VALID} | label_format l="{{.level | upper}}"`, "l")],
+  "a label template": [
+    0,
+    countQuery(`| json ${NO_ERROR_FILTER} | label_format l="{{.level | upper}}"`, "l"),
+  ],
   "unusual values": [
     0,
-    count(`| json ${VALID}`, "msg"),
+    countQuery(`| json ${NO_ERROR_FILTER}`, "msg"),
     'sum(sum_over_time({s="logfmt"} | logfmt | unwrap duration(took) [15s]))',
   ],
   "an id": [
@@ -128,13 +147,13 @@ const CASES: Readonly<Record<string, readonly [blocks: number, ...queries: strin
       `|> "<_>${ID}<_>"`,
       `| json | id="${ID}"`,
       `| trace="${ID}"`,
-    ].map((it) => `{s="json"} ${it}`),
-    `${count(`|= "${ID}"`)} / ${count("")}`,
+    ].map((stage) => `{s="json"} ${stage}`),
+    `${countQuery(`|= "${ID}"`)} / ${countQuery("")}`,
   ],
 };
 
 for (const [name, [blocks, ...queries]] of Object.entries(CASES)) {
-  test(`${name}: every spelling reads ${blocks} blocks`, async () => {
+  test(`${name}: each form of the query reads ${blocks} blocks`, async () => {
     for (const query of queries) assert.equal(await blocksRead(query), blocks, query);
   });
 }

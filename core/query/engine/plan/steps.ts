@@ -29,7 +29,7 @@ export function lastStep({ first, step, count }: Steps): bigint {
   return first + step * BigInt(count - 1);
 }
 
-/** Output times: Unix milliseconds of a step, rounded down. */
+/** Returns the timestamp of a step in Unix milliseconds, rounded down. */
 export function stepTimeMs(steps: Steps, index: number): number {
   const time = steps.first + steps.step * BigInt(index);
   return Number(floorTo(time, NS_PER_MS) / NS_PER_MS);

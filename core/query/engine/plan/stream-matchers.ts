@@ -7,21 +7,25 @@ import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 
-/** The selector that the pipelines share, narrowed by what all of them require of stream labels. */
+/**
+ * Returns the selector for a scan that several pipelines share: the matchers that every one of them
+ * implies.
+ */
 export function scanMatchers(logs: readonly LogExpr[]): Matcher[] {
-  const byText = (all: Matcher[]) => new Map(all.map((it) => [printMatchers([it]), it]));
+  const byText = (all: Matcher[]) =>
+    new Map(all.map((matcher) => [printMatchers([matcher]), matcher]));
   const implied = logs.map(({ matchers, stages }) =>
     byText([...matchers, ...indexMatchers(stages)]),
   );
-  return [...implied[0]!].flatMap(([text, it]) =>
-    implied.every((set) => set.has(text)) ? it : [],
+  return [...implied[0]!].flatMap(([text, matcher]) =>
+    implied.every((set) => set.has(text)) ? matcher : [],
   );
 }
 
 /**
- * Matchers that streams must pass for any of their lines to get through the stages. A label filter on
- * an untouched name is answered by the index where the stream has the label; a stream without it is
- * kept, since structured metadata or a parser may still bring it.
+ * Converts label filters to stream matchers, up to the first stage that may change stream labels.
+ * The matchers also accept streams that lack the label, because structured metadata or a parser may
+ * supply it.
  */
 function indexMatchers(stages: readonly Stage[]): Matcher[] {
   const matchers: Matcher[] = [];

@@ -15,8 +15,8 @@ export function getSplitIndex(time: bigint, splitMs: number): bigint {
 }
 
 /**
- * Whether a log query over [start, end) that read up to `reached`, in its direction, spans several
- * splits.
+ * Whether a log query over [start, end) touches more than one split. If the query stopped at its
+ * limit, `reached` is the timestamp of its last line.
  */
 export function spansSplits(
   { start, end, direction }: { start: bigint; end: bigint; direction: Direction },
@@ -28,7 +28,10 @@ export function spansSplits(
   return getSplitIndex(from, splitMs) !== getSplitIndex(reached ?? to, splitMs);
 }
 
-/** Whether the steps of a metric query would be cut; `longest` is its longest range. */
+/**
+ * Whether Loki would divide a metric query's steps among several splits. `longest` is the duration
+ * of the query's longest range selector.
+ */
 export function stepsSpanSplits(steps: Steps, splitMs: number, longest: bigint): boolean {
   if (splitMs <= 0) return false;
   const split = BigInt(Math.round(splitMs)) * NS_PER_MS;

@@ -3,33 +3,34 @@ import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts"
 import { LimitExceeded } from "../../../model/errors.ts";
 
 export class Budget {
-  readonly #allowed: number;
+  readonly #limitBytes: number;
   /** The query's reservation in the shared pool, which is charged too. */
-  readonly #share: MemoryReservation | undefined;
-  #held = 0;
+  readonly #reservation: MemoryReservation | undefined;
+  #usedBytes = 0;
 
-  /** `allowed` bytes; 0 is no limit. */
-  constructor(allowed: number, share?: MemoryReservation) {
-    this.#allowed = allowed;
-    this.#share = share;
+  /** The limit is in bytes; 0 means unlimited. */
+  constructor(limitBytes: number, reservation?: MemoryReservation) {
+    this.#limitBytes = limitBytes;
+    this.#reservation = reservation;
   }
 
   /**
-   * Throws LimitExceeded past the query's limit, and MemoryShort if the shared pool is exhausted.
+   * Charges bytes to the query. Throws LimitExceeded past the query's limit, and MemoryExhausted if
+   * the shared pool is full.
    */
   hold(bytes: number): void {
-    this.#held += bytes;
-    if (this.#allowed > 0 && this.#held > this.#allowed) {
+    this.#usedBytes += bytes;
+    if (this.#limitBytes > 0 && this.#usedBytes > this.#limitBytes) {
       throw new LimitExceeded(
         "max_query_memory_bytes",
-        `the query holds too much in memory: ${this.#held} bytes wanted, max_query_memory_bytes allows ${this.#allowed}; consider a shorter time range, fewer series or a more specific stream selector`,
+        `the query holds too much in memory: ${this.#usedBytes} bytes wanted, max_query_memory_bytes allows ${this.#limitBytes}; consider a shorter time range, fewer series or a more specific stream selector`,
       );
     }
-    this.#share?.hold(bytes);
+    this.#reservation?.hold(bytes);
   }
 
   release(bytes: number): void {
-    this.#held -= bytes;
-    this.#share?.release(bytes);
+    this.#usedBytes -= bytes;
+    this.#reservation?.release(bytes);
   }
 }

@@ -1,4 +1,7 @@
-/** What a running query is given, and the interface through which it reads rows. */
+/**
+ * Defines the dependencies of a running query, and the Scanner interface through which it reads log
+ * rows.
+ */
 import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
@@ -14,11 +17,17 @@ export interface ScanContext {
   readonly search: ByteSearch;
   readonly clock: Clock;
   readonly stats: ScanStats;
-  /** The query's reservation in the memory of all queries; without it only its own limit counts. */
+  /**
+   * The query's reservation in the shared memory pool. Without one, only the per-query limit
+   * applies.
+   */
   readonly memory?: MemoryReservation | undefined;
   /** When aborted, the query rejects with the signal's reason at the next block. */
   readonly signal?: AbortSignal | undefined;
-  /** Ingesters may aggregate their own rows. The query must then be retried after ReaderLost. */
+  /**
+   * Lets ingesters aggregate their own rows. The caller must then retry the query if it fails with
+   * ReaderLost.
+   */
   readonly allowsPushdown?: boolean;
 }
 
@@ -34,13 +43,19 @@ export interface ScanRequest {
   readonly from: bigint;
   readonly through: bigint;
   readonly direction: Direction;
-  /** Rows that this consumer would drop may be left out. */
+  /**
+   * The pipeline that will process the rows. The scanner may skip rows that this pipeline would
+   * drop.
+   */
   readonly consumer?: LogConsumer;
-  /** Blocks are invalid once it has ended. */
+  /** A lease on the blocks' buffers. The blocks must not be used after the lease ends. */
   readonly loan?: ReadLease;
 }
 
-/** A stream with an order of its own, such as a file, whose timestamps may go back and forth. */
+/**
+ * An input such as a file, whose lines keep their original order even if their timestamps do not
+ * ascend.
+ */
 export interface Sequence {
   /** The first timestamp, in Unix nanoseconds. */
   readonly first: bigint;
@@ -56,16 +71,20 @@ export interface SequenceBlock extends StreamBlock {
 
 export interface Scanner {
   /**
-   * Blocks in order: forward by their first row, backward by their last. The blocks of one stream
-   * do not overlap and hold no entry twice. Rows ascend within a block in both directions, and some
-   * may lie outside the range. Leaving the loop stops the scan.
+   * Yields blocks in time order: by their first row in a forward scan, and by their last row in a
+   * backward scan. The blocks of one stream are deduplicated and do not overlap. Rows always ascend
+   * within a block, and some may lie outside the requested range. Ending the iteration stops the
+   * scan.
    */
   scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock>;
   /**
-   * Set if the streams have an order of their own. Log queries then keep that order, and `scan`
-   * orders only the rows within each block.
+   * Set if the inputs are sequences, such as files. Log queries then keep the inputs' line order,
+   * and `scan` sorts rows only within each block.
    */
   readonly sequences?: ((request: ScanRequest, context: ScanContext) => Sequence[]) | undefined;
-  /** Adds the samples of every row, once, to `leaves`, which are those of the plan. */
+  /**
+   * Scans for a metric query, and adds the samples of the deduplicated rows to `leaves`, the plan's
+   * range aggregations.
+   */
   aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext): Promise<void>;
 }

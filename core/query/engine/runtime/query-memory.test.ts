@@ -1,3 +1,4 @@
+/** Tests how queries wait, restart or fail when they compete for the shared memory pool. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryPool, type MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
@@ -7,7 +8,7 @@ import { SimClock } from "../../../sim/clock.ts";
 import { QueryMemory } from "./query-memory.ts";
 
 const MB = 1 << 20;
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 function setUp({ used = 0, limit = 256 * MB } = {}) {
   const clock = new SimClock(0n);
@@ -18,11 +19,11 @@ function setUp({ used = 0, limit = 256 * MB } = {}) {
   return { clock, pool, memory, collected: () => collected };
 }
 
-/** Holds one megabyte after the other, with a pause after each. */
+/** Returns a query that reserves `size` megabytes, one per millisecond. */
 function createGrowingQuery(clock: SimClock, size: number) {
-  return async (share: MemoryReservation) => {
+  return async (reservation: MemoryReservation) => {
     for (let held = 0; held < size; held++) {
-      share.hold(MB);
+      reservation.hold(MB);
       await clock.sleep(1);
     }
     return size;
@@ -33,7 +34,7 @@ test("queries that together exceed the pool all complete in turn", async () => {
   const { clock, pool, memory } = setUp();
   const sizes = [40, 40, 40, 1];
   const results = Promise.all(
-    sizes.map((size) => memory.run(createGrowingQuery(clock, size), never)),
+    sizes.map((size) => memory.run(createGrowingQuery(clock, size), neverAborted)),
   );
   for (let ms = 0; ms < 900; ms++) await clock.advance(1);
   assert.deepEqual(await results, sizes);
@@ -42,12 +43,15 @@ test("queries that together exceed the pool all complete in turn", async () => {
 
 test("a query larger than the pool is rejected with advice", async () => {
   const { clock, pool, memory, collected } = setUp();
-  const rejection = assert.rejects(memory.run(createGrowingQuery(clock, 70), never), (error) => {
-    assert.ok(error instanceof LimitExceeded);
-    assert.equal(error.status, 400);
-    assert.match(error.message, /^the query holds too much in memory: \d+ bytes.* shorter time/);
-    return true;
-  });
+  const rejection = assert.rejects(
+    memory.run(createGrowingQuery(clock, 70), neverAborted),
+    (error) => {
+      assert.ok(error instanceof LimitExceeded);
+      assert.equal(error.status, 400);
+      assert.match(error.message, /^the query holds too much in memory: \d+ bytes.* shorter time/);
+      return true;
+    },
+  );
   for (let ms = 0; ms < 100; ms++) await clock.advance(1);
   await rejection;
   assert.equal(pool.held, 0);
@@ -57,12 +61,15 @@ test("a query larger than the pool is rejected with advice", async () => {
 test("a query that waits too long for memory gets a 429 with a retry delay", async () => {
   const { clock, pool, memory } = setUp();
   pool.share().hold(50 * MB);
-  const rejection = assert.rejects(memory.run(createGrowingQuery(clock, 40), never), (error) => {
-    assert.ok(error instanceof LimitExceeded);
-    assert.deepEqual([error.status, error.message], [429, "too many outstanding requests"]);
-    assert.ok(error.retryAfter! > 0);
-    return true;
-  });
+  const rejection = assert.rejects(
+    memory.run(createGrowingQuery(clock, 40), neverAborted),
+    (error) => {
+      assert.ok(error instanceof LimitExceeded);
+      assert.deepEqual([error.status, error.message], [429, "too many outstanding requests"]);
+      assert.ok(error.retryAfter! > 0);
+      return true;
+    },
+  );
   for (let ms = 0; ms < 1100; ms += 10) await clock.advance(10);
   await rejection;
 });
@@ -85,21 +92,21 @@ test("a small query is retried when competing queries have since released their 
   const { pool, memory } = setUp();
   const other = pool.share();
   other.hold(50 * MB);
-  const work = async (share: MemoryReservation) => {
+  const work = async (reservation: MemoryReservation) => {
     try {
-      share.hold(20 * MB);
+      reservation.hold(20 * MB);
       return "answer";
     } finally {
       other.close();
     }
   };
-  assert.equal(await memory.run(work, never), "answer");
+  assert.equal(await memory.run(work, neverAborted), "answer");
 });
 
 test("garbage is collected only after a relatively large query or when memory is nearly full", async () => {
   const collections = async (process: { used: number; limit: number }) => {
     const { memory, collected } = setUp(process);
-    await memory.run(async (share) => share.hold(40 * MB), never);
+    await memory.run(async (reservation) => reservation.hold(40 * MB), neverAborted);
     return collected();
   };
   assert.equal(await collections({ used: 150 * MB, limit: 8000 * MB }), 1);

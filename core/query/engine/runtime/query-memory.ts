@@ -1,6 +1,7 @@
 /**
  * Runs queries within the shared memory pool. A query reserves memory as it grows. If the pool is
- * exhausted, it releases everything, queues for priority and restarts, so one always makes progress.
+ * exhausted, the query releases its memory, waits for its turn and restarts with priority, so that
+ * at least one query always makes progress.
  */
 import type { MemoryPool, MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { Semaphore } from "../../../lib/concurrency/semaphore.ts";
@@ -28,8 +29,8 @@ const POLL_MS = 25;
  * Garbage is collected after a query that held at least this many bytes and this fraction of the
  * process's memory.
  */
-const COLLECT_BYTES = 32 << 20;
-const COLLECT_FRACTION = 1 / 6;
+const GC_THRESHOLD_BYTES = 32 << 20;
+const GC_THRESHOLD_FRACTION = 1 / 6;
 /**
  * Above this fraction of the process limit, no large query restarts and garbage is collected
  * immediately.
@@ -38,10 +39,11 @@ const FULL_FRACTION = 3 / 4;
 const RETRY = Symbol("retry");
 const RETRY_SECONDS = 10;
 /**
- * The memory of one task with three replicas of its chunks. Three permits let one task fetch while
- * two run.
+ * Each concurrent task is assumed to need this much memory, enough for three replicas of its
+ * chunks.
  */
 const BYTES_PER_PERMIT = 24 << 20;
+/** Three permits let one task fetch while two others run. */
 const PERMITS_MIN = 3;
 
 export class QueryMemory {
@@ -66,7 +68,10 @@ export class QueryMemory {
   }
 
   /** Runs `work`, and restarts it if other queries hold the memory that it needs. */
-  async run<T>(work: (share: MemoryReservation) => Promise<T>, signal: AbortSignal): Promise<T> {
+  async run<T>(
+    work: (reservation: MemoryReservation) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
     const first = await this.#attempt(work, false);
     if (first !== RETRY) return first;
     const { clock, meter, waitMs } = this.#deps;
@@ -99,29 +104,30 @@ export class QueryMemory {
     }
   }
 
-  async #attempt<T>(work: (share: MemoryReservation) => Promise<T>, isFirst: boolean) {
+  async #attempt<T>(work: (reservation: MemoryReservation) => Promise<T>, hasPriority: boolean) {
     const { pool, process } = this.#deps;
-    const share = pool.share({ isFirst });
-    let isShort = false;
+    const reservation = pool.share({ isFirst: hasPriority });
+    let wasExhausted = false;
     try {
-      return await work(share);
+      return await work(reservation);
     } catch (error) {
       if (!(error instanceof MemoryExhausted)) throw error;
-      isShort = true;
-      share.close();
-      const wanted = Math.max(error.wanted, share.peak);
+      wasExhausted = true;
+      reservation.close();
+      const wanted = Math.max(error.wanted, reservation.peak);
       // Other queries may have finished since the failure, so a small query is judged too large
       // only if it had priority.
-      const isConclusive = isFirst || wanted > pool.allowed / 2;
+      const isConclusive = hasPriority || wanted > pool.allowed / 2;
       if (isConclusive && pool.held <= OTHERS_FRACTION * pool.allowed)
         throw tooLarge(wanted, pool.allowed);
       return RETRY;
     } finally {
-      share.close();
-      if (isShort || share.peak >= COLLECT_BYTES) {
+      reservation.close();
+      if (wasExhausted || reservation.peak >= GC_THRESHOLD_BYTES) {
         const used = process.used();
         const isFull = used > FULL_FRACTION * process.limit;
-        if (isShort || isFull || share.peak >= COLLECT_FRACTION * used) process.collect(isFull);
+        if (wasExhausted || isFull || reservation.peak >= GC_THRESHOLD_FRACTION * used)
+          process.collect(isFull);
       }
     }
   }

@@ -1,7 +1,11 @@
 /**
- * The scan of a metric query. Each step takes the rows that it can, and leaves the rest to the next:
- * replicas' copies are dropped, ingesters aggregate their own rows, the index serves what its columns
- * describe, and workers read the remaining text.
+ * Runs the scan of a metric query over spans (time ranges of one stream, such as chunks). Each
+ * phase handles the rows that it can and passes the rest on:
+ *
+ * 1. Duplicate data from replicas is dropped, by comparing digests.
+ * 2. Ingesters aggregate the rows that only they hold.
+ * 3. Indexed rows are aggregated from the index's columns.
+ * 4. Workers decode and aggregate the remaining lines.
  */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
@@ -34,9 +38,12 @@ export interface AggregateOptions {
 
 /** Smaller tasks bypass the semaphore. */
 const SEMAPHORE_BYPASS_BYTES = 256 << 10;
-/** Spans whose digests are read together. */
+/** The number of spans whose digests are read concurrently. */
 const DIGEST_BATCH = 2048;
-/** Where more spans of a stream overlap at once, they are not compared row by row. */
+/**
+ * If more spans of a stream overlap than this, their rows are read as text instead of being checked
+ * for duplicates in the index.
+ */
 const OVERLAPS_MAX = 16;
 const SPANS_PER_STEP = 2048;
 
@@ -49,7 +56,8 @@ export async function aggregateSources(
 ): Promise<void> {
   const index = new IndexScan(plan.consumers, leaves, context);
   let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
-  // A query that reads all text needs the index only for the digests of replicas.
+  // If the query must read every line anyway, look up the index only when there are replicas to
+  // deduplicate.
   if (streams === undefined || streams.some(({ spans }) => likelyReplicas(spans).length > 0)) {
     await locateChunks(inputs, context);
     streams = await groupByStream(inputs, plan, context);
@@ -58,7 +66,10 @@ export async function aggregateSources(
   await aggregateSpans(streams, plan, leaves, context, options, index);
 }
 
-/** Tasks keep running after a failure, until the caller aborts the signal. */
+/**
+ * Aggregates the spans into `leaves`. After a failure, the caller must abort the signal to stop the
+ * remaining tasks.
+ */
 export async function aggregateSpans(
   all: readonly SpansInOrder[],
   plan: MetricScan,
@@ -78,13 +89,16 @@ export async function aggregateSpans(
   }
   const remote = pushdown.start(plan).map(deferRejection);
   await index.run(targets);
-  const text = remainingText(local, targets);
-  for await (const result of runTasks(text, plan, context, options))
+  const unreadStreams = listUnreadSpans(local, targets);
+  for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);
   for (const result of remote) await mergeResult(await result, leaves, context);
 }
 
-/** Spans are clipped to the scan: a frontend asks for minutes of chunks that cover hours. */
+/**
+ * Groups spans by stream and clips them to the scan's range, which may be minutes of a chunk that
+ * covers hours.
+ */
 async function groupByStream(
   inputs: readonly SourceSpan[],
   { scan: { from, through } }: MetricScan,
@@ -94,7 +108,8 @@ async function groupByStream(
   const bounds = inWholeMs({ low: from, high: through - 1n });
   const table = new StreamTable();
   const add = ({ stream, span, age, chunk }: SourceSpan) => {
-    // Loki's index has bounds in milliseconds, by which the chunks of a busy stream all overlap.
+    // Prefer the exact bounds from the index segment. Loki's index rounds to milliseconds, which
+    // makes consecutive chunks of a busy stream appear to overlap.
     const { minTime, maxTime } = chunk ?? span!;
     if (maxTime < from || minTime >= through) return;
     const low = minTime > bounds.low ? minTime : bounds.low;
@@ -116,12 +131,15 @@ async function dropReplicas(
 ): Promise<SpansInOrder[]> {
   const remoteDigests = ({ span }: OrderedSpan) =>
     span.kind === "remote" ? span.digests : undefined;
-  const readDigests = async (it: OrderedSpan) => {
+  const readDigests = async (orderedSpan: OrderedSpan) => {
     try {
-      return [it, await (it.chunk?.digests(context) ?? remoteDigests(it)!())] as const;
+      return [
+        orderedSpan,
+        await (orderedSpan.chunk?.digests(context) ?? remoteDigests(orderedSpan)!()),
+      ] as const;
     } catch (error) {
       if (!isIndexFailure(error)) throw error;
-      return [it, undefined] as const;
+      return [orderedSpan, undefined] as const;
     }
   };
   const streams = [...all];
@@ -131,9 +149,11 @@ async function dropReplicas(
     for (; next < streams.length && candidates.length < DIGEST_BATCH; next++) {
       const { spans } = streams[next]!;
       if (areDisjoint(spans)) continue;
-      const own = likelyReplicas(spans.filter((it) => it.chunk ?? remoteDigests(it)));
-      if (own.length > 0) batch.push(next);
-      for (const span of own) candidates.push(span);
+      const replicas = likelyReplicas(
+        spans.filter((orderedSpan) => orderedSpan.chunk ?? remoteDigests(orderedSpan)),
+      );
+      if (replicas.length > 0) batch.push(next);
+      for (const span of replicas) candidates.push(span);
     }
     const digests = new Map(await Promise.all(candidates.map(readDigests)));
     for (const at of batch) {
@@ -144,10 +164,10 @@ async function dropReplicas(
   return streams;
 }
 
-/** One target per span, each with the others that overlap it. */
+/** Appends one target per span to `targets`, and records which other spans overlap it. */
 function addTargets({ stream, spans }: SpansInOrder, targets: ScanTarget[]): void {
-  let open: ScanTarget[] = [];
-  let crowdedUntil: bigint | undefined;
+  let active: ScanTarget[] = [];
+  let manyOverlapsUntil: bigint | undefined;
   const link = (target: ScanTarget, other: ScanTarget) => {
     target.overlaps ??= [];
     if (target.overlaps !== "many") target.overlaps.push(other.extent!);
@@ -155,35 +175,41 @@ function addTargets({ stream, spans }: SpansInOrder, targets: ScanTarget[]): voi
   const mayOverlap = !areDisjoint(spans);
   for (const extent of spans) {
     const { span, chunk, low } = extent;
-    const overlaps = crowdedUntil !== undefined && low <= crowdedUntil ? "many" : undefined;
+    const overlaps =
+      manyOverlapsUntil !== undefined && low <= manyOverlapsUntil ? "many" : undefined;
     const target: ScanTarget = { stream, chunk, span, extent, overlaps };
     targets.push(target);
     if (!mayOverlap) continue;
-    open = open.filter((other) => other.extent!.high >= low);
-    for (const other of open) {
+    active = active.filter((other) => other.extent!.high >= low);
+    for (const other of active) {
       link(other, target);
       link(target, other);
     }
-    if (open.push(target) <= OVERLAPS_MAX) continue;
-    for (const other of open.splice(0)) {
+    if (active.push(target) <= OVERLAPS_MAX) continue;
+    for (const other of active.splice(0)) {
       const { high } = other.extent!;
       other.overlaps = "many";
-      if (crowdedUntil === undefined || high > crowdedUntil) crowdedUntil = high;
+      if (manyOverlapsUntil === undefined || high > manyOverlapsUntil) manyOverlapsUntil = high;
     }
   }
 }
 
-/** What the index has left of the streams, whose spans have one target each. */
-function remainingText(streams: readonly SpansInOrder[], targets: readonly ScanTarget[]) {
+/**
+ * Returns the spans that still have to be read after the index scan. `targets` has one element per
+ * span of `streams`, in the same order.
+ */
+function listUnreadSpans(streams: readonly SpansInOrder[], targets: readonly ScanTarget[]) {
   let end = 0;
   return streams.flatMap(({ stream, spans: all }): SpansInOrder[] => {
-    const left = targets.slice(end, (end += all.length)).filter(({ span }) => span !== undefined);
-    const spans = left.map(({ extent, span }) => ({ ...extent!, span: span! }));
+    const unread = targets.slice(end, (end += all.length)).filter(({ span }) => span !== undefined);
+    const spans = unread.map(({ extent, span }) => ({ ...extent!, span: span! }));
     return spans.length === 0 ? [] : [{ stream, spans }];
   });
 }
 
-/** Results come in the order of the tasks, whichever finishes first. */
+/**
+ * Runs worker tasks concurrently, and yields their results in the order in which they were started.
+ */
 async function* runTasks(
   streams: readonly SpansInOrder[],
   plan: MetricScan,
@@ -208,7 +234,7 @@ async function* runTasks(
   };
   const running: Promise<MetricResult>[] = [];
   for (const partition of partitionSpans(streams, { taskBytes, width: workers.width })) {
-    // One more than there are workers: its chunks are fetched while they work.
+    // Keep one extra task in flight, so that its chunks are fetched while all workers are busy.
     if (running.length > workers.width) yield await running.shift()!;
     await pacer.step();
     const spans = partition.ranges.flatMap((range) => range.spans);
@@ -220,7 +246,7 @@ async function* runTasks(
   while (running.length > 0) yield await running.shift()!;
 }
 
-/** The rejection is seen when the promise is awaited; until then it must not count as unhandled. */
+/** Suppresses the unhandled-rejection report for a promise that is awaited later. */
 function deferRejection<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => {});
   return promise;

@@ -57,13 +57,13 @@ for (const format of [3, 4] as const) {
   test(`format ${format}: every row with the required literals is decoded unchanged`, async () => {
     const blocks = fc.array(fc.array(row, { maxLength: 120, size: "max" }), { maxLength: 3 });
     await fc.assert(
-      fc.asyncProperty(blocks, needles, async (blockRows, wanted) => {
-        const read = createReader(wanted, format);
-        const has = ([, line]: TestRow) =>
-          wanted.every((some) => some.some((text) => line.includes(text)));
+      fc.asyncProperty(blocks, needles, async (blockRows, literalSets) => {
+        const read = createReader(literalSets, format);
+        const hasLiterals = ([, line]: TestRow) =>
+          literalSets.every((literalSet) => literalSet.some((text) => line.includes(text)));
         for (const rows of blockRows) {
           const { all, seen } = await read(rows);
-          assert.deepEqual(seen.filter(has), all.filter(has));
+          assert.deepEqual(seen.filter(hasLiterals), all.filter(hasLiterals));
         }
       }),
       { seed: 14, numRuns: 200 },

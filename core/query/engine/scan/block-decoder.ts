@@ -1,6 +1,7 @@
 /**
- * Decodes the blocks of a task. Rows without the required literals are dropped before they are
- * split, and each buffer is released for reuse after reading: page faults cost a third of decoding.
+ * Decodes the blocks of a query task, with two optimizations. Rows that lack the literals required
+ * by the query's filters are dropped before the block is parsed. Decompression buffers are reused,
+ * because page faults on new buffers take a third of the decoding time.
  */
 import { release } from "../../../lib/bytes/release.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
@@ -13,18 +14,21 @@ import { prefilterRows, type RowBytes } from "../../../storage/chunk/prefilter.t
 import type { LiteralSet } from "../plan/predicate.ts";
 
 const NO_ROWS: RowBytes = { text: new Uint8Array(0), rows: 0 };
-/** A literal that is in a larger share of the rows is not used as a prefilter. */
-const PREFILTER_SHARE = 1 / 8;
+/** A literal that occurs in more than this fraction of the rows is not used as a prefilter. */
+const PREFILTER_FRACTION_MAX = 1 / 8;
 
 export class BlockDecoder {
-  /** For the text of blocks, and nothing else. */
+  /** Codecs with both optimizations applied. Use them only to decode the rows of blocks. */
   readonly codecs: BlockCodecs;
   readonly #search: ByteSearch;
   readonly #literals: readonly (readonly Uint8Array[])[];
   /** Literals that every line must contain and that may still be selective. */
   #prefilters: readonly Uint8Array[];
-  /** Buffers decompressed here. All others belong to an ingester or a chunk. */
-  readonly #own = new WeakSet<Uint8Array>();
+  /**
+   * The buffers that this decoder allocated and may release. Other buffers belong to an ingester or
+   * a chunk.
+   */
+  readonly #ownedBuffers = new WeakSet<Uint8Array>();
 
   constructor(
     { codecs, search }: { codecs: Codecs; search: ByteSearch },
@@ -32,37 +36,39 @@ export class BlockDecoder {
   ) {
     this.#search = search;
     this.#literals = literals.map((texts) => texts.map((text) => utf8(text)));
-    this.#prefilters = this.#literals.flatMap((some) =>
-      some.length === 1 && some[0]!.length > 0 ? some : [],
+    this.#prefilters = this.#literals.flatMap((literalSet) =>
+      literalSet.length === 1 && literalSet[0]!.length > 0 ? literalSet : [],
     );
     this.codecs = {
       ...codecs,
       decompress: (encoding, bytes, options) => {
         const text = codecs.decompress(encoding, bytes, options);
-        if (!(text instanceof Promise) && text.buffer !== bytes.buffer) this.#own.add(text);
+        if (!(text instanceof Promise) && text.buffer !== bytes.buffer)
+          this.#ownedBuffers.add(text);
         return text;
       },
-      sift: (all, tail) => {
-        const wanted = this.#filtered(all, tail);
-        if (wanted !== all) this.release(all);
+      sift: (allRows, tail) => {
+        const wanted = this.#filterRows(allRows, tail);
+        if (wanted !== allRows) this.release(allRows);
         return wanted;
       },
     };
   }
 
-  /** Invalidates the block's lines. */
+  /** Releases the block's buffer for reuse. Its lines must not be read afterwards. */
   release({ text }: Pick<Block, "text">): void {
-    if (this.#own.has(text)) release(text);
+    if (this.#ownedBuffers.has(text)) release(text);
   }
 
-  #filtered(all: RowBytes, tail: RowTail): RowBytes {
-    const rowsMax = PREFILTER_SHARE * all.rows + 1;
-    let best: RowBytes = all;
+  #filterRows(allRows: RowBytes, tail: RowTail): RowBytes {
+    const rowsMax = PREFILTER_FRACTION_MAX * allRows.rows + 1;
+    let best: RowBytes = allRows;
     let prefilters: Uint8Array[] = [];
-    // The first block tells which is the rarest.
+    // Try every candidate literal on the first block, and keep only the most selective for later
+    // blocks.
     for (const literal of this.#prefilters) {
-      const find = (from: number) => this.#search.indexOf(all.text, literal, from);
-      const filtered = prefilterRows(all.text, {
+      const find = (from: number) => this.#search.indexOf(allRows.text, literal, from);
+      const filtered = prefilterRows(allRows.text, {
         find,
         rowsMax: Math.min(rowsMax, best.rows),
         tail,
@@ -71,6 +77,6 @@ export class BlockDecoder {
     }
     this.#prefilters = prefilters;
     const has = (literal: Uint8Array) => this.#search.indexOf(best.text, literal, 0) >= 0;
-    return this.#literals.every((some) => some.some(has)) ? best : NO_ROWS;
+    return this.#literals.every((literalSet) => literalSet.some(has)) ? best : NO_ROWS;
   }
 }

@@ -1,3 +1,4 @@
+/** Tests that an index scan limits both its total and its concurrent searches. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
@@ -29,7 +30,7 @@ test("a query with very many literals runs a bounded number of searches", async 
     span: createStoredSpan(),
     extent: undefined,
   }));
-  const filter = `|~ "${[..."abcdefghijklmnopqrstuvwxyz"].map((it) => it.repeat(3)).join("|")}"`;
+  const filter = `|~ "${[..."abcdefghijklmnopqrstuvwxyz"].map((letter) => letter.repeat(3)).join("|")}"`;
   const consumer = planLogScan(parseLogQuery(`{app="x"} ${filter.repeat(20)}`));
   const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
   await new IndexScan([consumer], [], context).run(targets);

@@ -1,7 +1,11 @@
 /**
- * The part of a scan that index segments serve. Each row of an indexed chunk ends in exactly one way:
- * it is dropped, it is aggregated from columns, or it stays selected for the text scan. If one
- * consumer needs a row's text, all consumers get that row from the text.
+ * Answers as much of a query as possible from index segments, before any chunk is fetched. It first
+ * evaluates the query's predicates on each row group, and then runs the pipelines over the columns
+ * of the candidate rows.
+ *
+ * Each row of an indexed chunk is either dropped, aggregated from columns, or left for the text
+ * scan, which reads the chunk. If one consumer (pipeline) needs a row's text, all consumers get
+ * that row from the text scan.
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
@@ -44,34 +48,47 @@ import type { ScanBounds, ScanTarget } from "./scan-order.ts";
 
 type IndexedTarget = ScanTarget & { readonly chunk: IndexedChunk };
 
-/** Targets of one row group whose streams have the same label predicates. */
-interface Unit {
+/**
+ * Chunks that are searched together, because they share a row group and the same label predicates
+ * apply to their streams.
+ */
+interface SearchUnit {
   readonly group: RowGroup;
-  /** By consumer. */
+  /** One element per consumer. */
   readonly labelPredicates: readonly Predicate[];
   readonly targets: IndexedTarget[];
 }
 
-/** What is left of a unit after its predicates. */
-interface Candidates extends Pick<Unit, "group" | "targets"> {
-  /** By consumer. */
+/** The chunks and rows of a search unit that may satisfy its predicates. */
+interface Candidates extends Pick<SearchUnit, "group" | "targets"> {
+  /** One element per consumer. */
   readonly matches: readonly RowMatch[];
   readonly possible: RowSet;
   readonly count: number;
 }
 
-/** Row groups are read together so that their requests coalesce; these bound the memory. */
-const SEARCHED_GROUPS = 256;
+/**
+ * Row groups are read concurrently so that their requests can be coalesced. These limits bound the
+ * memory used.
+ */
+const SEARCH_GROUPS_MAX = 256;
 const CONCURRENT_SEARCHES = 2048;
-const EVALUATED_ROWS = 1 << 19;
-/** Each consumer has its own result per row, so more than these get fewer rows at a time. */
-const EVALUATED_CONSUMERS = 8;
-const EVALUATED_GROUPS = 48;
+const BATCH_ROWS_MAX = 1 << 19;
+/**
+ * Each consumer stores a result per row, so batches shrink when there are more consumers than this.
+ */
+const CONSUMERS_PER_FULL_BATCH = 8;
+const BATCH_GROUPS_MAX = 48;
 
-/** Of the work of scanning a block, the part that a selection does not save. */
-const DECOMPRESSION_SHARE = 1 / 4;
+/**
+ * The fraction of a block's scan cost that goes to decompression, which selecting fewer rows does
+ * not reduce.
+ */
+const DECOMPRESSION_FRACTION = 1 / 4;
 
-/** Why a row that the columns describe needs its text anyway, by the value of its mark. */
+/**
+ * The reasons why a fully indexed row may still need its text, indexed by the mark constants below.
+ */
 const MARK_REASONS = [
   "",
   "a delete is pending",
@@ -88,16 +105,20 @@ export function isIndexFailure(error: unknown): boolean {
   );
 }
 
-/** Sets the index entry of each target that has one. */
+/** Looks up the targets in the index, and sets `chunk` on each one that is indexed. */
 export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
   for (let rest = targets; rest.length > 0; ) {
     const index = chunkIndex(rest[0]!);
-    const isOwn = (target: ScanTarget) => chunkIndex(target) === index;
-    const own = rest.filter(isOwn);
-    rest = own.length === rest.length ? [] : rest.filter((target) => !isOwn(target));
-    const found = await index?.locate(storedChunks(own.map(({ span }) => span!)), context);
+    const usesIndex = (target: ScanTarget) => chunkIndex(target) === index;
+    const sameIndexTargets = rest.filter(usesIndex);
+    rest =
+      sameIndexTargets.length === rest.length ? [] : rest.filter((target) => !usesIndex(target));
+    const found = await index?.locate(
+      storedChunks(sameIndexTargets.map(({ span }) => span!)),
+      context,
+    );
     found?.forEach((chunk, at) => {
-      own[at]!.chunk = chunk;
+      sameIndexTargets[at]!.chunk = chunk;
     });
   }
 }
@@ -111,7 +132,7 @@ function hasDeletes(span: Span): boolean {
 }
 
 export class IndexScan {
-  /** Set if the index cannot spare any row: why the text is read. */
+  /** Set if the index cannot help this query at all: the reason why every line must be read. */
   readonly bypassReason: string | undefined;
   readonly #consumers: readonly Consumer[];
   readonly #context: ScanContext;
@@ -138,27 +159,33 @@ export class IndexScan {
         and(it.labelPredicates.map(({ predicate }) => predicate)),
       ])
       .reduce((sum, predicate) => sum + countSearches(predicate), 0);
-    this.#searchedGroups = Math.min(SEARCHED_GROUPS, Math.ceil(CONCURRENT_SEARCHES / searches));
+    this.#searchedGroups = Math.min(SEARCH_GROUPS_MAX, Math.ceil(CONCURRENT_SEARCHES / searches));
     this.bypassReason = this.#pipelines.find(({ fixedOutcome }, at) => {
       const { linePredicate, labelPredicates } = consumers[at]!;
       return fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
     })?.fixedOutcome;
   }
 
-  /** Aggregates what it can, and narrows each target's span to the rest. */
+  /**
+   * Aggregates the rows that the index can answer, and narrows each target's span to the rows that
+   * must still be read.
+   */
   async run(targets: readonly ScanTarget[]): Promise<void> {
     const units = this.#partition(targets);
     while (units.length > 0) {
       const searches = units.splice(0, this.#searchedGroups).map((unit) => this.#search(unit));
-      const found = (await Promise.all(searches)).filter((it) => it !== undefined);
+      const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
         let count = 0;
-        for (let rows = 0; rows < EVALUATED_ROWS && count < found.length; count++)
-          rows += found[count]!.count * Math.ceil(this.#consumers.length / EVALUATED_CONSUMERS);
+        for (let rows = 0; rows < BATCH_ROWS_MAX && count < found.length; count++)
+          rows +=
+            found[count]!.count * Math.ceil(this.#consumers.length / CONSUMERS_PER_FULL_BATCH);
         const evaluations = found
-          .splice(0, Math.min(count, EVALUATED_GROUPS))
-          .map((it) => this.#evaluate(it).catch((error) => this.#fallBack(it.targets, error)));
-        // In a fixed order, on which floating-point sums depend.
+          .splice(0, Math.min(count, BATCH_GROUPS_MAX))
+          .map((candidates) =>
+            this.#evaluate(candidates).catch((error) => this.#fallBack(candidates.targets, error)),
+          );
+        // Apply the results in a fixed order, so that floating-point sums are deterministic.
         for (const commit of await Promise.all(evaluations)) {
           await this.#pacer.step();
           commit?.();
@@ -167,25 +194,36 @@ export class IndexScan {
     }
   }
 
-  #partition(targets: readonly ScanTarget[]): Unit[] {
+  /**
+   * Groups the targets into search units. A label predicate does not apply to a stream that has the
+   * label itself, so such streams get a separate variant of the predicates.
+   */
+  #partition(targets: readonly ScanTarget[]): SearchUnit[] {
     const all = this.#consumers.map(({ labelPredicates }) => labelPredicates);
-    const names = new Set(all.flat().flatMap((it) => it.names));
-    const variants = new Map<string, { predicates: Predicate[]; units: Map<RowGroup, Unit> }>();
+    const names = new Set(all.flat().flatMap((condition) => condition.names));
+    const variants = new Map<
+      string,
+      { predicates: Predicate[]; units: Map<RowGroup, SearchUnit> }
+    >();
     const isFiltered = (label: Label) => names.has(label[0]);
-    const variantFor = (own: readonly string[]) => {
-      const key = own.join();
+    const variantFor = (streamLabelNames: readonly string[]) => {
+      const key = streamLabelNames.join();
       if (!variants.has(key)) {
-        const valid = all.map((some) =>
-          some.filter((it) => !it.names.some((n) => own.includes(n))),
+        const valid = all.map((consumerPredicates) =>
+          consumerPredicates.filter(
+            (condition) => !condition.names.some((n) => streamLabelNames.includes(n)),
+          ),
         );
-        const predicates = valid.map((some) => and(some.map((it) => it.predicate)));
+        const predicates = valid.map((consumerPredicates) =>
+          and(consumerPredicates.map((condition) => condition.predicate)),
+        );
         variants.set(key, { predicates, units: new Map() });
       }
       return variants.get(key)!;
     };
-    const usual = variantFor([]);
+    const defaultVariant = variantFor([]);
     let stream: StreamId | undefined;
-    let variant = usual;
+    let variant = defaultVariant;
     for (const target of targets) {
       const group = target.chunk?.group;
       if (group === undefined || this.bypassReason !== undefined) {
@@ -199,7 +237,7 @@ export class IndexScan {
         const { labels } = stream;
         variant = labels.some(isFiltered)
           ? variantFor(labels.filter(isFiltered).map(([name]) => name))
-          : usual;
+          : defaultVariant;
       }
       let unit = variant.units.get(group);
       if (unit === undefined) {
@@ -216,7 +254,11 @@ export class IndexScan {
     addTextReason(this.#context.stats, "their index segment cannot be read", targets.length);
   }
 
-  async #search({ group, labelPredicates, targets: all }: Unit): Promise<Candidates | undefined> {
+  async #search({
+    group,
+    labelPredicates,
+    targets: all,
+  }: SearchUnit): Promise<Candidates | undefined> {
     const context = this.#context;
     const matching = this.#consumers.map(async ({ linePredicate }, at) => {
       const [line, labels] = await Promise.all([
@@ -233,15 +275,18 @@ export class IndexScan {
     let count = 0;
     const targets = all.filter((target) => {
       const { firstRow, rows } = target.chunk;
-      const own = countRows(possible, firstRow, firstRow + rows);
-      if (own === 0) this.#skip(target);
-      count += own;
-      return own > 0;
+      const matchCount = countRows(possible, firstRow, firstRow + rows);
+      if (matchCount === 0) this.#skip(target);
+      count += matchCount;
+      return matchCount > 0;
     });
     return count === 0 ? undefined : { group, targets, matches, possible, count };
   }
 
-  /** Does everything that can fail, and returns the step that applies the result. */
+  /**
+   * Reads and evaluates the columns, and returns a function that commits the result. A failed read
+   * therefore changes nothing.
+   */
   async #evaluate(candidates: Candidates): Promise<() => void> {
     const { group, targets, matches, possible } = candidates;
     const context = this.#context;
@@ -259,14 +304,14 @@ export class IndexScan {
       const text = new TextRows(batch);
       for (const [at, result] of results.entries()) text.add(result, matches[at]!, marks);
       for (const [at, aggregator] of this.#aggregators.entries()) {
-        const own = matches[at]!.possible;
+        const consumerRows = matches[at]!.possible;
         context.stats.postFilterLines += aggregator.add({
           ...results[at]!,
           rows,
           excluded:
-            own === possible
+            consumerRows === possible
               ? text.flags
-              : text.flags.map((flag, index) => (hasRow(own, rows[index]!) ? flag : 1)),
+              : text.flags.map((flag, index) => (hasRow(consumerRows, rows[index]!) ? flag : 1)),
           timestamps: timestamps!,
           lengths: this.#needsLengths[at] ? lengths : undefined,
         });
@@ -280,7 +325,10 @@ export class IndexScan {
     };
   }
 
-  /** Marks, by position, the rows that must not be aggregated from columns; undefined for none. */
+  /**
+   * Marks the rows that must not be aggregated from columns. Returns an index into MARK_REASONS for
+   * each row of the batch, or undefined if none is marked.
+   */
   async #markRows(
     targets: readonly IndexedTarget[],
     { rows, bounds }: ColumnBatch,
@@ -291,7 +339,7 @@ export class IndexScan {
     const isEdge = (ms: number) => edges[lowerBound(edges, ms, 0, edges.length)] === ms;
     let marks: Uint8Array | undefined;
     for (const [index, target] of targets.entries()) {
-      if (edges.length === 0 && isUncontested(target)) continue;
+      if (edges.length === 0 && needsNoMarks(target)) continue;
       const { chunk, span, extent, overlaps = [] } = target;
       const { low: minTime, high: maxTime } = extent!;
       const mark = (
@@ -318,7 +366,7 @@ export class IndexScan {
       const lastMs = baseMs + offsets[chunk.firstRow + chunk.rows - 1]!;
       let edge = lowerBound(edges, baseMs + offsets[chunk.firstRow]!, 0, edges.length);
       const endEdge = lowerBound(edges, lastMs + 1, edge, edges.length);
-      // The chunk of a quiet stream spans more edges than it has rows.
+      // Iterate over the rows or over the window edges, whichever are fewer.
       if (endEdge - edge > chunk.rows) mark(EDGE, -Infinity, Infinity, isEdge);
       else for (; edge < endEdge; edge++) mark(EDGE, edges[edge]!, edges[edge]!);
       // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
@@ -339,7 +387,9 @@ export class IndexScan {
     target.span = undefined;
   }
 
-  /** Leaves these rows of the group, ascending, to the text scan. */
+  /**
+   * Restricts the target's span to `rows`, which are ascending row numbers within the row group.
+   */
   #narrow(target: IndexedTarget, rows: readonly number[], reason: string): void {
     const { stats } = this.#context;
     const { firstRow, blockRows } = target.chunk;
@@ -353,19 +403,20 @@ export class IndexScan {
       else decodedRows += blockRows[block]!;
       at = next;
     }
-    // A bit per row: the selections of all chunks exist before the first of them is read.
+    // Use a compact bitmap, because the selections of all chunks are held in memory at the same
+    // time.
     const selected = newBitmap(target.chunk.rows);
     for (const row of rows) selected[(row - firstRow) >> 5]! |= 1 << ((row - firstRow) & 31);
-    const work = DECOMPRESSION_SHARE * decodedRows + (1 - DECOMPRESSION_SHARE) * rows.length;
+    const work = DECOMPRESSION_FRACTION * decodedRows + (1 - DECOMPRESSION_FRACTION) * rows.length;
     target.span = withSelection(target.span!, selected, blockRows, work / target.chunk.rows);
   }
 }
 
 /** The rows of a batch that are left to the text scan. */
 class TextRows {
-  /** By position. */
+  /** `flags[i]` is 1 if the batch's row `i` needs its text. */
   readonly flags: Uint8Array;
-  /** By target, the reason for its first such row. */
+  /** For each target, the reason why its first flagged row needs its text. */
   readonly reasons: (string | undefined)[] = [];
   readonly #batch: ColumnBatch;
 
@@ -379,7 +430,8 @@ class TextRows {
     { possible, certain }: RowMatch,
     marks?: Uint8Array,
   ): void {
-    const isDecided = possible === certain && outcomes.every((it) => typeof it !== "string");
+    const isDecided =
+      possible === certain && outcomes.every((outcome) => typeof outcome !== "string");
     if (isDecided && marks === undefined) return;
     const { rows, bounds } = this.#batch;
     for (let at = 0, target = 0; at < rows.length; at++) {
@@ -407,11 +459,14 @@ function isPartial({ low, high }: ScanBounds, chunk: IndexedChunk): boolean {
   return low > chunk.minTime || high < chunk.maxTime;
 }
 
-function isUncontested({ span, extent, overlaps, chunk }: IndexedTarget): boolean {
+function needsNoMarks({ span, extent, overlaps, chunk }: IndexedTarget): boolean {
   return overlaps === undefined && !hasDeletes(span!) && !isPartial(extent!, chunk);
 }
 
-/** Without timestamps, rows outside a target's time range stay selected. */
+/**
+ * Lists the candidate rows as a batch. If `timestamps` is given, rows outside a target's time range
+ * are excluded.
+ */
 function selectRows(candidates: Candidates, timestamps: Timestamps | undefined): ColumnBatch {
   const { group, targets, possible, count } = candidates;
   const rows = new Uint32Array(count);
@@ -450,11 +505,11 @@ function withSelection(
   span: Span,
   selected: RowSet,
   blockRows: ArrayLike<number>,
-  share: number,
+  costFraction: number,
 ): Span {
   if (span.kind !== "stored") throw new Bug(`the index selected rows of a ${span.kind} span`);
   return deriveStoredSpan(span, {
-    lineBytes: share * (span.lineBytes ?? span.bytes),
+    lineBytes: costFraction * (span.lineBytes ?? span.bytes),
     open: () => span.open(rowsByBlock(selected, blockRows)),
     data: () => span.data(rowsByBlock(selected, blockRows)),
   });

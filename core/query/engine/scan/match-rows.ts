@@ -1,4 +1,8 @@
-/** Evaluates predicates against a row group in three-valued logic, on bitmaps. */
+/**
+ * Evaluates a predicate against a row group of the index. The index cannot always decide a
+ * predicate, so the result has two sets: the rows that possibly match, and the rows that certainly
+ * match.
+ */
 import { rawBytes } from "../../../lib/bytes/raw-text.ts";
 import type { IndexAccess, RowGroup, RowMatch, RowSet } from "../../../ports/chunk-index.ts";
 import { complement, intersect, union } from "../../../storage/segment/row-set.ts";
@@ -12,12 +16,17 @@ export async function matchRows(
   switch (predicate.kind) {
     case "and":
     case "or": {
-      const all = await Promise.all(predicate.operands.map((it) => matchRows(it, group, access)));
+      const results = await Promise.all(
+        predicate.operands.map((operand) => matchRows(operand, group, access)),
+      );
       const combine = (sets: RowSet[]) =>
         predicate.kind === "and" ? sets.reduce(intersect, "all") : sets.reduce(union, "none");
-      const possible = combine(all.map((it) => it.possible));
-      const isExact = all.every((it) => it.possible === it.certain);
-      return { possible, certain: isExact ? possible : combine(all.map((it) => it.certain)) };
+      const possible = combine(results.map((operand) => operand.possible));
+      const isExact = results.every((operand) => operand.possible === operand.certain);
+      return {
+        possible,
+        certain: isExact ? possible : combine(results.map((operand) => operand.certain)),
+      };
     }
     case "not": {
       const inner = await matchRows(predicate.operand, group, access);
@@ -28,14 +37,14 @@ export async function matchRows(
     case "contains":
       return await group.searchLines(rawBytes(predicate.text), predicate.ignoreCase, access);
     case "metadata":
-      return candidates(await group.searchMetadata(predicate.name, predicate.value, access));
+      return possibleOnly(await group.searchMetadata(predicate.name, predicate.value, access));
     case "escaped":
-      return candidates(await group.escapedRows(access));
+      return possibleOnly(await group.escapedRows(access));
     case "undecided":
-      return candidates("all");
+      return possibleOnly("all");
   }
 }
 
-function candidates(possible: RowSet): RowMatch {
+function possibleOnly(possible: RowSet): RowMatch {
   return { possible, certain: "none" };
 }

@@ -1,4 +1,7 @@
-/** The production scanner over entries in memory, for tests: it cuts streams into blocks of as many rows as asked. */
+/**
+ * A test helper that runs the production scanner over a list of entries. It splits each stream into
+ * blocks of a chosen size, and counts the blocks that are read.
+ */
 
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
@@ -21,24 +24,24 @@ export class MemoryScanner implements Scanner {
   readonly #scanner = new SourceScanner(SINGLE_TENANT, [
     { streams: async (select) => this.#select(select) },
   ]);
-  /** The selects received, in order. */
+  /** The stream lookups that the scanner has made, in order. */
   readonly requests: Select[] = [];
   blocksRead = 0;
 
-  /** Entries of one stream may come in any order; those of equal time keep theirs. */
+  /** Entries may be given in any order. Entries with equal timestamps keep their relative order. */
   constructor(entries: readonly TestEntry[], blockRows: number | (() => number) = 500) {
     const streams = new Map<string, { stream: StreamId; rows: TestEntry[] }>();
     for (const entry of entries) {
       const key = printLabels(entry.labels);
-      let known = streams.get(key);
-      if (known === undefined) {
-        known = {
+      let group = streams.get(key);
+      if (group === undefined) {
+        group = {
           stream: { labels: entry.labels, fingerprint: fingerprint(entry.labels) },
           rows: [],
         };
-        streams.set(key, known);
+        streams.set(key, group);
       }
-      known.rows.push(entry);
+      group.rows.push(entry);
     }
     for (const { stream, rows } of streams.values()) {
       rows.sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
@@ -81,7 +84,7 @@ function withReadCallback(block: Block, onRead: () => void): InMemoryBlock {
   };
 }
 
-/** Entries as a block; they are in ascending order. */
+/** Builds a block from entries that are sorted by time. */
 export function blockOf(entries: readonly Entry[]): Block {
   const lines = entries.map(({ line }) => new TextEncoder().encode(line));
   const text = new Uint8Array(lines.reduce((size, line) => size + line.length, 0));

@@ -1,3 +1,7 @@
+/**
+ * Tests how far the time-ordered scan prefetches, and that it returns lines in order without
+ * duplicates.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
@@ -46,11 +50,11 @@ async function countFetches(
       open,
     };
   };
-  const found = Array.from({ length: streams }, (_, at) => ({
+  const streamSpans = Array.from({ length: streams }, (_, at) => ({
     stream: { labels: createLabels({ pod: `${at}` }), fingerprint: BigInt(at) },
     spans: Array.from({ length: CHUNKS }, createSpan),
   }));
-  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
+  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => streamSpans }]);
   const window = { from: 0n, through: BigInt(10 * CHUNKS), direction };
   const counts: number[] = [];
   const consumer = planLogScan(parseLogQuery(query));
@@ -68,7 +72,7 @@ for (const direction of ["forward", "backward"] as const) {
     assert.equal(counts.length, CHUNKS);
   });
 
-  test(`chunks that reach over the start of a scan are fetched together, ${direction}`, async () => {
+  test(`all chunks that cover the start of a ${direction} scan are fetched together`, async () => {
     assert.ok((await countFetches('{app="x"}', direction, 20))[0]! >= 20);
   });
 
@@ -77,13 +81,16 @@ for (const direction of ["forward", "backward"] as const) {
   });
 }
 
-test("nothing is fetched for the newest lines while those in memory are enough", async () => {
+test("no chunk is fetched while a backward scan is still reading lines from memory", async () => {
   const counts = await countFetches('{app="x"}', "backward", 1, 3);
   assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
-  assert.ok(counts[3]! > 1, "the first chunk comes with others");
+  assert.ok(counts[3]! > 1, "the first fetch must also prefetch further chunks");
 });
 
-/** A span with a line at each time, in blocks of three. A few of them fill a wave. */
+/**
+ * Creates a span with one line at each time, in blocks of three. It claims to be 2 GiB, so that the
+ * scan needs several waves (batches of spans).
+ */
 function largeSpan(name: string, times: readonly number[]): Span {
   const entries = times.map((time) => ({
     time: BigInt(time),
@@ -104,8 +111,8 @@ function largeSpan(name: string, times: readonly number[]): Span {
 
 const FILTERED = planLogScan(parseLogQuery('{app="x"} |= "@"'));
 
-async function readLines(found: StreamSpans[], direction: "forward" | "backward") {
-  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
+async function readLines(streamSpans: StreamSpans[], direction: "forward" | "backward") {
+  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => streamSpans }]);
   const context = {
     scanner,
     search: portableSearch,
@@ -129,29 +136,29 @@ test("spans that overlap across waves give each line once, in order", async () =
   for (let seed = 0; seed < 20; seed++) {
     const random = new Random(seed);
     const written = new Set<string>();
-    const found = ["a", "b"].map((name, at) => ({
+    const streamSpans = ["a", "b"].map((name, at) => ({
       stream: { labels: createLabels({ name }), fingerprint: BigInt(at) },
       spans: Array.from({ length: 12 }, () => {
-        const own = times.slice(random.pick(times)).slice(0, random.int(1, 12));
-        for (const time of own) written.add(`${name}@${time}`);
-        return largeSpan(name, own);
+        const spanTimes = times.slice(random.pick(times)).slice(0, random.int(1, 12));
+        for (const time of spanTimes) written.add(`${name}@${time}`);
+        return largeSpan(name, spanTimes);
       }),
     }));
     const direction = seed % 2 ? "forward" : "backward";
     const want = (direction === "forward" ? times : times.toReversed())
       .flatMap((time) => [`a@${time}`, `b@${time}`])
       .filter((line) => written.has(line));
-    assert.deepEqual(await readLines(found, direction), want, `seed ${seed}`);
+    assert.deepEqual(await readLines(streamSpans, direction), want, `seed ${seed}`);
   }
 });
 
-test("the same stream of two tenants has one order at a timestamp, wherever blocks start", async () => {
-  const tied = async (earlier: string) => {
-    const found = ["a", "b"].map((name) => ({
+test("equal timestamps from two tenants are ordered the same way regardless of block boundaries", async () => {
+  const readTiedLines = async (earlier: string) => {
+    const streamSpans = ["a", "b"].map((name) => ({
       stream: { labels: createLabels({ __tenant_id__: name }), fingerprint: 1n },
       spans: [largeSpan(name, name === earlier ? [1, 2] : [2])],
     }));
-    return (await readLines(found, "forward")).slice(1);
+    return (await readLines(streamSpans, "forward")).slice(1);
   };
-  assert.deepEqual(await tied("a"), await tied("b"));
+  assert.deepEqual(await readTiedLines("a"), await readTiedLines("b"));
 });

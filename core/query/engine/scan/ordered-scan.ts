@@ -1,7 +1,8 @@
 /**
- * Reads spans as one sequence of blocks in time order, each entry once. Spans are admitted in waves,
- * prefetched within a bound and decoded when their turn comes, so a query that reaches its limit
- * stops before most of the work.
+ * Reads spans (time ranges of one stream, such as chunks) as a single deduplicated sequence of
+ * blocks in time order. Spans are processed in growing batches called waves. Prefetching is bounded
+ * and blocks are decoded only when needed, so a query that reaches its limit early skips most of
+ * the work.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -37,15 +38,20 @@ export interface StreamSpan {
   readonly span: Span;
 }
 
-/** Replaces the span of each with the part of it that is worth reading. */
-export type Narrow = (spans: readonly SourceSpan[]) => Promise<void>;
+/** Replaces each element's `span`, in place, with the part that may contain matching rows. */
+export type NarrowSpans = (spans: readonly SourceSpan[]) => Promise<void>;
 
 export interface OrderedScanOptions {
   readonly fetch?: FetchBounds;
-  /** The consumer keeps every row, so it will probably reach its limit in the first spans. */
+  /**
+   * Set for a query without filters, which will probably reach its limit within the first spans.
+   */
   readonly endsSoon?: boolean;
-  readonly narrow?: Narrow;
-  /** Replaces the remaining spans, which it gets in the order of the scan. */
+  readonly narrow?: NarrowSpans;
+  /**
+   * Wraps the spans that remain after narrowing, for example to filter them on workers. It receives
+   * them in scan order.
+   */
   readonly wrap?: ((spans: readonly StreamSpan[]) => readonly Span[]) | undefined;
 }
 
@@ -71,9 +77,9 @@ export async function* readInOrder(
     await pacer.step();
     const wrapped = wrap?.(wave);
     wave.forEach((next, at) => {
-      const own = wrapped ? { ...next, span: wrapped[at]! } : next;
-      table.get(own.stream).spans.push(own);
-      prefetched.push(own.span);
+      const entry = wrapped ? { ...next, span: wrapped[at]! } : next;
+      table.get(entry.stream).spans.push(entry);
+      prefetched.push(entry.span);
     });
     const bounds = endsSoon ? { ...fetch, requiredBytes: bytesAtStart(wave, window) } : fetch;
     prefetch ??= new Prefetcher(prefetched, bounds, context.memory);
@@ -82,7 +88,10 @@ export async function* readInOrder(
   }
 }
 
-/** Removes the first spans in scan order. What is left of the queue is sorted. */
+/**
+ * Removes and returns about `bytes` of the earliest spans in scan order. Any spans left in the
+ * queue are sorted.
+ */
 function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): SourceSpan[] {
   const count = () => {
     let sum = 0;
@@ -115,7 +124,10 @@ interface Reader {
   readonly pacer: Pacer;
 }
 
-/** Stops at the first block that a span beginning at `horizon` could precede or overlap. */
+/**
+ * Yields the streams' blocks in order. `horizon` is where the next wave begins; reading stops at
+ * the first block that reaches it.
+ */
 async function* readUpTo(
   horizon: bigint | undefined,
   streams: readonly StreamProgress[],
@@ -143,7 +155,8 @@ async function* readUpTo(
       return;
     } else {
       const block = await readGroup(progress, await takeGroup(progress, reader), reader);
-      // Deleted or filtered rows make a block start later than its bounds said.
+      // If its first rows were deleted or filtered out, the block starts later than expected and is
+      // requeued.
       if (block !== undefined) {
         const low = blockPosition(block, reader.window);
         if (low > top.low) progress.ready = { block, low };
@@ -159,7 +172,10 @@ async function openNext(progress: StreamProgress, { prefetch, window }: Reader):
   addPending(progress, next, await prefetch.take(next.span), window);
 }
 
-/** The first pending block and all that overlap it, whether their spans are open yet or not. */
+/**
+ * Removes and returns the first pending block and all blocks that overlap it, opening further spans
+ * as needed.
+ */
 async function takeGroup(progress: StreamProgress, reader: Reader): Promise<OrderedHandle[]> {
   const group = [progress.pending.shift()!];
   const spans = new Set<Span>([group[0]!.span]);
@@ -174,7 +190,10 @@ async function takeGroup(progress: StreamProgress, reader: Reader): Promise<Orde
   return group;
 }
 
-/** Reads only to the end of the first block: replicas' blocks can overlap along the whole stream. */
+/**
+ * Merges and deduplicates overlapping blocks. It stops at the end of the first block, because the
+ * overlaps between replicas can form a chain along the whole stream.
+ */
 async function readGroup(
   progress: StreamProgress,
   group: readonly OrderedHandle[],

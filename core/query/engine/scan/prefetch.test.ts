@@ -1,3 +1,4 @@
+/** Tests that chunk prefetching stays within the shared memory pool. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryPool } from "../../../lib/concurrency/memory-pool.ts";
@@ -22,18 +23,18 @@ function createSpans(count: number, bytes: number) {
 test("prefetching is charged to the shared pool and shrinks when memory is scarce", async () => {
   const { spans, opened } = createSpans(20, 4 * MB);
   const pool = new MemoryPool(64 * MB);
-  const share = pool.share();
-  const prefetcher = new Prefetcher(spans, FETCH_BOUNDS, share);
+  const reservation = pool.share();
+  const prefetcher = new Prefetcher(spans, FETCH_BOUNDS, reservation);
   await prefetcher.take(spans[0]!);
-  // Half of the memory, and not the 48 MB that one scan may have.
+  // Prefetching stops at half of the pool (8 spans of 4 MB), below the per-scan limit of 48 MB.
   assert.equal(opened(), 8);
   for (const span of spans.slice(1)) await prefetcher.take(span);
   assert.equal(opened(), 20);
-  share.close();
+  reservation.close();
   assert.equal(pool.held, 0);
 });
 
-test("taking a span that does not fit in the pool throws MemoryShort", async () => {
+test("taking a span that does not fit in the pool throws MemoryExhausted", async () => {
   const { spans } = createSpans(2, 16 * MB);
   const pool = new MemoryPool(64 * MB);
   pool.share().hold(48 * MB);

@@ -1,26 +1,32 @@
-/** Prefetches spans in scan order, within a byte limit. */
+/**
+ * Fetches spans (usually chunks) ahead of the scan that reads them. The prefetch window starts
+ * small and grows as the scan consumes spans, up to a limit on bytes and on spans.
+ */
 import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import type { BlockHandle, Span } from "../../../ports/log-source.ts";
 
 export interface FetchBounds {
-  /** Fetched but not yet taken bytes of one scan. */
+  /** The maximum bytes that one scan may have prefetched but not yet consumed. */
   readonly bytes: number;
-  /** Spans of one scan being fetched at once. */
+  /** The maximum number of spans that one scan may have prefetched or in flight. */
   readonly spans: number;
   /**
-   * For a scan that may end early: the bytes that it certainly needs. Beyond them the prefetch window
-   * grows with consumption, or the newest thousand lines would cost thirty chunks.
+   * Set for a scan that may end early: the bytes that it certainly needs. Beyond those, prefetching
+   * starts slowly, so that a query for the newest thousand lines does not fetch thirty chunks.
    */
   readonly requiredBytes?: number;
 }
 
-/** Spans prefetched at first, by a scan that may end soon and by any other. Each one taken adds two. */
+/**
+ * The initial window in spans, for a scan that may end early and for other scans. Each consumed
+ * span widens the window by two.
+ */
 const FIRST_SPANS_SHORT = 4;
 const FIRST_SPANS = 32;
 
 export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 128 };
 
-interface Opening {
+interface PendingFetch {
   readonly blocks: Promise<readonly BlockHandle[]>;
   /** An estimate until the fetch completes. */
   bytes: number;
@@ -30,14 +36,14 @@ export class Prefetcher {
   readonly #spans: readonly Span[];
   readonly #bounds: FetchBounds;
   readonly #memory: MemoryReservation | undefined;
-  readonly #opening = new Map<Span, Opening>();
+  readonly #pending = new Map<Span, PendingFetch>();
   readonly #taken = new Set<Span>();
   #next = 0;
-  #bytes = 0;
-  /** Cumulative. */
+  #pendingBytes = 0;
+  /** Running totals since the start of the scan. */
   #openedBytes = 0;
   #takenBytes = 0;
-  /** Fetched spans taken beyond the required bytes. */
+  /** The number of fetched spans consumed after `requiredBytes` was exceeded. */
   #takenSpans = 0;
 
   /** Spans in roughly the order in which they will be taken. The caller may append more. */
@@ -47,24 +53,27 @@ export class Prefetcher {
     this.#memory = memory;
   }
 
-  /** Each span may be taken once. Throws MemoryShort if its memory cannot be reserved. */
+  /**
+   * Returns a span's blocks and prefetches further spans. Call it once per span. Throws
+   * MemoryExhausted if the span's memory cannot be reserved.
+   */
   async take(span: Span): Promise<readonly BlockHandle[]> {
     this.#taken.add(span);
     const { requiredBytes = 0 } = this.#bounds;
     if (span.bytes > 0 && this.#takenBytes > requiredBytes) this.#takenSpans++;
     this.#takenBytes += span.bytes;
-    const opening = this.#opening.get(span) ?? this.#openNow(span);
+    const pending = this.#pending.get(span) ?? this.#openNow(span);
     this.#prefetch();
     try {
-      return await opening.blocks;
+      return await pending.blocks;
     } finally {
-      this.#opening.delete(span);
-      this.#bytes -= opening.bytes;
+      this.#pending.delete(span);
+      this.#pendingBytes -= pending.bytes;
       this.#memory?.release(span.bytes);
     }
   }
 
-  #openNow(span: Span): Opening {
+  #openNow(span: Span): PendingFetch {
     this.#memory?.hold(span.bytes);
     return this.#open(span);
   }
@@ -72,39 +81,42 @@ export class Prefetcher {
   #prefetch(): void {
     const { requiredBytes } = this.#bounds;
     // In-memory spans count as zero bytes, so nothing is fetched while they suffice.
-    const short = this.#takenBytes > 0 ? FIRST_SPANS_SHORT : 0;
-    const window = (requiredBytes === undefined ? FIRST_SPANS : short) + 2 * this.#takenSpans;
+    const shortWindow = this.#takenBytes > 0 ? FIRST_SPANS_SHORT : 0;
+    const window = (requiredBytes === undefined ? FIRST_SPANS : shortWindow) + 2 * this.#takenSpans;
     for (; this.#next < this.#spans.length; this.#next++) {
       const span = this.#spans[this.#next]!;
-      if (this.#taken.has(span) || this.#opening.has(span)) continue;
-      const hasRoom = this.#bytes + span.bytes <= this.#bounds.bytes;
-      if (!hasRoom || this.#opening.size >= this.#bounds.spans) return;
+      if (this.#taken.has(span) || this.#pending.has(span)) continue;
+      const hasRoom = this.#pendingBytes + span.bytes <= this.#bounds.bytes;
+      if (!hasRoom || this.#pending.size >= this.#bounds.spans) return;
       const isRequired =
         requiredBytes !== undefined && this.#openedBytes + span.bytes <= requiredBytes;
-      if (!isRequired && this.#opening.size >= window) return;
+      if (!isRequired && this.#pending.size >= window) return;
       if (span.bytes > 0 && this.#memory?.tryHoldOptional(span.bytes) === false) return;
       this.#open(span);
     }
   }
 
-  #open(span: Span): Opening {
-    const opening: Opening = { blocks: span.open(), bytes: span.bytes };
-    this.#opening.set(span, opening);
-    this.#bytes += opening.bytes;
+  #open(span: Span): PendingFetch {
+    const pending: PendingFetch = { blocks: span.open(), bytes: span.bytes };
+    this.#pending.set(span, pending);
+    this.#pendingBytes += pending.bytes;
     this.#openedBytes += span.bytes;
     // `take` reports the failure; until then it must not count as unhandled.
-    opening.blocks.then(
-      () => this.#correct(span, opening),
+    pending.blocks.then(
+      () => this.#updateSize(span, pending),
       () => {},
     );
-    return opening;
+    return pending;
   }
 
-  /** A chunk that compresses poorly is larger than the estimate from the index. */
-  #correct(span: Span, opening: Opening): void {
-    if (this.#opening.get(span) !== opening || span.kind !== "stored") return;
-    const held = span.heldBytes();
-    this.#bytes += held - opening.bytes;
-    opening.bytes = held;
+  /**
+   * Replaces the estimated size with the actual size, which is larger if the chunk compresses
+   * poorly.
+   */
+  #updateSize(span: Span, pending: PendingFetch): void {
+    if (this.#pending.get(span) !== pending || span.kind !== "stored") return;
+    const actualBytes = span.heldBytes();
+    this.#pendingBytes += actualBytes - pending.bytes;
+    pending.bytes = actualBytes;
   }
 }

@@ -33,15 +33,15 @@ import { Querier } from "../querier.ts";
 import { blockOf, type TestEntry } from "./memory-scanner.ts";
 
 const labels = createLabels({ app: "x" });
-const COUNT = 'sum(count_over_time({app="x"}[1m]))';
-const SCAN = 'sum(count_over_time({app="x"} | pattern "n=<n> <_>" | n != "" [1m]))';
+const INDEX_ONLY_QUERY = 'sum(count_over_time({app="x"}[1m]))';
+const FULL_SCAN_QUERY = 'sum(count_over_time({app="x"} | pattern "n=<n> <_>" | n != "" [1m]))';
 
 function generateEntries(random: Random, count: number): TestEntry[] {
   const gapsNs = [0, 1, 700_000, 1_000_000, random.int(1, 60) * 1e6];
   let time = EPOCH + 1n;
   return Array.from({ length: count }, (_, index) => ({
     labels,
-    // Many lie on the edge of a millisecond, or just behind it.
+    // Many timestamps fall exactly on a millisecond boundary, or 1 ns after it.
     time: (time += BigInt(random.pick([...gapsNs, 1e6 - Number(time % 1_000_000n) + (index % 2)]))),
     line: `n=${index} level=${random.pick(["info", "warn", "error"])}`,
     metadata: index % 3 === 0 ? createLabels({ side: `${index % 2}`, zone: "a" }) : [],
@@ -84,13 +84,13 @@ async function runCount(querier: Querier, query: string, time = EPOCH + 60n * SE
   return { count: result.kind === "vector" && result.samples[0]?.value, ...stats.scan };
 }
 
-test("three replicas are counted without their text, and scanned once", async () => {
+test("with three replicas, a count reads little text and a full scan reads about one copy", async () => {
   const entries = generateEntries(new Random(1), 3000);
   const querier = await storeReplicas(
     [700, 800, 1100].map((chunkRows) => ({ entries, chunkRows })),
   );
-  const count = await runCount(querier, COUNT);
-  const scan = await runCount(querier, SCAN);
+  const count = await runCount(querier, INDEX_ONLY_QUERY);
+  const scan = await runCount(querier, FULL_SCAN_QUERY);
   assert.deepEqual([count.count, scan.count], [3000, 3000]);
   assert.ok(count.decompressedBytes < scan.decompressedBytes / 5, `${count.blocksRead} blocks`);
   assert.ok(scan.decompressedLines < 4000, `${scan.decompressedLines} lines`);
@@ -123,7 +123,7 @@ test("entries that differ by a nanosecond, a byte or a metadata pair are not ded
       { entries, chunkRows: 500 },
       { entries: others, chunkRows: 400 },
     ]);
-    assert.equal((await runCount(querier, COUNT)).count, 901, String(change));
+    assert.equal((await runCount(querier, INDEX_ONLY_QUERY)).count, 901, String(change));
   }
 });
 
@@ -131,30 +131,35 @@ test("replicas with missing, repeated or reordered entries give the results of o
   for (let seed = 1; seed <= rounds(24); seed++) {
     const random = new Random(seed);
     const all = generateEntries(random, 1200);
-    const lacking = all.map(() =>
+    const missingFromReplica = all.map(() =>
       random.int(0, random.pick([4, 300, 5000]) * (1 + (seed % 3) * 99)),
     );
     const replicas = Array.from({ length: random.int(2, 5) }, (_, replica) => {
-      const own = all.filter((_, index) => lacking[index] !== replica);
-      const late = own.splice(random.int(0, own.length), seed % 2 === 0 ? random.int(0, 40) : 0);
-      const again = own.slice(random.int(0, own.length)).slice(0, seed % 5 === 0 ? 30 : 0);
-      own.splice(random.int(0, own.length), 0, ...late, ...again);
-      return { entries: own, chunkRows: random.pick([90, 300, 310, 700, 1200]) };
+      const replicaEntries = all.filter((_, index) => missingFromReplica[index] !== replica);
+      const late = replicaEntries.splice(
+        random.int(0, replicaEntries.length),
+        seed % 2 === 0 ? random.int(0, 40) : 0,
+      );
+      const repeated = replicaEntries
+        .slice(random.int(0, replicaEntries.length))
+        .slice(0, seed % 5 === 0 ? 30 : 0);
+      replicaEntries.splice(random.int(0, replicaEntries.length), 0, ...late, ...repeated);
+      return { entries: replicaEntries, chunkRows: random.pick([90, 300, 310, 700, 1200]) };
     });
     const start = EPOCH + BigInt(random.pick([0, random.int(0, 2e9)]));
     const times = { start, end: start + BigInt(random.pick([5, 61])) * SECOND };
-    const whole = await createLayoutQuerier(all, MEMORY);
-    const copies = await storeReplicas(replicas);
+    const reference = await createLayoutQuerier(all, MEMORY);
+    const replicated = await storeReplicas(replicas);
     for (const query of [
       'sum by (side) (bytes_over_time({app="x"}[2s]))',
       'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap n [7s]))',
       'sum(count_over_time({app="x"} |~ "7 level=(info|warn)" [5s]))',
-      SCAN,
+      FULL_SCAN_QUERY,
     ])
       assert.ok(
         isSameMatrix(
-          await runRangeQuery(copies, query, times),
-          await runRangeQuery(whole, query, times),
+          await runRangeQuery(replicated, query, times),
+          await runRangeQuery(reference, query, times),
         ),
         `${seed}: ${query}`,
       );

@@ -1,11 +1,14 @@
 /**
- * Deduplicates a stream's spans without reading them. Replicas store chunks with different boundaries,
- * and digests show in which intervals they hold the same entries:
+ * Removes duplicate data from the spans (usually chunks) of a replicated stream without reading
+ * their lines. Replicas cut chunks at different times, so chunks are compared by digests: additive
+ * checksums of the entries in a time interval.
  *
- *     |------- a1 -------|---------- a2 ----------|        a1 + a2 = b, in the time of b
+ *     |------- a1 -------|---------- a2 ----------|
  *               |~~~~~~~~~~ b ~~~~~~~~~~|
  *
- * Intervals are bisected until the sums agree, down to the stored resolution. The text scan does the rest.
+ * In any interval where digest(a1) + digest(a2) = digest(b), one side is redundant. Other intervals
+ * are bisected, down to the digests' resolution. The remaining duplicates are removed when the
+ * lines are read.
  */
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { coveredRange, type Digest, type Digests, digestRange } from "../../../model/digests.ts";
@@ -22,14 +25,18 @@ interface Interval {
   readonly endMs: number;
 }
 
-interface Copy extends Interval {
+/** A span with its digests. The inherited interval is the time that the digests cover. */
+interface ReplicaSpan extends Interval {
   readonly span: OrderedSpan;
   readonly digests: Digests;
-  /** The bounds of the span. */
+  /** The part of the span that the query reads. */
   readonly wanted: Interval;
-  /** Consecutive spans, usually of one replica, share a lane. Keeping low lanes minimizes fetches. */
+  /**
+   * Consecutive spans, which usually come from one replica, share a lane number. Duplicates are
+   * dropped from the higher lane, so that fewer chunks are fetched.
+   */
   readonly lane: number;
-  /** In order. */
+  /** The intervals found to be duplicates, in time order. */
   readonly dropped: Interval[];
 }
 
@@ -39,65 +46,72 @@ interface Copy extends Interval {
  */
 export async function dropDuplicates(
   spans: readonly OrderedSpan[],
-  found: ReadonlyMap<OrderedSpan, Digests | undefined>,
+  digestsBySpan: ReadonlyMap<OrderedSpan, Digests | undefined>,
   pacer: Pacer,
 ): Promise<readonly OrderedSpan[]> {
-  const copies = assignLanes(spans, found);
+  const copies = assignLanes(spans, digestsBySpan);
   if (copies.length < 2) return spans;
   const fromMs = copies.reduce((least, copy) => Math.min(least, copy.fromMs), Infinity);
   const endMs = copies.reduce((most, copy) => Math.max(most, copy.endMs), -Infinity);
   let widthMs = 1;
   while (widthMs < endMs - fromMs) widthMs *= 2;
   const firstMs = Math.floor(fromMs / widthMs) * widthMs;
-  const open = bisect({ fromMs: firstMs, endMs: firstMs + 2 * widthMs }, copies);
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    const left = dropIn(...next);
-    if (left.length >= 2) open.push(...bisect(next[0], left));
+  const stack = bisect({ fromMs: firstMs, endMs: firstMs + 2 * widthMs }, copies);
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+    const remaining = dropRedundantCopies(...next);
+    if (remaining.length >= 2) stack.push(...bisect(next[0], remaining));
     const pause = pacer.step();
     if (pause !== undefined) await pause;
   }
-  const others = spans.filter((span) => found.get(span) === undefined);
+  const others = spans.filter((span) => digestsBySpan.get(span) === undefined);
   return [...others, ...copies.flatMap(remainingSpans)].sort(byLow);
 }
 
-/** The spans, sorted by start, whose digests are worth reading. */
+/**
+ * Returns the spans that overlap enough to make their digests worth reading. The input must be
+ * sorted by start.
+ */
 export function likelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedSpan[] {
   if (areDisjoint(spans)) return [];
-  let reached = spans[0]!.low;
-  // Shares more than half of its time, beyond a millisecond at each end.
+  let latestEnd = spans[0]!.low;
+  // A span is shared if others overlap more than half of it, with a margin of 1 ms at each end.
   const isShared = spans.map(({ low, high }, at) => {
     const next = spans[at + 1]?.low ?? high;
-    const alone = (next < high ? next : high) - (reached > low ? reached : low);
-    if (high > reached) reached = high;
-    return alone + 2n * NS_PER_MS < (high - low) / 2n;
+    const exclusiveNs = (next < high ? next : high) - (latestEnd > low ? latestEnd : low);
+    if (high > latestEnd) latestEnd = high;
+    return exclusiveNs + 2n * NS_PER_MS < (high - low) / 2n;
   });
-  // One replica of three may have half of its time alone, and the other half in common.
+  // Include the neighbors of a shared span, since a replica may be overlapped for only half of its
+  // length.
   return spans.filter((_, at) => isShared[at - 1] || isShared[at] || isShared[at + 1]);
 }
 
 function assignLanes(
   spans: readonly OrderedSpan[],
-  found: ReadonlyMap<OrderedSpan, Digests | undefined>,
-): Copy[] {
+  digestsBySpan: ReadonlyMap<OrderedSpan, Digests | undefined>,
+): ReplicaSpan[] {
   const laneEnds: bigint[] = [];
   return spans.flatMap((span) => {
-    const digests = found.get(span);
+    const digests = digestsBySpan.get(span);
     if (digests === undefined) return [];
     // Chunks of one replica may overlap a little.
-    const begun = span.low + (span.high - span.low) / 8n;
-    const free = laneEnds.findIndex((end) => end <= begun);
-    const lane = free >= 0 ? free : Math.min(laneEnds.length, COMPARED_MAX);
+    const adjustedStart = span.low + (span.high - span.low) / 8n;
+    const freeLane = laneEnds.findIndex((end) => end <= adjustedStart);
+    const lane = freeLane >= 0 ? freeLane : Math.min(laneEnds.length, COMPARED_MAX);
     laneEnds[lane] = span.high;
     const wanted = { fromMs: nsToMsCeil(span.low), endMs: nsToMsCeil(span.high) + 1 };
     return [{ span, digests, wanted, lane, dropped: [], ...coveredRange(digests) }];
   });
 }
 
-/** The later half first. A half outside all spans' bounds is omitted. */
+/**
+ * Splits an interval in two, omitting a half that no span needs. The later half comes first, so
+ * that a stack pops them in time order.
+ */
 function bisect(
   { fromMs, endMs }: Interval,
-  copies: readonly Copy[],
-): [Interval, readonly Copy[]][] {
+  copies: readonly ReplicaSpan[],
+): [Interval, readonly ReplicaSpan[]][] {
   const middleMs = (fromMs + endMs) / 2;
   const halves = [
     { fromMs: middleMs, endMs },
@@ -112,16 +126,22 @@ function overlap(a: Interval, b: Interval): boolean {
   return a.fromMs < b.endMs && a.endMs > b.fromMs;
 }
 
-/** Returns the copies that are kept. `time` is a power of two long and aligned to its length. */
-function dropIn(time: Interval, all: readonly Copy[]): readonly Copy[] {
-  const widthMs = time.endMs - time.fromMs;
-  let copies = all.filter((copy) => overlap(copy, time) && copy.digests.widthMs <= widthMs);
+/**
+ * Marks the redundant copies as dropped in an interval, and returns the others. The interval's
+ * length must be a power of two, and its start a multiple of that length.
+ */
+function dropRedundantCopies(
+  interval: Interval,
+  all: readonly ReplicaSpan[],
+): readonly ReplicaSpan[] {
+  const widthMs = interval.endMs - interval.fromMs;
+  let copies = all.filter((copy) => overlap(copy, interval) && copy.digests.widthMs <= widthMs);
   while (copies.length >= 2 && copies.length <= COMPARED_MAX) {
-    const redundant = findRedundant(copies, time);
+    const redundant = findRedundant(copies, interval);
     if (redundant === undefined) break;
     for (const { dropped } of redundant) {
-      const before = dropped.at(-1)?.endMs === time.fromMs ? dropped.pop()! : time;
-      dropped.push({ fromMs: before.fromMs, endMs: time.endMs });
+      const before = dropped.at(-1)?.endMs === interval.fromMs ? dropped.pop()! : interval;
+      dropped.push({ fromMs: before.fromMs, endMs: interval.endMs });
     }
     copies = copies.filter((copy) => !redundant.includes(copy));
   }
@@ -129,27 +149,33 @@ function dropIn(time: Interval, all: readonly Copy[]): readonly Copy[] {
 }
 
 interface DigestSum extends Digest {
-  readonly copies: readonly Copy[];
+  readonly copies: readonly ReplicaSpan[];
   readonly lane: number;
 }
 
-/** One or two copies whose digest equals the sum of at most two others. */
-function findRedundant(copies: readonly Copy[], time: Interval): readonly Copy[] | undefined {
+/**
+ * Finds one or two redundant copies, whose summed digest equals the sum of at most two other
+ * copies.
+ */
+function findRedundant(
+  copies: readonly ReplicaSpan[],
+  interval: Interval,
+): readonly ReplicaSpan[] | undefined {
   const singles: DigestSum[] = copies.map((copy) => ({
-    ...digestRange(copy.digests, time),
+    ...digestRange(copy.digests, interval),
     copies: [copy],
     lane: copy.lane,
   }));
   const pairs = singles.flatMap((one, index) =>
     singles.slice(0, index).map((other) => addDigests(one, other)),
   );
-  const known = new Map<string, DigestSum>([["0 0", { a: 0, b: 0, copies: [], lane: -1 }]]);
+  const sumsByDigest = new Map<string, DigestSum>([["0 0", { a: 0, b: 0, copies: [], lane: -1 }]]);
   // Singles come first, so two equal sums have no copy in common.
-  for (const some of [...singles, ...pairs]) {
-    const key = `${some.a} ${some.b}`;
-    const same = known.get(key);
-    if (same !== undefined) return (same.lane > some.lane ? same : some).copies;
-    known.set(key, some);
+  for (const sum of [...singles, ...pairs]) {
+    const key = `${sum.a} ${sum.b}`;
+    const equalSum = sumsByDigest.get(key);
+    if (equalSum !== undefined) return (equalSum.lane > sum.lane ? equalSum : sum).copies;
+    sumsByDigest.set(key, sum);
   }
   return undefined;
 }
@@ -163,19 +189,19 @@ function addDigests(one: DigestSum, other: DigestSum): DigestSum {
   };
 }
 
-function remainingSpans({ span, dropped, fromMs, endMs }: Copy): OrderedSpan[] {
+function remainingSpans({ span, dropped, fromMs, endMs }: ReplicaSpan): OrderedSpan[] {
   const longest = new Set(
     dropped.toSorted((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs)).slice(0, GAPS_MAX),
   );
-  const left: OrderedSpan[] = [];
+  const remaining: OrderedSpan[] = [];
   let { low } = span;
   for (const gap of dropped) {
     if (!longest.has(gap)) continue;
     // Timestamps are rounded up to milliseconds.
     const high = msToNs(gap.fromMs - 1);
-    if (gap.fromMs > fromMs) left.push(...clipSpan(span, { low, high }));
-    if (gap.endMs >= endMs) return left;
+    if (gap.fromMs > fromMs) remaining.push(...clipSpan(span, { low, high }));
+    if (gap.endMs >= endMs) return remaining;
     low = msToNs(gap.endMs - 1) + 1n;
   }
-  return [...left, ...clipSpan(span, { low, high: span.high })];
+  return [...remaining, ...clipSpan(span, { low, high: span.high })];
 }

@@ -1,6 +1,10 @@
 /**
- * Scan order. `low` is where a scan enters a span or block and `high` where it leaves it: timestamps
- * for a forward scan and negated timestamps for a backward one, so one algorithm serves both.
+ * Types and helpers for ordering the spans (time ranges of one stream, such as chunks) and blocks
+ * of a scan.
+ *
+ * Positions are timestamps in a forward scan and negated timestamps in a backward scan, so the same
+ * code handles both directions. `low` is the position where the scan enters a span or block, and
+ * `high` is where it leaves.
  */
 
 import { firstRowAt, toLanes } from "../../../lib/bytes/timestamp-lanes.ts";
@@ -21,16 +25,17 @@ export interface ScanBounds {
 
 export interface OrderedSpan extends ScanBounds {
   readonly span: Span;
-  /** Rank by age, oldest first. Entries with equal timestamps keep their arrival order. */
+  /** The span's rank by arrival, oldest first. It orders entries with equal timestamps. */
   readonly age: number;
-  /** Its entry in the index, once that has been looked up. */
+  /** The chunk's entry in an index segment, once it has been looked up. */
   readonly chunk?: IndexedChunk | undefined;
 }
 
+/** A block of an opened span, with its scan position. */
 export interface OrderedHandle extends ScanBounds {
   readonly handle: BlockHandle;
   readonly span: Span;
-  /** Whether two blocks of its span may hold duplicates. */
+  /** Whether the blocks of this span overlap each other, and so may contain duplicates. */
   readonly isMixed: boolean;
   readonly age: number;
   /** Index among the blocks of the span. */
@@ -54,14 +59,18 @@ export interface ScanWindow {
   readonly direction: "forward" | "backward";
 }
 
-/** A span on its way through the index. */
+/** A span to be narrowed by the index scan, which updates this object in place. */
 export interface ScanTarget {
   readonly stream: StreamId;
   chunk: IndexedChunk | undefined;
-  /** Replaced by what the text scan still has to read; undefined for nothing. */
+  /** The part of the span that must still be read, or undefined if nothing is left. */
   span: Span | undefined;
-  /** For aggregation: the rows that count, and other spans that may hold the same entries. */
+  /** For metric queries: the span clipped to the time range to aggregate. */
   readonly extent?: OrderedSpan | undefined;
+  /**
+   * For metric queries: the spans that may hold duplicates of this span's entries, or "many" if
+   * there are too many to track.
+   */
   overlaps?: OrderedSpan[] | "many" | undefined;
 }
 
@@ -71,8 +80,9 @@ export interface SourceSpan extends ScanTarget {
 }
 
 /**
- * The spans of all sources, oldest data first: the last source is the last place that data moves
- * to. A chunk stays in memory for a while after it is stored; it is read there, and once.
+ * Lists the spans of all sources with the oldest data first, which is the reverse of the sources'
+ * order. A flushed chunk stays in its ingester's memory for a while; in that case only the
+ * in-memory copy is listed.
  */
 export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceSpan[] {
   const all: SourceSpan[] = [];
@@ -82,23 +92,26 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
       for (const span of spans) {
         all.push({ stream, span, age: all.length, chunk: undefined });
         if (span.kind !== "stored" && span.storedAs !== undefined)
-          inMemory.add(chunkName(stream, span.storedAs));
+          inMemory.add(getChunkKey(stream, span.storedAs));
       }
     }
   }
   if (inMemory.size === 0) return all;
   return all.filter(
     ({ stream, span }) =>
-      span?.kind !== "stored" || !inMemory.has(chunkName(stream, span.chunk.ref)),
+      span?.kind !== "stored" || !inMemory.has(getChunkKey(stream, span.chunk.ref)),
   );
 }
 
-/** The checksum covers the tenant and the labels. */
-function chunkName({ fingerprint }: StreamId, { fromMs, throughMs, checksum }: ChunkRef): string {
+/** Returns a unique key for a chunk. The checksum already covers the tenant and the labels. */
+function getChunkKey({ fingerprint }: StreamId, { fromMs, throughMs, checksum }: ChunkRef): string {
   return `${fingerprint} ${fromMs} ${throughMs} ${checksum}`;
 }
 
-/** Groups spans by stream. A stream may come from several sources, or twice from one; labels decide. */
+/**
+ * Holds the scan state of each stream. Streams are identified by their labels, because sources can
+ * return the same stream more than once.
+ */
 export class StreamTable {
   readonly streams: StreamProgress[] = [];
   readonly #byIdentity = new Map<StreamId, StreamProgress>();
@@ -125,7 +138,7 @@ export function orderSpan({ span, age }: SourceSpan, window: ScanWindow): Ordere
   return span && isInside(span, window) ? { span, age, ...scanBounds(span, window) } : undefined;
 }
 
-/** Whether each ends before the next begins. */
+/** Whether each span ends before the next one begins. */
 export function areDisjoint(spans: readonly ScanBounds[]): boolean {
   for (let at = 1; at < spans.length; at++) if (spans[at - 1]!.high >= spans[at]!.low) return false;
   return true;
@@ -152,7 +165,7 @@ export function bytesAtStart(spans: readonly OrderedSpan[], window: ScanWindow):
   return spans.reduce((sum, { low, span }) => sum + (low <= start ? span.bytes : 0), 0);
 }
 
-/** Adds the blocks of an opened span to what is pending. */
+/** Adds the blocks of an opened span to the stream's pending blocks. */
 export function addPending(
   progress: StreamProgress,
   { span, age }: OrderedSpan,
@@ -162,7 +175,7 @@ export function addPending(
   // Blocks with equal bounds must follow the scan direction to keep their rows in order.
   const indexed = handles.map((handle, index) => ({ handle, index }));
   if (window.direction === "backward") indexed.reverse();
-  const isMixed = areMixed(handles, span);
+  const isMixed = hasOverlappingBlocks(handles, span);
   for (const { handle, index } of indexed) {
     if (handle.rows === 0 || !isInside(handle, window)) continue;
     progress.pending.push({ handle, span, isMixed, age, index, ...scanBounds(handle, window) });
@@ -186,9 +199,9 @@ export function takeUpTo(
   if (rest.rows === 0) return block;
   const handle = toBlockHandle(rest);
   if (isInside(handle, window)) {
-    const left = { ...of, handle, ...scanBounds(handle, window) };
-    const place = pending.findIndex((other) => byLow(left, other) <= 0);
-    pending.splice(place < 0 ? pending.length : place, 0, left);
+    const remainder = { ...of, handle, ...scanBounds(handle, window) };
+    const insertAt = pending.findIndex((other) => byLow(remainder, other) <= 0);
+    pending.splice(insertAt < 0 ? pending.length : insertAt, 0, remainder);
   }
   return trimBlockText(taken);
 }
@@ -198,8 +211,9 @@ function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow):
 }
 
 /**
- * Whether a group that ends at `high` must be merged with what comes next: a block that overlaps it, or that touches it and may
- * hold the same entry. `pending` is in the order of `low`.
+ * Whether a group of blocks that ends at `high` must include the next pending block. It must if a
+ * pending block overlaps the group, or starts exactly at `high` and could contain a duplicate.
+ * `pending` must be sorted by `low`.
  */
 export function mustMerge(
   high: bigint,
@@ -215,7 +229,7 @@ export function mustMerge(
 }
 
 /** Whether any block overlaps its predecessor. In a span that is still filling, touching counts. */
-function areMixed(handles: readonly BlockHandle[], span: Span): boolean {
+function hasOverlappingBlocks(handles: readonly BlockHandle[], span: Span): boolean {
   return handles.some(({ minTime }, index) => {
     const before = handles[index - 1];
     return before !== undefined && minTime < before.maxTime + (isFilling(span) ? 1n : 0n);
@@ -230,7 +244,10 @@ export function clipSpan(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
   return low <= high ? [{ ...span, low, high }] : [];
 }
 
-/** Widens forward bounds to the index's resolution. Finer ones would force a block to be decoded. */
+/**
+ * Widens forward-scan bounds to whole milliseconds, the index's resolution. Finer bounds would
+ * force a block to be decoded.
+ */
 export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
   return { low: msToNs(nsToMs(low - 1n)) + 1n, high: msToNs(nsToMsCeil(high)) };
 }

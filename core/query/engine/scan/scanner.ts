@@ -1,4 +1,8 @@
-/** The scan over any set of sources: a bucket, an ingester's memory, remote ingesters. */
+/**
+ * The main Scanner implementation. It looks up the matching streams in each source (a bucket, the
+ * local ingester or remote ingesters), and passes their data to ordered-scan.ts for a log query or
+ * to aggregate-scan.ts for a metric query.
+ */
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
@@ -15,7 +19,7 @@ import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
-import { type Narrow, readInOrder } from "./ordered-scan.ts";
+import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "./prefetch.ts";
 import type { SourceSpan } from "./scan-order.ts";
 import { listSpans, type ScanWindow } from "./scan-order.ts";
@@ -24,7 +28,7 @@ export type LineSource = Pick<LogSource, "streams">;
 
 export interface ScannerOptions extends Pick<AggregateOptions, "permits" | "taskBytes"> {
   readonly fetch?: FetchBounds | undefined;
-  /** Without them, tasks run on this thread with the portable codecs. */
+  /** Without workers, tasks run on the calling thread with the portable codecs. */
   readonly workers?: TaskWorkers | undefined;
   readonly memoryBytesMax?: number;
 }
@@ -35,8 +39,8 @@ export class SourceScanner implements Scanner {
   readonly #options: ScannerOptions;
 
   /**
-   * Sources are in the order in which data moves, an ingester before its store. The other way
-   * round, a chunk that is flushed between the two lookups would be seen in neither.
+   * An ingester must come before its store in `sources`. Otherwise, a chunk that is flushed between
+   * the two lookups would be missed by both.
    */
   constructor(tenant: Tenant, sources: readonly LineSource[], options: ScannerOptions = {}) {
     this.#tenant = tenant;
@@ -44,10 +48,10 @@ export class SourceScanner implements Scanner {
     this.#options = options;
   }
 
-  async *scan(request: ScanRequest, outer: ScanContext): AsyncGenerator<StreamBlock> {
+  async *scan(request: ScanRequest, parentContext: ScanContext): AsyncGenerator<StreamBlock> {
     const { consumer, ...select } = request;
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
-    const { context, cancel } = cancellable(outer);
+    const { context, cancel } = cancellable(parentContext);
     try {
       if (!consumer?.hasFilter) {
         const spans = await this.#select(select, context);
@@ -70,9 +74,13 @@ export class SourceScanner implements Scanner {
     }
   }
 
-  async aggregate(plan: MetricScan, leaves: readonly LeafRun[], outer: ScanContext): Promise<void> {
+  async aggregate(
+    plan: MetricScan,
+    leaves: readonly LeafRun[],
+    parentContext: ScanContext,
+  ): Promise<void> {
     const { matchers, from, through } = plan.scan;
-    const { context, cancel } = cancellable(outer);
+    const { context, cancel } = cancellable(parentContext);
     const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
     const { workers = inlineExchange(deps), memoryBytesMax = 0 } = this.#options;
     const select = {
@@ -105,14 +113,19 @@ export class SourceScanner implements Scanner {
   }
 }
 
-/** Prefetches and tasks are cancelled when the scan ends, for whatever reason. */
-function cancellable(outer: ScanContext) {
-  const ended = new AbortController();
-  const signal = outer.signal ? deriveSignal(outer.signal, ended.signal) : ended.signal;
-  return { context: { ...outer, signal }, cancel: () => ended.abort() };
+/**
+ * Derives a context with its own abort signal, so that a scan can cancel its prefetches and tasks
+ * when it ends.
+ */
+function cancellable(parentContext: ScanContext) {
+  const controller = new AbortController();
+  const signal = parentContext.signal
+    ? deriveSignal(parentContext.signal, controller.signal)
+    : controller.signal;
+  return { context: { ...parentContext, signal }, cancel: () => controller.abort() };
 }
 
-function narrowByIndex(index: IndexScan, context: ScanContext): Narrow {
+function narrowByIndex(index: IndexScan, context: ScanContext): NarrowSpans {
   return async (targets) => {
     if (index.bypassReason === undefined) await locateChunks(targets, context);
     await index.run(targets);

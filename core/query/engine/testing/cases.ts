@@ -11,13 +11,13 @@ import type { TestEntry } from "../scan/memory-scanner.ts";
 export const EPOCH = 1_700_002_800_000_000_000n;
 
 export interface Case {
-  /** Line of the file that it starts on, from 1. */
+  /** The 1-based line number where the case starts. */
   readonly line: number;
   readonly form: "logs" | "range" | "instant";
   readonly query: string;
   readonly options: CaseOptions;
   readonly entries: readonly TestEntry[];
-  /** Lines below the query, without their indent. */
+  /** The expected output: the lines below the query, without their indentation. */
   readonly want: readonly string[];
 }
 
@@ -58,7 +58,10 @@ function splitBlocks(text: string): TextBlock[] {
   return blocks;
 }
 
-/** `{app="x"} "line" @ 10s every 5s for 3 with {trace="t"}` */
+/**
+ * Parses one line of a `load` block, such as `{app="x"} "line" @ 10s every 5s for 3 with
+ * {trace="t"}`.
+ */
 function loadLine(text: string): TestEntry[] {
   const match =
     /^(\{.*?\}) ("(?:[^"\\]|\\.)*")\s+@ (\S+)(?: every (\S+) for (\d+))?(?: with (\{.*\}))?$/.exec(
@@ -82,7 +85,7 @@ export function readLabels(text: string): Labels {
 
 const UNITS: Readonly<Record<string, number>> = { ms: 1e6, s: 1e9, m: 60e9, h: 3600e9, d: 86400e9 };
 
-/** `90s`, `1h30m`, `-0.5s` in nanoseconds. */
+/** Parses a duration such as `90s`, `1h30m` or `-0.5s` into nanoseconds. */
 export function readTime(text: string): bigint {
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)];
   if (parts.length === 0) throw new Error(`not a time: ${text}`);
@@ -90,7 +93,7 @@ export function readTime(text: string): bigint {
   return BigInt(Math.round(text.startsWith("-") ? -sum : sum));
 }
 
-/** `eval range from 0s to 60s step 10s   query` */
+/** Parses the first line of a case, such as `eval range from 0s to 60s step 10s <query>`. */
 function readEval(head: string): Omit<Case, "line" | "entries" | "want"> {
   const [, form, ...words] = head.split(/\s+/);
   if (!head.startsWith("eval ") || (form !== "logs" && form !== "range" && form !== "instant")) {

@@ -22,17 +22,17 @@ const EPOCH = 1_700_002_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 const CLOCK = { now: () => EPOCH, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
-/** Lines or samples; undefined if the query fails. */
-type Samples = readonly { readonly what: string; readonly value: number }[] | undefined;
+/** A query's lines or samples in a comparable form, or undefined if the query failed. */
+type ResultRows = readonly { readonly what: string; readonly value: number }[] | undefined;
 
 export interface Comparison {
   /** The number of lines or samples; undefined if the query fails. */
   readonly found: number | undefined;
-  /** What differs; undefined when nothing does. */
+  /** A description of the mismatch, or undefined if the results agree. */
   readonly difference: string | undefined;
 }
 
-/** Runs case `index` of a seed. */
+/** Generates the case identified by `seed` and `index`, and compares the two results. */
 export async function compareOne(seed: number, index: number): Promise<Comparison> {
   const random = new Random(seed * 4_294_967_296 + index);
   const streams = generateStreams(random, EPOCH);
@@ -75,7 +75,7 @@ function runReference(
   expr: Expr,
   params: QueryParams,
   streams: readonly ReferenceStream[],
-): Samples {
+): ResultRows {
   if (expr.kind === "log") {
     return streams.flatMap((stream) =>
       stream.entries.flatMap((entry) => {
@@ -103,7 +103,7 @@ async function runEngine(
   expr: Expr,
   params: QueryParams,
   scanner: MemoryScanner,
-): Promise<Samples> {
+): Promise<ResultRows> {
   try {
     const context = { scanner, search: portableSearch, clock: CLOCK, stats: newScanStats() };
     return flattenResult(await evaluate(expr, params, context));
@@ -113,7 +113,7 @@ async function runEngine(
   }
 }
 
-function flattenResult(result: QueryResult): Samples {
+function flattenResult(result: QueryResult): ResultRows {
   switch (result.kind) {
     case "streams":
       return result.streams.flatMap(({ labels, entries }) =>
@@ -140,7 +140,7 @@ function toSampleRow(time: bigint, labels: Parameters<typeof printLabels>[0], va
   return { what: `${(time - EPOCH) / SECOND}s ${printLabels(labels)}`, value };
 }
 
-function isSame(want: Samples, got: Samples): boolean {
+function isSame(want: ResultRows, got: ResultRows): boolean {
   if (want === undefined || got === undefined) return want === got;
   const [a, b] = [want, got].map(sortSamples) as [typeof want, typeof got];
   return (
@@ -149,13 +149,13 @@ function isSame(want: Samples, got: Samples): boolean {
   );
 }
 
-function sortSamples(found: NonNullable<Samples>): NonNullable<Samples> {
+function sortSamples(found: NonNullable<ResultRows>): NonNullable<ResultRows> {
   return [...found].sort((a, b) =>
     a.what < b.what ? -1 : a.what > b.what ? 1 : a.value - b.value,
   );
 }
 
-function formatSamples(found: Samples): string {
+function formatSamples(found: ResultRows): string {
   if (found === undefined) return "no answer";
   return sortSamples(found)
     .map(({ what, value }) => `${what} ${value}`)

@@ -6,22 +6,28 @@ import { Random } from "../../../sim/random.ts";
 
 const LABELS = ["app", "a", "b", "c", "level", "msg", "dur", "size", "ip", "trace", "n"];
 
-/** Input `index` of a run. */
+/** Returns the input identified by `seed` and `index`. */
 export function fuzzText(seed: number, index: number): string {
   const random = new Random(seed * 4_294_967_296 + index);
   const kind = random.fraction();
-  if (kind < 0.5) return new QueryWriter(random).query();
+  if (kind < 0.5) return new QueryGenerator(random).query();
   if (kind < 0.75) return generateMutatedQuery(random);
   if (kind < 0.87) return generateTokens(random);
   return generateBytes(random);
 }
 
-const UNWRAPPED =
+const UNWRAP_OPS =
   "rate rate_counter avg_over_time sum_over_time min_over_time max_over_time stdvar_over_time stddev_over_time quantile_over_time first_over_time last_over_time absent_over_time".split(
     " ",
   );
-const COUNTING = ["count_over_time", "bytes_over_time", "bytes_rate", "rate", "absent_over_time"];
-const UNGROUPED = new Set(["rate", "rate_counter", "sum_over_time", "absent_over_time"]);
+const COUNTING_OPS = [
+  "count_over_time",
+  "bytes_over_time",
+  "bytes_rate",
+  "rate",
+  "absent_over_time",
+];
+const OPS_WITHOUT_GROUPING = new Set(["rate", "rate_counter", "sum_over_time", "absent_over_time"]);
 const VECTOR_OPS =
   "sum avg max min count stddev stdvar topk bottomk sort sort_desc count_distinct approx_count_distinct approx_topk".split(
     " ",
@@ -101,13 +107,13 @@ const TEMPLATES = [
   "{{ index . `a` }}{{ len .msg }}{{ slice .msg 1 2 }}",
 ];
 const PATHS = ["a", "a.b", "a[0]", '["a b"]', "[1]", "a.", "a[99999999999]", "", "a[0][1].b"];
-const WORDS =
+const TOKENS =
   `{ } ( ) [ ] [5m] , . = != =~ !~ |= |~ |> !> | == > >= < <= + - * / % ^ by without bool unwrap offset on ignoring group_left group_right or and unless json regexp logfmt unpack pattern label_format line_format decolorize drop keep rate( count_over_time( quantile_over_time( vector( sum( topk( label_replace( bytes( ip( "x" "" a b 5 0.5 1e3 5m 10KB --strict --keep-empty --arrays {app="x"} {app=~".+"} rate({app="x"}[1m]) |="x" |a=1 distinct sort first last desc of variants( # // /* */ ' é 😀 \u0000 \ufeff @ ~`.split(
     " ",
   );
 
-/** Writes one query, a part at a time. */
-class QueryWriter {
+/** Generates one random query by following the grammar. */
+class QueryGenerator {
   readonly #random: Random;
   /** The remaining number of nested expressions. */
   #nestingBudget = 12;
@@ -134,8 +140,8 @@ class QueryWriter {
   }
 
   #selector(): string {
-    const more = this.fraction < 0.3 ? `, ${this.#matcher()}` : "";
-    return this.fraction < 0.05 ? `{${this.#matcher()}}` : `{app=~".+"${more}}`;
+    const extraMatcher = this.fraction < 0.3 ? `, ${this.#matcher()}` : "";
+    return this.fraction < 0.05 ? `{${this.#matcher()}}` : `{app=~".+"${extraMatcher}}`;
   }
 
   #matcher(): string {
@@ -209,13 +215,14 @@ class QueryWriter {
 
   #range(): string {
     const unwrapped = this.fraction < 0.5;
-    const op = this.#pick(unwrapped ? UNWRAPPED : COUNTING);
+    const op = this.#pick(unwrapped ? UNWRAP_OPS : COUNTING_OPS);
     const name = this.#label();
     const unwrap = this.#pick([name, `bytes(${name})`, `duration(${name})`]);
     const log = `${this.#log()}${unwrapped ? ` | unwrap ${unwrap}${this.#pick(["", ' | __error__=""'])}` : ""}`;
     const offset = this.fraction < 0.2 ? ` offset ${this.#pick(DURATIONS)}` : "";
     const parameter = op === "quantile_over_time" ? `${this.#pick(["0.5", "0.99", "2"])}, ` : "";
-    const grouping = unwrapped && this.fraction < 0.4 && !UNGROUPED.has(op) ? this.#grouping() : "";
+    const grouping =
+      unwrapped && this.fraction < 0.4 && !OPS_WITHOUT_GROUPING.has(op) ? this.#grouping() : "";
     return `${op}(${parameter}${log}[${this.#pick(RANGES)}]${offset})${grouping}`;
   }
 
@@ -255,14 +262,14 @@ class QueryWriter {
 }
 
 function generateMutatedQuery(random: Random): string {
-  let text = new QueryWriter(random).query();
+  let text = new QueryGenerator(random).query();
   for (let change = random.int(1, 4); change > 0; change--) {
     const at = random.int(0, text.length + 1);
     const size = random.int(0, 8);
     const source = random.int(0, text.length + 1);
     const pieces = [
       "",
-      random.pick(WORDS),
+      random.pick(TOKENS),
       text.slice(source, source + 10),
       generateBytes(random, 2),
     ];
@@ -273,7 +280,7 @@ function generateMutatedQuery(random: Random): string {
 
 function generateTokens(random: Random): string {
   const blank = random.pick(["", " "]);
-  return Array.from({ length: random.int(1, 16) }, () => random.pick(WORDS)).join(blank);
+  return Array.from({ length: random.int(1, 16) }, () => random.pick(TOKENS)).join(blank);
 }
 
 /**
@@ -285,8 +292,8 @@ function generateBytes(random: Random, maxLength = 40): string {
   if (random.chance(0.3)) {
     return String.fromCharCode(...Array.from({ length: size }, () => random.int(0, 65536)));
   }
-  const any = random.bytes(size);
-  return new TextDecoder().decode(random.chance(0.5) ? any.map((byte) => byte & 0x7f) : any);
+  const bytes = random.bytes(size);
+  return new TextDecoder().decode(random.chance(0.5) ? bytes.map((byte) => byte & 0x7f) : bytes);
 }
 
 function quoted(text: string): string {

@@ -28,7 +28,7 @@ export interface FuzzOutcome {
   readonly error?: unknown;
 }
 
-/** Input `index` of the run of a seed. */
+/** Generates and runs the input identified by `seed` and `index`. */
 export async function fuzzOne(seed: number, index: number): Promise<FuzzOutcome> {
   const text = fuzzText(seed, index);
   let parsed = false;
@@ -49,17 +49,17 @@ export async function fuzzOne(seed: number, index: number): Promise<FuzzOutcome>
   }
 }
 
-/** A tree survives printing, plain and pretty. */
+/** Checks that the expression round-trips through both the plain printer and the pretty printer. */
 function checkPrinting(expr: Expr): void {
   const printed = printExpr(expr);
   for (const text of [printed, prettyExpr(expr)]) {
-    let again: string;
+    let reprinted: string;
     try {
-      again = printExpr(parseQuery(text, { approxTopk: true }));
+      reprinted = printExpr(parseQuery(text, { approxTopk: true }));
     } catch (cause) {
       throw new Error(`printed as ${text}, which is rejected`, { cause });
     }
-    if (again !== printed) throw new Error(`printed as ${printed}, then as ${again}`);
+    if (reprinted !== printed) throw new Error(`printed as ${printed}, then as ${reprinted}`);
   }
 }
 

@@ -35,7 +35,7 @@ const VALUES = [
   "\u001b[31mred\u001b[0m",
   'a\tb \\"c\\"',
 ];
-const BARE = [
+const UNQUOTED_JSON_VALUES = [
   "1",
   "2.5",
   "-0",
@@ -49,9 +49,9 @@ const BARE = [
   '{"b":{"a":1}}',
   "{}",
 ];
-const PIECES = ['"', "\\", "{", "}", ",", "=", " ", "\u0000", "\n", "\ud83d", "�", ":"];
+const CORRUPTING_CHARS = ['"', "\\", "{", "}", ",", "=", " ", "\u0000", "\n", "\ud83d", "�", ":"];
 
-/** One to three streams with some lines each, from 0 to a minute after `epoch`. */
+/** Generates one to three streams, with lines in the first minute after `epoch`. */
 export function generateStreams(random: Random, epoch: bigint): ReferenceStream[] {
   const all = [
     { app: "x", p: "s" },
@@ -85,7 +85,7 @@ function generateLine(random: Random): string {
   let line: string;
   if (kind < 0.45) {
     const member = ([key, value]: readonly [string, string]) =>
-      `"${key}":${random.chance(0.3) ? random.pick(BARE) : `"${value}"`}`;
+      `"${key}":${random.chance(0.3) ? random.pick(UNQUOTED_JSON_VALUES) : `"${value}"`}`;
     const entry = random.chance(0.3) ? [`"_entry":"a=1 ${random.pick(VALUES)}"`] : [];
     line = `{${[...entry, ...pairs.map(member)].join(random.pick([",", ", "]))}}`;
   } else if (kind < 0.9) {
@@ -98,7 +98,8 @@ function generateLine(random: Random): string {
   const damage = random.fraction();
   if (damage < 0.4) return wellFormed(line.slice(0, at));
   if (damage < 0.6) return wellFormed(line.slice(0, at) + line.slice(at + 1));
-  if (damage < 0.8) return wellFormed(line.slice(0, at) + random.pick(PIECES) + line.slice(at));
+  if (damage < 0.8)
+    return wellFormed(line.slice(0, at) + random.pick(CORRUPTING_CHARS) + line.slice(at));
   return wellFormed(line.slice(0, at) + line.slice(Math.max(0, at - 9)));
 }
 
@@ -148,8 +149,8 @@ const STAGES = [
   "| keep a, b, app, lvl",
 ];
 const LABELS = ["a", "b", "c", "n", "lvl", "p", "app", "sm", "a_extracted", "z"];
-const COUNTING = ["count_over_time", "rate", "bytes_over_time", "bytes_rate"];
-const UNWRAPPED = [
+const COUNTING_OPS = ["count_over_time", "rate", "bytes_over_time", "bytes_rate"];
+const UNWRAP_OPS = [
   "sum_over_time",
   "rate_counter",
   "rate",
@@ -160,7 +161,7 @@ const UNWRAPPED = [
   "first_over_time",
   "last_over_time",
 ];
-const GROUPED = /^(avg|min|max|stddev|first|last)_/;
+const ALLOWS_GROUPING = /^(avg|min|max|stddev|first|last)_/;
 
 export function generateQuery(random: Random): string {
   if (random.chance(0.4)) return generateLogQuery(random);
@@ -184,12 +185,13 @@ function generateMetricQuery(random: Random): string {
   const grouping = () => `${random.pick(["by", "by", "without"])} (${generateLabelList(random)})`;
   const range = `[${random.pick([5, 10, 30, 60])}s]${random.chance(0.1) ? " offset 5s" : ""}`;
   let text: string;
-  if (random.chance(0.6)) text = `${random.pick(COUNTING)}(${generateLogQuery(random)} ${range})`;
+  if (random.chance(0.6))
+    text = `${random.pick(COUNTING_OPS)}(${generateLogQuery(random)} ${range})`;
   else {
-    const op = random.pick(UNWRAPPED);
+    const op = random.pick(UNWRAP_OPS);
     const label = random.pick(["a", "n", "n", "b", "duration(n)", "bytes(b)"]);
     const filter = random.chance(0.6) ? ' | __error__=""' : "";
-    const by = GROUPED.test(op) && random.chance(0.6) ? ` ${grouping()}` : "";
+    const by = ALLOWS_GROUPING.test(op) && random.chance(0.6) ? ` ${grouping()}` : "";
     text = `${op}(${generateLogQuery(random)} | unwrap ${label}${filter} ${range})${by}`;
   }
   if (random.chance(0.4)) return text;

@@ -1,4 +1,7 @@
-/** HTTP parameters as Loki reads them, as much as recorded requests need. */
+/**
+ * A test helper that parses HTTP query parameters as Loki does. It supports only the forms that
+ * occur in the recorded requests.
+ */
 import { parseGoDuration } from "../../../lib/go/duration.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
@@ -18,10 +21,10 @@ export function rangeParams(params: HttpParams, now: bigint, limits: Limits): Qu
   if (end < start) throw new BadRequest("end timestamp must not be before or equal to start time");
   const limit = readLimit(params["limit"]);
   const direction = readDirection(params["direction"]);
-  const standard = (end - start) / NS_PER_SECOND / 250n;
+  const defaultStepSeconds = (end - start) / NS_PER_SECOND / 250n;
   const step =
     params["step"] === undefined
-      ? (standard > 1n ? standard : 1n) * NS_PER_SECOND
+      ? (defaultStepSeconds > 1n ? defaultStepSeconds : 1n) * NS_PER_SECOND
       : readStep(params["step"]);
   if (step <= 0n) {
     throw new BadRequest(

@@ -42,8 +42,8 @@ export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceSt
       const { inner } = expr;
       // A sum pushes its grouping down into the range aggregation.
       const isPushed = expr.op === "sum" && inner.kind === "range" && inner.grouping === undefined;
-      const below = isPushed && SUMMED.has(inner.op) ? { ...inner, grouping } : inner;
-      return aggregateVector(expr.op, grouping, vectorAt(below, time, streams));
+      const input = isPushed && ADDITIVE_OPS.has(inner.op) ? { ...inner, grouping } : inner;
+      return aggregateVector(expr.op, grouping, vectorAt(input, time, streams));
     }
     case "binary":
       return evaluateBinary(expr, time, streams);
@@ -52,7 +52,7 @@ export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceSt
   }
 }
 
-const SUMMED = new Set([
+const ADDITIVE_OPS = new Set([
   "rate",
   "count_over_time",
   "bytes_rate",
@@ -129,16 +129,26 @@ function sampleLabels(
   return labels.filter(([name]) => !dropped.includes(name));
 }
 
-const READERS = new Set(["line-filter", "json", "logfmt", "regexp", "pattern", "unpack"]);
+const LINE_READING_STAGES = new Set([
+  "line-filter",
+  "json",
+  "logfmt",
+  "regexp",
+  "pattern",
+  "unpack",
+]);
 
 function dropUnusedLineFormats(stages: readonly Stage[]): Stage[] {
   return stages.filter(
     ({ kind }, index) =>
-      kind !== "line-format" || stages.slice(index).some((stage) => READERS.has(stage.kind)),
+      kind !== "line-format" ||
+      stages.slice(index).some((stage) => LINE_READING_STAGES.has(stage.kind)),
   );
 }
 
-/** The names that a query with `by` asks for; undefined for all. */
+/**
+ * Returns the labels that parsers must extract for a query with `by`, or undefined for all labels.
+ */
 function getRequiredLabels(
   stages: readonly Stage[],
   { grouping, range }: RangeAggregation,
@@ -150,8 +160,8 @@ function getRequiredLabels(
     if (stage.kind === "label-filter") names.push(...namesIn(stage.filter));
     if (stage.kind === "line-format") names.push(...fieldsIn(stage.template));
     if (stage.kind !== "label-format") continue;
-    for (const one of stage.formats) {
-      names.push(...(one.kind === "rename" ? [one.source] : fieldsIn(one.template)));
+    for (const format of stage.formats) {
+      names.push(...(format.kind === "rename" ? [format.source] : fieldsIn(format.template)));
     }
   }
   return new Set(names.flatMap((name) => [name, name.replace(/_extracted$/, "")]));
@@ -184,7 +194,7 @@ function aggregateVector(op: string, grouping: Grouping, samples: readonly Sampl
 }
 
 function reduceValues(op: string, values: readonly number[]): number {
-  // The first value is taken as it is, and with it the sign of a zero.
+  // Reduce without an initial value, so that a lone -0 keeps its sign.
   const sum = values.reduce((a, b) => a + b);
   switch (op) {
     case "sum":
@@ -219,13 +229,12 @@ function evaluateBinary(
       return [{ labels, value: op === "*" ? value * number : value + number }];
     });
   }
-  const [leftSamples, rightSamples] = [left, right].map((leg) => vectorAt(leg, time, streams)) as [
-    Sample[],
-    Sample[],
-  ];
-  const common = ({ labels }: Sample) =>
+  const [leftSamples, rightSamples] = [left, right].map((operand) =>
+    vectorAt(operand, time, streams),
+  ) as [Sample[], Sample[]];
+  const matchingLabels = ({ labels }: Sample) =>
     dropEmptyLabels(labels).filter(([name]) => names.includes(name) === on);
-  const key = (sample: Sample) => printLabels(common(sample));
+  const key = (sample: Sample) => printLabels(matchingLabels(sample));
   const has = (side: readonly Sample[], sample: Sample) =>
     side.some((other) => key(other) === key(sample));
   if (op === "and") return leftSamples.filter((sample) => has(rightSamples, sample));
@@ -236,7 +245,7 @@ function evaluateBinary(
   const matched = leftSamples.filter((sample) => has(rightSamples, sample));
   if (new Set(matched.map(key)).size < matched.length) throw new EvaluationError();
   return matched.flatMap((sample) => {
-    const other = rightSamples.find((one) => key(one) === key(sample))!;
+    const other = rightSamples.find((candidate) => key(candidate) === key(sample))!;
     if (op === ">" && !(sample.value > other.value)) return [];
     const value =
       op === ">"
@@ -244,6 +253,6 @@ function evaluateBinary(
         : op === "*"
           ? sample.value * other.value
           : sample.value + other.value;
-    return [{ labels: common(sample), value }];
+    return [{ labels: matchingLabels(sample), value }];
   });
 }

@@ -4,12 +4,15 @@ import type { Steps } from "../plan/steps.ts";
 
 export interface NaiveSample {
   readonly time: bigint;
-  /** Decides ties of time. */
+  /** The stream's fingerprint, which orders samples with equal timestamps. */
   readonly hash: bigint;
   readonly value: number;
 }
 
-/** The value of each step, undefined where the window has no samples. Samples of one stream are in the order they came in. */
+/**
+ * Returns the value at each step, or undefined where the window has no samples. Each stream's
+ * samples must be in arrival order.
+ */
 export function naiveWindows(
   samples: readonly NaiveSample[],
   leaf: Leaf,
@@ -97,24 +100,24 @@ function quantile(q: number, values: readonly number[]): number {
   return sorted[low]! * (1 - (rank - low)) + sorted[high]! * (rank - low);
 }
 
-/** Prometheus's `rate`, step by step in seconds; `end` closes the window. */
+/** Computes Prometheus's `rate` for the window of length `seconds` that ends at `end`. */
 function rateCounter(window: readonly NaiveSample[], seconds: number, end: bigint): number {
   const secondsTo = (time: bigint) => Number(end - time) / 1e9;
   const first = window[0]!;
   const last = window.at(-1)!;
   const covered = secondsTo(first.time) - secondsTo(last.time);
   if (covered === 0) return 0;
-  // After a reset the counter began at 0, so all that it shows is growth.
-  const growth = window.slice(1).reduce((sum, { value }, index) => {
+  // After a reset the counter restarts at 0, so its whole value counts as an increase.
+  const increase = window.slice(1).reduce((sum, { value }, index) => {
     const before = window[index]!.value;
     return sum + (value < before ? value : value - before);
   }, 0);
-  const average = covered / (window.length - 1);
+  const averageGap = covered / (window.length - 1);
   let before = seconds - secondsTo(first.time);
-  let behind = secondsTo(last.time);
-  if (before >= average * 1.1) before = average / 2;
-  if (behind >= average * 1.1) behind = average / 2;
-  const sinceZero = growth > 0 && first.value >= 0 ? (first.value / growth) * covered : before;
-  const perSecond = growth / covered;
-  return (perSecond * (covered + Math.min(before, sinceZero) + behind)) / seconds;
+  let after = secondsTo(last.time);
+  if (before >= averageGap * 1.1) before = averageGap / 2;
+  if (after >= averageGap * 1.1) after = averageGap / 2;
+  const sinceZero = increase > 0 && first.value >= 0 ? (first.value / increase) * covered : before;
+  const perSecond = increase / covered;
+  return (perSecond * (covered + Math.min(before, sinceZero) + after)) / seconds;
 }

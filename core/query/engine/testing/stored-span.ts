@@ -1,8 +1,9 @@
+/** A test helper that fakes a StoredSpan, the engine's handle for a chunk in object storage. */
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { StoredSpan } from "../../../ports/log-source.ts";
 
-/** An empty stored span, with the members that a test cares about replaced. */
-export function createStoredSpan(members: Partial<StoredSpan> = {}): StoredSpan {
+/** Creates an empty span with the given fields overridden. */
+export function createStoredSpan(overrides: Partial<StoredSpan> = {}): StoredSpan {
   const ref = { fromMs: 0, throughMs: 0, checksum: 0, kb: 0, entries: 0 };
   return {
     kind: "stored",
@@ -14,6 +15,6 @@ export function createStoredSpan(members: Partial<StoredSpan> = {}): StoredSpan 
     heldBytes: () => 0,
     open: async () => [],
     data: async () => undefined,
-    ...members,
+    ...overrides,
   };
 }

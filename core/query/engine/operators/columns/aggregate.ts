@@ -1,4 +1,8 @@
-/** Adds the samples of a column batch to range aggregations. */
+/**
+ * Feeds range aggregations with samples computed from index columns. Rows arrive grouped into
+ * tuples (sets of rows with the same pipeline outcome, see tuples.ts), and each sample is added to
+ * its pane (time bucket, see ../range/panes.ts).
+ */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import { NS_PER_MS, nsToMsCeil } from "../../../../model/time.ts";
@@ -10,25 +14,34 @@ import type { BatchResult, Sample } from "./column-pipeline.ts";
 
 export interface SampleBatch extends BatchResult {
   readonly rows: Uint32Array;
-  /** By position, nonzero for a row that is not to be added. */
+  /** `excluded[i]` is nonzero if `rows[i]` must be skipped. */
   readonly excluded: Uint8Array;
   readonly timestamps: Timestamps;
-  /** Set when the sample of a row is its length. */
+  /** The line lengths. Set for aggregations that count bytes. */
   readonly lengths: Codes | undefined;
 }
 
-/** A range aggregation, with its edges in milliseconds and its accumulators by `LabelSet.id`. */
+/**
+ * A range aggregation, with its pane boundaries in Unix milliseconds and its accumulators indexed
+ * by `LabelSet.id`.
+ */
 interface Target {
   readonly leaf: LeafRun;
   readonly edgesMs: Float64Array;
   readonly accumulators: (Accumulator | undefined)[];
 }
 
-/** Counts are first taken in a table of tuple by pane, if that has at most so many cells per row. */
+/**
+ * Plain counts are tallied in a tuple-by-pane table first, provided that the table has at most this
+ * many cells per row.
+ */
 const CELLS_PER_ROW = 4;
 
 export class ColumnAggregator {
-  /** Milliseconds that contain a window's edge. The index cannot place their rows. */
+  /**
+   * The milliseconds that a pane boundary falls inside. The index has only millisecond precision,
+   * so it cannot assign rows at those times to a pane.
+   */
   readonly ambiguousMs: number[] = [];
   readonly #leaves: readonly Target[];
   #panes = new Int32Array(0);
@@ -43,7 +56,7 @@ export class ColumnAggregator {
     });
   }
 
-  /** Returns the number of samples. */
+  /** Adds a batch to every range aggregation, and returns the number of samples. */
   add(batch: SampleBatch): number {
     const { rows, outcomes } = batch;
     if (this.#panes.length < rows.length) this.#panes = new Int32Array(2 * rows.length);
@@ -58,10 +71,16 @@ export class ColumnAggregator {
     for (const target of this.#leaves) {
       const { first, last, count } = assignPanes(batch, isSample, target.edgesMs, this.#panes);
       if (count === 0) continue;
-      const width = last - first + 1;
+      const paneCount = last - first + 1;
       samples = Math.max(samples, count);
-      if (isCount && target.leaf.isAdditive && outcomes.length * width <= CELLS_PER_ROW * count)
-        addCounts(countByPane(batch, this.#panes, first, width), first, width, batch, target);
+      if (isCount && target.leaf.isAdditive && outcomes.length * paneCount <= CELLS_PER_ROW * count)
+        addCounts(
+          countByPane(batch, this.#panes, first, paneCount),
+          first,
+          paneCount,
+          batch,
+          target,
+        );
       else addRows(batch, this.#panes, target);
     }
     return samples;
@@ -74,7 +93,10 @@ export class ColumnAggregator {
   }
 }
 
-/** Fills `panes` by position, with 0 for a row that is no sample or is outside all edges. */
+/**
+ * Sets `panes[i]` to the pane of `rows[i]`, or to 0 if the row has no sample or is outside all
+ * panes. Returns the first and last pane used, and the sample count.
+ */
 function assignPanes(
   { rows, tuples, excluded, timestamps: { baseMs, offsets } }: SampleBatch,
   isSample: Uint8Array,
@@ -102,23 +124,23 @@ function countByPane(
   { tuples, outcomes }: BatchResult,
   panes: Int32Array,
   first: number,
-  width: number,
+  paneCount: number,
 ) {
-  const counts = new Int32Array(outcomes.length * width);
+  const counts = new Int32Array(outcomes.length * paneCount);
   for (let at = 0; at < tuples.length; at++)
-    if (panes[at] !== 0) counts[tuples[at]! * width + panes[at]! - first]!++;
+    if (panes[at] !== 0) counts[tuples[at]! * paneCount + panes[at]! - first]!++;
   return counts;
 }
 
 function addCounts(
   counts: Int32Array,
   first: number,
-  width: number,
+  paneCount: number,
   { outcomes }: BatchResult,
   target: Target,
 ) {
   for (let tuple = 0, cell = 0; tuple < outcomes.length; tuple++) {
-    for (let pane = first; pane < first + width; pane++, cell++)
+    for (let pane = first; pane < first + paneCount; pane++, cell++)
       if (counts[cell] !== 0) addSample(target, outcomes[tuple] as Sample, pane, counts[cell]!);
   }
 }

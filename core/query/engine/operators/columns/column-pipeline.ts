@@ -1,7 +1,11 @@
 /**
- * Runs a pipeline over index columns instead of text. Rows are grouped by the values that matter,
- * and the real label stages run once per group. A row that reaches a stage, shape or value that the
- * index cannot serve is left to the text scan.
+ * Runs a LogQL pipeline over index columns instead of line text. Rows with equivalent values are
+ * grouped into a tuple, and the ordinary label stages run once per tuple. If the index lacks
+ * something that a row needs, the row is left for the text scan, which reads the line from its
+ * chunk.
+ *
+ * Columns are dictionary-encoded: each row has a code, which identifies its value. A shape is the
+ * list of fields that a parser finds in a line.
  */
 
 import { toDataView } from "../../../../lib/bytes/copy.ts";
@@ -36,7 +40,10 @@ import {
 } from "./tuples.ts";
 import { type ClassifiedColumn, classifyColumn } from "./value-classes.ts";
 
-/** Selected rows of a row group. Those of `streams[i]` are `rows[bounds[i], bounds[i + 1])`. */
+/**
+ * Selected rows of an index row group. The rows of `streams[i]` are `rows.subarray(bounds[i],
+ * bounds[i + 1])`.
+ */
 export interface ColumnBatch {
   readonly group: RowGroup;
   readonly rows: Uint32Array;
@@ -47,11 +54,14 @@ export interface ColumnBatch {
 export interface Sample {
   readonly series: LabelSet;
   readonly value: number;
-  /** If set, each row has its own value in this column's `numbers`. */
+  /** If set, each row's sample value comes from this column's `numbers` instead of `value`. */
   readonly source: ClassifiedColumn | undefined;
 }
 
-/** A sample, the reason why the text is needed, or undefined for a row that is dropped. */
+/**
+ * The pipeline's result for a row: a sample, a string that says why the line's text is needed, or
+ * undefined if the row is filtered out.
+ */
 export type Outcome = Sample | string | undefined;
 
 /** The row at position p of the batch has the outcome `outcomes[tuples[p]]`. */
@@ -68,20 +78,23 @@ const IRREGULAR = "a line has an irregular format";
 const COLUMNS_MAX = 48;
 /** The number of stage evaluations between clock checks. */
 const STEPS_PER_CHECK = 1024;
-/** Size limits of the outcome cache: for one input, and in total. */
-const INPUT_BYTES_MAX = 256;
-const INPUTS_BYTES_MAX = 2 << 20;
+/** Size limits for the keys of the outcome cache: per key, and in total. */
+const CACHE_KEY_BYTES_MAX = 256;
+const CACHE_BYTES_MAX = 2 << 20;
 const NO_TEXT = new Uint8Array(0);
 
 interface ShapeColumn extends Dimension {
   readonly plans: readonly (ShapePlan | undefined)[];
-  /** By code, a number for the plan without its columns, which is the same in all row groups. */
+  /**
+   * For each shape code, an ID of its plan that ignores column numbers and is therefore comparable
+   * across row groups.
+   */
   readonly signatures: Int32Array;
 }
 
 interface Columns {
   readonly metadata: readonly { readonly name: string; readonly column: ClassifiedColumn }[];
-  /** By parser. */
+  /** One element per parser stage. */
   readonly shapes: readonly ShapeColumn[];
   readonly fields: ReadonlyMap<number, ClassifiedColumn>;
 }
@@ -89,10 +102,13 @@ interface Columns {
 export class ColumnPipeline implements FieldReader {
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
-  readonly #machine: StageRunner;
+  readonly #runner: StageRunner;
   readonly #parsers: ColumnParser[] = [];
   readonly #demand: { readonly usage: LabelUsage; readonly unwrap: Unwrap | undefined };
-  /** If set, the pipeline can only drop rows. */
+  /**
+   * If set, the reason why every row that passes needs its text. The columns are then used only to
+   * filter rows out.
+   */
   readonly #textReason: string | undefined;
   readonly #projection: Projection;
   readonly #unwrap: UnwrapValue | undefined;
@@ -103,12 +119,15 @@ export class ColumnPipeline implements FieldReader {
   readonly #stateByStream = new Map<StreamId, number>();
   readonly #stateByLabels = new Map<string, number>();
   readonly #signatures = new Map<string, number>();
-  /** The distinct inputs of all batches so far, and their outcomes. */
-  #inputs = new Interner();
+  /** The outcome cache. Each distinct key is interned to an index into the outcomes. */
+  #cacheKeys = new Interner();
   #outcomes: Outcome[] = [];
-  readonly #input = new Uint8Array(INPUT_BYTES_MAX);
-  readonly #inputView = toDataView(this.#input);
-  /** False once a stage needs the text: no later one ever runs. */
+  readonly #keyBuffer = new Uint8Array(CACHE_KEY_BYTES_MAX);
+  readonly #keyView = toDataView(this.#keyBuffer);
+  /**
+   * Becomes false during compilation once a stage needs the line's text, since later stages can
+   * never run.
+   */
   #isReachable = true;
   #canDrop = false;
 
@@ -126,8 +145,8 @@ export class ColumnPipeline implements FieldReader {
     this.#pacer = new Pacer(context.clock, context.signal);
     this.#demand = { usage: consumer.usage, unwrap };
     this.#textReason = metric ? metric.textReason : RETURNS_LINES;
-    this.#machine = compileForColumns(consumer, context, this.#substitute);
-    const { names } = this.#machine;
+    this.#runner = compileForColumns(consumer, context, this.#substitute);
+    const { names } = this.#runner;
     this.#projection = createProjection(metric?.output, names);
     this.#unwrap = unwrap && new UnwrapValue(unwrap, names);
     this.#unwrapId = unwrap ? names.id(unwrap.name) : -1;
@@ -138,24 +157,27 @@ export class ColumnPipeline implements FieldReader {
     return this.#canDrop ? undefined : this.#textReason;
   }
 
-  /** Does not apply the filters on the stored line. Calls may overlap. */
+  /**
+   * Computes each row's outcome. The caller must apply line filters separately. Concurrent calls
+   * are safe.
+   */
   async run(batch: ColumnBatch): Promise<BatchResult> {
     const { rows } = batch;
     const columns = this.fixedOutcome ?? (await this.#load(batch));
     if (typeof columns === "string")
       return { tuples: new Int32Array(rows.length), outcomes: [columns] };
     const tuples = new Int32Array(rows.length);
-    const states = batch.streams.map((stream) => this.#stateNumber(stream));
-    let count = numberRuns(states, batch.bounds, tuples);
+    const states = batch.streams.map((stream) => this.#getStateId(stream));
+    let count = fillKeyIds(states, batch.bounds, tuples);
     const metadata = columns.metadata.map(({ column }) => column);
     for (const dimension of [...columns.shapes, ...metadata, ...columns.fields.values()])
       count = refineTuples(tuples, count, rows, dimension);
     const positions = representatives(tuples, count);
     const outcomes: Outcome[] = [];
-    const stride = Math.ceil(STEPS_PER_CHECK / (1 + this.#machine.steps));
+    const stride = Math.ceil(STEPS_PER_CHECK / (1 + this.#runner.steps));
     const evaluate = (at: number) => {
       const state = states[lowerBound(batch.bounds, at + 1, 0, states.length) - 1]!;
-      outcomes.push(this.#outcome(columns, rows[at]!, state));
+      outcomes.push(this.#getOutcome(columns, rows[at]!, state));
     };
     for (let first = 0; first < count; first += stride) {
       await this.#pacer.step();
@@ -172,11 +194,15 @@ export class ColumnPipeline implements FieldReader {
     if (id === this.#unwrapId) this.#source = this.#columns.fields.get(column);
   }
 
+  /**
+   * Replaces `json` and `logfmt` with column parsers, and any stage that needs the line's text with
+   * one that stops evaluation.
+   */
   readonly #substitute: Substitute = (stage, { hints, names }) => {
     if (!this.#isReachable || needsText(stage)) {
       const reason = stageReason(stage);
       this.#isReachable = false;
-      return { labelsOnly: true, run: () => this.#stop(reason) };
+      return { labelsOnly: true, run: () => this.#deferToText(reason) };
     }
     this.#canDrop ||= stage.kind === "label-filter";
     if (stage.kind !== "json" && stage.kind !== "logfmt") return undefined;
@@ -187,12 +213,12 @@ export class ColumnPipeline implements FieldReader {
       run: ({ labels }) => {
         const { codes, plans } = this.#columns.shapes[index]!;
         const plan = plans[codes[this.#row]!];
-        return (plan && parser.apply(plan, labels, this)) ?? this.#stop(IRREGULAR);
+        return (plan && parser.apply(plan, labels, this)) ?? this.#deferToText(IRREGULAR);
       },
     };
   };
 
-  #stop(reason: string): false {
+  #deferToText(reason: string): false {
     this.#stopReason ??= reason;
     return false;
   }
@@ -200,7 +226,7 @@ export class ColumnPipeline implements FieldReader {
   #read({ codes, text, offsets }: Column): string | undefined {
     const code = codes[this.#row]!;
     if (code >= FIRST_VALUE) return this.#strings.exact(text, offsets[code]!, offsets[code + 1]!);
-    this.#stop(NOT_INDEXED);
+    this.#deferToText(NOT_INDEXED);
     return undefined;
   }
 
@@ -242,14 +268,14 @@ export class ColumnPipeline implements FieldReader {
       const signatures = new Int32Array(size);
       const distinct = new Map<string, number>();
       for (let code = used.indexOf(1); code >= 0; code = used.indexOf(1, code + 1)) {
-        const own = (plans[code] = plan(code));
-        for (const { id, column } of own?.fields ?? []) {
+        const shapePlan = (plans[code] = plan(code));
+        for (const { id, column } of shapePlan?.fields ?? []) {
           const labels = labelsByColumn.get(column) ?? new Set();
-          if (column >= 0) labelsByColumn.set(column, labels.add(this.#machine.names.text(id)));
+          if (column >= 0) labelsByColumn.set(column, labels.add(this.#runner.names.text(id)));
         }
-        const fields = own?.fields.map(({ id, column }) => [id, Math.min(column, 0)]);
-        signatures[code] = internKey(this.#signatures, JSON.stringify({ ...own, fields }));
-        keys[code] = internKey(distinct, JSON.stringify(own ?? null));
+        const fields = shapePlan?.fields.map(({ id, column }) => [id, Math.min(column, 0)]);
+        signatures[code] = internKey(this.#signatures, JSON.stringify({ ...shapePlan, fields }));
+        keys[code] = internKey(distinct, JSON.stringify(shapePlan ?? null));
       }
       shapes.push({ ...makeDimension(codes, used, keys), plans, signatures });
     }
@@ -264,13 +290,13 @@ export class ColumnPipeline implements FieldReader {
     return { shapes, fields };
   }
 
-  #stateNumber(stream: StreamId): number {
+  #getStateId(stream: StreamId): number {
     let number = this.#stateByStream.get(stream);
     if (number !== undefined) return number;
     const labels = stream.labels.filter((label) => hasName(this.#demand.usage.required, label[0]));
     number = internKey(this.#stateByLabels, labelsKey(labels));
     this.#states[number] ??= new StreamState(
-      this.#machine,
+      this.#runner,
       { labels, fingerprint: 0n },
       this.#projection,
     );
@@ -278,23 +304,29 @@ export class ColumnPipeline implements FieldReader {
     return number;
   }
 
-  /** Row groups have their own dictionaries but mostly the same values, which are evaluated once. */
-  #outcome(columns: Columns, row: number, state: number): Outcome {
-    // An unwrapped sample refers to a column of its own row group.
-    const size = this.#unwrap ? -1 : this.#describe(columns, row, state);
+  /**
+   * Evaluates a row through the outcome cache. The cache is keyed by values rather than codes, so
+   * it works across row groups.
+   */
+  #getOutcome(columns: Columns, row: number, state: number): Outcome {
+    // Samples from `unwrap` cannot be cached, because they refer to a column of one row group.
+    const size = this.#unwrap ? -1 : this.#writeCacheKey(columns, row, state);
     if (size < 0) return this.#evaluate(columns, row, this.#states[state]!);
-    if (this.#inputs.bytes.length > INPUTS_BYTES_MAX) {
-      this.#inputs = new Interner();
+    if (this.#cacheKeys.bytes.length > CACHE_BYTES_MAX) {
+      this.#cacheKeys = new Interner();
       this.#outcomes = [];
     }
-    const id = this.#inputs.intern(this.#inputView, 0, size, 0);
+    const id = this.#cacheKeys.intern(this.#keyView, 0, size, 0);
     if (id >= this.#outcomes.length)
       this.#outcomes[id] = this.#evaluate(columns, row, this.#states[state]!);
     return this.#outcomes[id];
   }
 
-  /** Writes all that the row's outcome depends on to `#input`. Returns the size, or -1 if it cannot. */
-  #describe({ metadata, shapes, fields }: Columns, row: number, state: number): number {
+  /**
+   * Writes the row's cache key, which contains every value that its outcome depends on. Returns the
+   * key's size, or -1 if the row cannot be cached.
+   */
+  #writeCacheKey({ metadata, shapes, fields }: Columns, row: number, state: number): number {
     let size = this.#appendNumber(0, state);
     for (let parser = 0; parser < shapes.length; parser++) {
       const { codes, plans, signatures } = shapes[parser]!;
@@ -304,14 +336,14 @@ export class ColumnPipeline implements FieldReader {
     }
     for (const { name, column } of metadata) {
       if (column.codes[row] === ABSENT) continue;
-      size = this.#appendValue(this.#appendNumber(size, this.#machine.names.id(name)), column, row);
+      size = this.#appendValue(this.#appendNumber(size, this.#runner.names.id(name)), column, row);
     }
     return size;
   }
 
   #appendNumber(size: number, value: number): number {
-    if (size < 0 || size + 4 > INPUT_BYTES_MAX) return -1;
-    this.#inputView.setInt32(size, value, true);
+    if (size < 0 || size + 4 > CACHE_KEY_BYTES_MAX) return -1;
+    this.#keyView.setInt32(size, value, true);
     return size + 4;
   }
 
@@ -319,19 +351,19 @@ export class ColumnPipeline implements FieldReader {
     const code = codes[row]!;
     if (size < 0 || code < FIRST_VALUE) return -1;
     const end = offsets[code + 1]!;
-    if (size + end - offsets[code]! >= INPUT_BYTES_MAX) return -1;
-    this.#input[size++] = end - offsets[code]!;
-    for (let at = offsets[code]!; at < end; at++) this.#input[size++] = text[at]!;
+    if (size + end - offsets[code]! >= CACHE_KEY_BYTES_MAX) return -1;
+    this.#keyBuffer[size++] = end - offsets[code]!;
+    for (let at = offsets[code]!; at < end; at++) this.#keyBuffer[size++] = text[at]!;
     return size;
   }
 
   #evaluate(columns: Columns, index: number, stream: StreamState): Outcome {
-    const { row } = this.#machine;
+    const { row } = this.#runner;
     const { labels } = row;
     this.#begin(columns, index);
     labels.reset(stream.base, NO_TEXT);
     try {
-      if (!this.#addMetadata(labels) || !this.#machine.runStages()) return this.#stopReason;
+      if (!this.#addMetadata(labels) || !this.#runner.runStages()) return this.#stopReason;
     } catch (error) {
       if (!(error instanceof LimitExceeded)) throw error;
       return "the limits of a template depend on the line";
@@ -361,21 +393,24 @@ export class ColumnPipeline implements FieldReader {
       const before = labels.count;
       labels.setMetadata(id, value, hashText(value));
       if (labels.count === before || name === ERROR || name === DETAILS)
-        return this.#stop("metadata has a reserved or colliding name");
+        return this.#deferToText("metadata has a reserved or colliding name");
       if ((base.has(id) ? names.extracted(id) : id) === this.#unwrapId) this.#source = column;
     }
     return true;
   }
 }
 
-/** Numbers keys in the order of their first appearance. */
+/** Returns the key's ID. IDs are assigned in order of first appearance. */
 function internKey<Key>(numbers: Map<Key, number>, key: Key): number {
   if (!numbers.has(key)) numbers.set(key, numbers.size);
   return numbers.get(key)!;
 }
 
-/** Fills each run of `out` with the number of its key. Returns how many keys there are. */
-function numberRuns(keys: readonly number[], bounds: readonly number[], out: Int32Array): number {
+/**
+ * Fills `out` from `bounds[i]` to `bounds[i + 1]` with the ID of `keys[i]`. Returns the number of
+ * distinct keys.
+ */
+function fillKeyIds(keys: readonly number[], bounds: readonly number[], out: Int32Array): number {
   const numbers = new Map<number, number>();
   for (let at = 0; at < keys.length; at++)
     if (bounds[at]! < bounds[at + 1]!)

@@ -1,4 +1,7 @@
-/** Indexed and plain evaluation agree. The alphabet is tiny, so that names collide all the time. */
+/**
+ * Tests on random data that queries return the same results from index columns as from line text.
+ * The generators use very few label names, so that name collisions are frequent.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../../../fixtures/rounds.ts";
@@ -35,12 +38,12 @@ const VALUES = [
   "2e0",
 ];
 const JSON_TOKENS = ["1", "2", "3", "null", "true", "[1]", '"\\u0061sk"', '"\\q"', "nope", "-0"];
-/** Nanoseconds around a window's edge. */
+/** Offsets in nanoseconds that place timestamps on or near a window boundary. */
 const JITTER = [0n, 0n, 1n, -1n, 500n, 1_000_000n, 300_000_000n, 700_000_000n];
 const QUERIES_PER_ROUND = 20;
 
 class Generator extends Random {
-  some<T>(min: number, max: number, make: () => T): T[] {
+  arrayOf<T>(min: number, max: number, make: () => T): T[] {
     return Array.from({ length: this.int(min, max + 1) }, make);
   }
 
@@ -61,19 +64,19 @@ class Generator extends Random {
       if (this.chance(0.15)) return this.json();
       return this.chance(0.4) ? this.pick(JSON_TOKENS) : this.value();
     };
-    return `{${this.some(0, 3, () => `"${this.key()}":${value()}`).join()}}`;
+    return `{${this.arrayOf(0, 3, () => `"${this.key()}":${value()}`).join()}}`;
   }
 
   line(): string {
     const value = () => (this.chance(0.3) ? this.value() : this.pick([...VALUES, '"\\u0061sk"']));
     const pair = () => (this.chance(0.1) ? this.key() : `${this.key()}=${value()}`);
-    const line = this.chance(0.5) ? this.json() : this.some(1, 3, pair).join(" ");
+    const line = this.chance(0.5) ? this.json() : this.arrayOf(1, 3, pair).join(" ");
     return this.chance(0.2) ? line.slice(0, -this.int(1, 4)) : line;
   }
 
   entries(): TestEntry[] {
     const pairs = (name: () => string, values: readonly string[]) =>
-      Object.fromEntries(this.some(0, 2, () => [name(), this.pick(values)]));
+      Object.fromEntries(this.arrayOf(0, 2, () => [name(), this.pick(values)]));
     const streams = ["p", "q", "r"].map((pod) =>
       createLabels({
         app: "x",
@@ -81,8 +84,8 @@ class Generator extends Random {
         ...pairs(() => this.pick([...NAMES, ..."cdefg"]), ["1", "ask"]),
       }),
     );
-    const lines = this.some(4, 24, () => this.line());
-    const metadata = this.some(1, 4, () => createLabels(pairs(() => this.name(), VALUES)));
+    const lines = this.arrayOf(4, 24, () => this.line());
+    const metadata = this.arrayOf(1, 4, () => createLabels(pairs(() => this.name(), VALUES)));
     return Array.from({ length: 120 }, (_, at) => ({
       labels: this.pick(streams),
       time: EPOCH + BigInt(at >> 3) * SECOND + this.pick(JITTER),
@@ -121,7 +124,7 @@ class Generator extends Random {
       this.pick(['| __error__=""', '| __error__!=""', "| drop __error__"]),
       this.pick([
         `| decolorize ${this.pick(["|=", "!="])} ${this.value()}`,
-        `|= ${this.some(1, 2, () => this.value()).join(" or ")}`,
+        `|= ${this.arrayOf(1, 2, () => this.value()).join(" or ")}`,
         `|~ ${regex()} ${this.pick(["or", "!~"])} ${regex()}`,
         `| line_format "b={{.${this.name()}}}"`,
       ]),
@@ -129,13 +132,13 @@ class Generator extends Random {
   }
 
   log(): string {
-    const stages = this.some(0, 3, () => this.stage());
+    const stages = this.arrayOf(0, 3, () => this.stage());
     return `{app="x"} ${this.chance(0.8) ? this.parser() : ""} ${stages.join(" ")}`;
   }
 
   metric(): string {
     const by = () =>
-      `${this.chance(0.85) ? "by" : "without"} (${this.some(0, 2, () => this.name()).join()})`;
+      `${this.chance(0.85) ? "by" : "without"} (${this.arrayOf(0, 2, () => this.name()).join()})`;
     const log = `${this.log()} ${this.pick(['| __error__=""', "| drop __error__", ""])}`;
     const range = this.pick(["[5s]", "[2s]", "[7s] offset 1s"]);
     const unwrapped = `${log} | unwrap ${this.pick(NAMES)} | __error__="" ${range}`;
@@ -153,7 +156,7 @@ class Generator extends Random {
     const start = EPOCH + this.pick(JITTER) + this.pick([0n, 4n * SECOND]);
     return {
       kind: "range",
-      query: this.chance(0.25) ? this.log() : this.some(1, 2, () => this.metric()).join(" or "),
+      query: this.chance(0.25) ? this.log() : this.arrayOf(1, 2, () => this.metric()).join(" or "),
       start,
       end: start + 10n * SECOND,
       stepMs: 5000,
@@ -164,7 +167,10 @@ class Generator extends Random {
   }
 }
 
-/** Undefined if a line fails the query. Which line is reported depends on the order of the scan. */
+/**
+ * Returns undefined on a pipeline error. Such errors cannot be compared, because the line that they
+ * report depends on the scan order.
+ */
 async function run(querier: Querier, request: ReturnType<Generator["request"]>) {
   try {
     return await querier.prepare([SINGLE_TENANT], request).run(new AbortController().signal);
@@ -184,7 +190,8 @@ test("a query gives the same result from index columns as from text", async () =
       blockSize: random.pick([400, 4000]),
       targetSize: random.pick([500, 50_000]),
       flushed: random.pick([10, 10, 7]),
-      // Whole seconds: the order of equal timestamps in overlapping chunks is not defined.
+      // Flush at whole seconds, because equal timestamps in overlapping chunks have no defined
+      // order.
       flushLines: random.pick([120, 40, 24]),
       twice: random.chance(0.1),
       skips: true,
@@ -218,7 +225,7 @@ test("`date` of a non-time value falls back to the clock on index columns too", 
   assert.equal(result.kind === "streams" && result.streams[0]?.entries.length, WORDS.length);
 });
 
-test("a filter on the error sees what a parser's early filter has set", async () => {
+test("an __error__ filter sees an error from a later filter that the parser applies early", async () => {
   const querier = await createLayoutQuerier(WORDS, MEMORY);
   for (const filter of ['__error__=""', '__error__!=""']) {
     const after = (parser: string) =>

@@ -1,6 +1,7 @@
 /**
- * `json` and `logfmt` over index columns. A row's shape lists what the parser meets in its line, so
- * these make the same calls on the label builder, in the same order, as the text parsers do.
+ * Implements the `json` and `logfmt` stages over index columns. The index stores each row's shape:
+ * the list of fields in its line, and the column that holds each value. These parsers replay the
+ * shape, making the same calls on the label builder, in the same order, as the text parsers would.
  */
 
 import { DEPTH_MAX } from "../../../../logql/stages/json.ts";
@@ -28,19 +29,23 @@ import { hasName, type NameSet } from "../../plan/label-usage.ts";
 type JsonStage = Extract<ParserStage, { kind: "json" }>;
 type LogfmtStage = Extract<ParserStage, { kind: "logfmt" }>;
 
-/** In place of a column: the path is not in the line, or its value is `null`. */
+/**
+ * Special column numbers, for a JSON path that is missing from the line and for one whose value is
+ * `null`.
+ */
 const MISSING = -1;
 const NULL = -2;
 
 /** What a parser does with the rows of one shape. Shapes with equal plans behave alike. */
 export interface ShapePlan {
-  /** The labels it sets, by the number of their name. */
+  /** The labels to set: the ID of each label name, and the column that holds its value. */
   readonly fields: readonly { readonly id: number; readonly column: number }[];
   readonly error?: string | undefined;
+  /** True if the logfmt line may also contain keys without values, or syntax errors. */
   readonly isLoose?: boolean;
 }
 
-/** The row being evaluated. */
+/** Gives a parser access to the fields of the row being evaluated. */
 export interface FieldReader {
   /** Undefined if the index lacks the value. */
   value(column: number): string | undefined;
@@ -49,12 +54,18 @@ export interface FieldReader {
 }
 
 export interface ColumnParser {
-  /** The plan is undefined for a shape whose rows need their text. */
+  /**
+   * Loads each row's shape code. `plan` returns undefined for a shape that must be parsed from the
+   * line's text.
+   */
   load(
     group: RowGroup,
     access: IndexAccess,
   ): Promise<{ codes: Codes; size: number; plan(code: number): ShapePlan | undefined }>;
-  /** Returns whether the row passes, or undefined if that needs its text. */
+  /**
+   * Sets the row's labels. Returns whether the row passes, or undefined if the line's text is
+   * needed.
+   */
   apply(plan: ShapePlan, labels: LabelBuilder, row: FieldReader): boolean | undefined;
 }
 
@@ -66,8 +77,9 @@ interface ParserContext {
 
 export function columnParser(stage: JsonStage | LogfmtStage, context: ParserContext): ColumnParser {
   const hasPaths = stage.extractions.length > 0;
-  if (stage.kind === "json") return hasPaths ? jsonPaths(stage, context) : json(stage, context);
-  return hasPaths ? logfmtKeys(stage, context) : logfmt(stage, context);
+  if (stage.kind === "json")
+    return hasPaths ? createJsonPathParser(stage, context) : createJsonParser(stage, context);
+  return hasPaths ? createLogfmtKeyParser(stage, context) : createLogfmtParser(stage, context);
 }
 
 function planShapes<S>({ codes, shapes }: Shapes<S>, plan: (shape: S) => ShapePlan | undefined) {
@@ -80,7 +92,10 @@ function wantedField(name: string, column: number, { hints, names, required }: P
   return isWanted ? [{ id: names.id(name), column }] : [];
 }
 
-/** The first value of a name stays, and parsing stops once all wanted labels are there. */
+/**
+ * Sets labels like a parser without arguments: the first value of a repeated name wins, and parsing
+ * stops once all required labels are set.
+ */
 function extractAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader, keepsEmpty: boolean) {
   for (const { id, column } of plan.fields) {
     const value = row.value(column);
@@ -95,7 +110,7 @@ function extractAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader, kee
   return true;
 }
 
-/** The last value of a name stays. */
+/** Sets labels like a parser with explicit extractions: the last value of a repeated name wins. */
 function assignAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
   for (const { id, column } of plan.fields) {
     if (column === MISSING) {
@@ -112,7 +127,7 @@ function assignAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
   return true;
 }
 
-function json({ arrays }: JsonStage, context: ParserContext): ColumnParser {
+function createJsonParser({ arrays }: JsonStage, context: ParserContext): ColumnParser {
   const plan = ({ start, fields, error }: JsonShape): ShapePlan | undefined => {
     if (start !== "object") return { fields: [], error: JSON_DETAILS.object };
     if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= DEPTH_MAX))
@@ -128,12 +143,16 @@ function json({ arrays }: JsonStage, context: ParserContext): ColumnParser {
   };
 }
 
-function jsonPaths({ extractions }: JsonStage, { names, required }: ParserContext): ColumnParser {
+function createJsonPathParser(
+  { extractions }: JsonStage,
+  { names, required }: ParserContext,
+): ColumnParser {
   const paths = extractions.map(({ name, path }) => ({ name, steps: parseJsonPath(path) }));
   const plan = (shape: JsonShape): ShapePlan | undefined => {
     if (shape.start === "empty") return { fields: [] };
     if (shape.start === "other") return { fields: [], error: "" };
-    // This parser is more lenient than the one that shapes describe.
+    // Shapes record the errors of plain `json`. Path extraction is more lenient, so it needs the
+    // text.
     if (shape.error !== undefined) return undefined;
     const fields = [];
     for (const { name, steps } of paths) {
@@ -149,7 +168,10 @@ function jsonPaths({ extractions }: JsonStage, { names, required }: ParserContex
   };
 }
 
-/** Undefined for a path that enters an array, or ends at an array or an object. */
+/**
+ * Returns the column of a JSON path, or MISSING or NULL. Returns undefined if the text is needed,
+ * because the path enters an array or ends at an array or object.
+ */
 function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): number | undefined {
   if (start === "array" && typeof steps[0] === "number") return undefined;
   for (const { path, type, column } of fields) {
@@ -162,7 +184,10 @@ function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): num
   return MISSING;
 }
 
-function logfmt({ strict, keepEmpty }: LogfmtStage, context: ParserContext): ColumnParser {
+function createLogfmtParser(
+  { strict, keepEmpty }: LogfmtStage,
+  context: ParserContext,
+): ColumnParser {
   const plan = ({ fields, isLoose }: LogfmtShape): ShapePlan | undefined =>
     isLoose && (strict || keepEmpty)
       ? undefined
@@ -177,10 +202,15 @@ function logfmt({ strict, keepEmpty }: LogfmtStage, context: ParserContext): Col
   };
 }
 
-function logfmtKeys(stage: LogfmtStage, { names, required }: ParserContext): ColumnParser {
+function createLogfmtKeyParser(
+  stage: LogfmtStage,
+  { names, required }: ParserContext,
+): ColumnParser {
   const { strict, extractions } = stage;
   const targets = new Map(extractions.map(({ name }) => [name, name]));
-  const ids = [...targets.keys()].filter((it) => hasName(required, it)).map((it) => names.id(it));
+  const ids = [...targets.keys()]
+    .filter((name) => hasName(required, name))
+    .map((name) => names.id(name));
   for (const { name, path } of extractions) targets.set(sanitizeName(parseLogfmtKey(path)), name);
   const renames = [...targets].some(([key, name]) => key !== name);
   const plan = ({ fields: all, isLoose }: LogfmtShape): ShapePlan | undefined => {
@@ -188,7 +218,8 @@ function logfmtKeys(stage: LogfmtStage, { names, required }: ParserContext): Col
       const name = targets.get(key);
       return name !== undefined && hasName(required, name) ? [{ id: names.id(name), column }] : [];
     });
-    // A bare word under a label's other key would empty it.
+    // A loose line may contain a key without a value, which could overwrite a renamed label with
+    // "".
     if (isLoose && (strict || (renames && fields.length > 0))) return undefined;
     return targets.has("") ? undefined : { fields, isLoose };
   };
@@ -197,7 +228,7 @@ function logfmtKeys(stage: LogfmtStage, { names, required }: ParserContext): Col
     apply(shape, labels, row) {
       for (const id of ids) {
         if (labels.resolveName(id) === id) labels.set(id, "");
-        // A bare word would create the `_extracted` label.
+        // A key without a value would create the `_extracted` label, so the text is needed.
         else if (shape.isLoose) return undefined;
       }
       return assignAll(shape, labels, row);

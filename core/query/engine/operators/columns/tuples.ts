@@ -1,22 +1,35 @@
-/** Numbers rows by the distinct combinations of their codes in several columns. */
+/**
+ * Groups rows by their values in several dictionary-encoded columns, like SQL's GROUP BY. Each
+ * distinct combination of values, called a tuple, gets a consecutive ID. The grouping is refined
+ * one column at a time.
+ */
 import type { Codes } from "../../../../ports/chunk-index.ts";
 
-/** A column reduced to the differences that matter. */
+/**
+ * A column to group by. `codes` holds each row's dictionary code, and codes that the query treats
+ * alike share an equivalence class.
+ */
 export interface Dimension {
   readonly codes: Codes;
-  /** By code, a class below `size`. Set for the codes of the rows at hand. */
+  /**
+   * Maps each code to its class, from 0 to `size - 1`. Valid only for codes that the current rows
+   * use.
+   */
   readonly classes: Int32Array;
   readonly size: number;
 }
 
-/** By code, 1 if one of `rows` has it. */
+/** Returns one flag per dictionary code, which is 1 if any of `rows` has that code. */
 export function usedCodes(codes: Codes, codeCount: number, rows: Uint32Array): Uint8Array {
   const used = new Uint8Array(codeCount);
   for (let at = 0; at < rows.length; at++) used[codes[rows[at]!]!] = 1;
   return used;
 }
 
-/** Codes with equal keys share a class, unless the key is negative. Overwrites the keys. */
+/**
+ * Puts used codes with equal `keys[code]` in the same class. A code with a negative key gets its
+ * own class. The `keys` array is overwritten with the classes.
+ */
 export function makeDimension(codes: Codes, used: Uint8Array, keys: Int32Array): Dimension {
   const classByKey: number[] = [];
   let size = 0;
@@ -26,10 +39,13 @@ export function makeDimension(codes: Codes, used: Uint8Array, keys: Int32Array):
   return { codes, classes: keys, size };
 }
 
-/** A direct table is used while it has at most this many cells per row. */
+/** An array is used instead of a Map if it needs at most this many cells per row. */
 const CELLS_PER_ROW = 8;
 
-/** Splits `count` tuples by one more dimension and renumbers them in place. Returns the new count. */
+/**
+ * Subdivides the `count` existing tuples by one more column, updating each row's ID in `tuples`.
+ * Returns the new number of tuples.
+ */
 export function refineTuples(
   tuples: Int32Array,
   count: number,
@@ -57,7 +73,7 @@ export function refineTuples(
   return table.size;
 }
 
-/** For each tuple, the position of one row that has it. */
+/** Returns, for each tuple, the position of one row that belongs to it. */
 export function representatives(tuples: Int32Array, count: number): Int32Array {
   const positions = new Int32Array(count);
   for (let at = 0; at < tuples.length; at++) positions[tuples[at]!] = at;

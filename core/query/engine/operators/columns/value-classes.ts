@@ -1,6 +1,9 @@
 /**
- * Groups the values of a column that a pipeline cannot tell apart. A latency that is only compared
- * and unwrapped has thousands of values, but two or three outcomes.
+ * Groups the distinct values of an index column into classes that a pipeline treats alike, so that
+ * the pipeline runs once per class. For example, a latency may have thousands of values, but `|
+ * latency > 100` only needs to know how each compares with 100.
+ *
+ * Each value gets an integer key with two bits per comparison, and equal keys form a class.
  */
 import { rawBytes } from "../../../../lib/bytes/raw-text.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
@@ -14,14 +17,23 @@ import { comparedName, hasName, type LabelUsage, sourceNames } from "../../plan/
 import { type Dimension, makeDimension, usedCodes } from "./tuples.ts";
 
 export interface ClassifiedColumn extends Column, Dimension {
-  /** By code, the unwrapped value, where the values of a class differ in it. */
+  /**
+   * The number that `unwrap` parses from each dictionary code. Set if values in one class can have
+   * different numbers.
+   */
   readonly numbers: Float64Array | undefined;
 }
 
-/** Each comparison takes a pass over the values without yielding, and two bits of a key. */
+/**
+ * With more comparisons, values are not grouped. Each comparison costs two key bits and a blocking
+ * pass over the values.
+ */
 const COMPARISONS_MAX = 8;
 
-/** `labels` are the names under which the pipeline receives the column's values. */
+/**
+ * Classifies the values that `rows` use. `labels` are the label names that take their value from
+ * this column.
+ */
 export function classifyColumn(
   column: Column,
   labels: readonly string[],
@@ -31,26 +43,36 @@ export function classifyColumn(
   const { codes, text, offsets } = column;
   const codeCount = Math.max(FIRST_VALUE, offsets.length - 1);
   const used = usedCodes(codes, codeCount, rows);
-  const receives = (name: string) => sourceNames(name).some((it) => labels.includes(it));
-  const comparisons = usage.comparisons.filter((it) => receives(comparedName(it)));
+  const readsColumn = (name: string) => sourceNames(name).some((source) => labels.includes(source));
+  const comparisons = usage.comparisons.filter((comparison) =>
+    readsColumn(comparedName(comparison)),
+  );
   const isVerbatim =
     labels.some((name) => hasName(usage.verbatim, name)) ||
     comparisons.length > COMPARISONS_MAX ||
     comparisons.some(
-      (it) => it.kind === "ip" || (it.kind === "string" && it.matcher.op.endsWith("~")),
+      (comparison) =>
+        comparison.kind === "ip" ||
+        (comparison.kind === "string" && comparison.matcher.op.endsWith("~")),
     );
-  // A negative key is a class of its own: for an empty value, and where an error quotes the value.
+  // A negative key gives a value its own class. Empty values need that, and so do unparsable ones,
+  // which error messages quote.
   const keys = new Int32Array(codeCount).fill(-1, 0, isVerbatim ? codeCount : FIRST_VALUE);
   let numbers: Float64Array | undefined;
   if (!isVerbatim) {
     markEqual(column, keys, "", -1);
-    comparisons.forEach((it, at) => {
+    comparisons.forEach((comparison, at) => {
       const bit = 1 << (2 * at);
-      if (it.kind === "string") markEqual(column, keys, it.matcher.value, bit);
-      else if (it.kind !== "ip")
-        markOrder(parseValues(column, used, keys, QUANTITIES[it.kind]), keys, threshold(it), bit);
+      if (comparison.kind === "string") markEqual(column, keys, comparison.matcher.value, bit);
+      else if (comparison.kind !== "ip")
+        markOrder(
+          parseValues(column, used, keys, QUANTITIES[comparison.kind]),
+          keys,
+          threshold(comparison),
+          bit,
+        );
     });
-    if (unwrap && receives(unwrap.name))
+    if (unwrap && readsColumn(unwrap.name))
       numbers = parseValues(column, used, keys, unwrapQuantity(unwrap));
   }
   const { classes, size } = makeDimension(codes, used, keys);
@@ -66,7 +88,10 @@ function markEqual({ text, offsets }: Column, keys: Int32Array, value: string, b
   }
 }
 
-/** Less, equal, greater and NaN get different bits. */
+/**
+ * Records in two key bits whether each value is less than, equal to or greater than `limit`, or is
+ * NaN.
+ */
 function markOrder(values: Float64Array, keys: Int32Array, limit: number, bit: number): void {
   for (let code = FIRST_VALUE; code < keys.length; code++)
     keys[code]! |= (values[code]! <= limit ? bit : 0) | (values[code]! >= limit ? bit << 1 : 0);

@@ -1,4 +1,7 @@
-/** The per-series state of a range aggregation. */
+/**
+ * The interface for the per-series state of a range aggregation, and the serialized form of that
+ * state. Samples are collected by pane, a time bucket defined in panes.ts.
+ */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -7,11 +10,11 @@ import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 
 export interface Accumulator {
-  /** Takes a sample that falls into `pane`. Samples come mostly, not always, in ascending order. */
+  /** Adds a sample to a pane. Samples usually, but not always, arrive in time order. */
   add(pane: number, value: number, origin: Origin): void;
   /**
-   * Adds the value of each step whose window has samples, in step order. It yields the event loop
-   * if that may take long.
+   * Computes the value of each step whose window has samples, and appends it to `points` in step
+   * order. Slow implementations return a promise and yield to the event loop.
    */
   windows(panes: Panes, points: Points, pacer: Pacer): undefined | Promise<void>;
   /** Serializes the state. */
@@ -34,7 +37,10 @@ export function growWithinBudget<A extends Float64Array | Int32Array>(
   return growArray(array, length);
 }
 
-/** The partial states of many series in two columns. Each accumulator defines its numbers per pane. */
+/**
+ * The serialized states of many series, concatenated into two arrays. Each kind of accumulator
+ * defines its own layout of `numbers`.
+ */
 export interface States {
   readonly panes: Int32Array;
   readonly numbers: Float64Array;
@@ -48,6 +54,7 @@ export interface StateRange {
   numberEnd: number;
 }
 
+/** Builds `States` in growable arrays. */
 export class StateWriter {
   #panes = new Int32Array(256);
   #numbers = new Float64Array(256);

@@ -1,10 +1,13 @@
 /**
- * An accumulator over a fold: one state for each pane that has samples. Windows slide over the panes
- * as a queue of two stacks, which joins each state about three times however wide windows are:
+ * The accumulator for aggregations with fixed-size state, such as sums (see fold.ts). It keeps one
+ * state for each pane (time bucket) that has samples.
+ *
+ * Windows are computed with the two-stack sliding window algorithm, which combines each state about
+ * three times regardless of the window's length:
  *
  *     panes     [ 3  4  5 | 7  8 ]
- *     front ----^         |           suffix[4] = states of 4 and 5 joined
- *                 middle--^           back = states of 7 and 8 joined
+ *     front ------^       |           suffix[4] = combined states of 4 and 5
+ *                 middle--^           back = combined states of 7 and 8
  */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
@@ -17,13 +20,13 @@ import {
   type StateWriter,
 } from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
-import { WIDTH_MAX } from "./fold.ts";
+import { STATE_SIZE_MAX } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 
-/** Shared by all columns: `windows` never yields. */
+/** Scratch buffers. All instances can share them, because `windows` is synchronous. */
 let scratch = new Float64Array(0);
-const back = new Float64Array(WIDTH_MAX);
-const whole = new Float64Array(WIDTH_MAX);
+const back = new Float64Array(STATE_SIZE_MAX);
+const windowState = new Float64Array(STATE_SIZE_MAX);
 
 export class FoldColumn implements Accumulator {
   readonly #fold: Fold;
@@ -33,23 +36,23 @@ export class FoldColumn implements Accumulator {
   #states: Float64Array;
   #count = 0;
   /** The index of the last sample's pane, which the next sample usually shares. */
-  #at = 0;
+  #lastIndex = 0;
 
   constructor(fold: Fold, reserve: ReserveMemory) {
     this.#fold = fold;
     this.#reserve = reserve;
-    this.#states = new Float64Array(2 * fold.width);
-    reserve(8 + 16 * fold.width);
+    this.#states = new Float64Array(2 * fold.stateSize);
+    reserve(8 + 16 * fold.stateSize);
   }
 
   add(pane: number, value: number, origin: Origin): void {
-    if (this.#at < this.#count && this.#panes[this.#at] === pane) {
-      this.#fold.add(this.#states, this.#at * this.#fold.width, value, origin);
+    if (this.#lastIndex < this.#count && this.#panes[this.#lastIndex] === pane) {
+      this.#fold.add(this.#states, this.#lastIndex * this.#fold.stateSize, value, origin);
       return;
     }
     const at = this.#findPane(pane);
-    this.#at = at;
-    const offset = at * this.#fold.width;
+    this.#lastIndex = at;
+    const offset = at * this.#fold.stateSize;
     if (at < this.#count && this.#panes[at] === pane) {
       this.#fold.add(this.#states, offset, value, origin);
     } else {
@@ -59,26 +62,26 @@ export class FoldColumn implements Accumulator {
   }
 
   windows(panes: Panes, points: Points): undefined {
-    const { width } = this.#fold;
-    const numbers = this.#panes;
+    const { stateSize } = this.#fold;
+    const paneNumbers = this.#panes;
     const states = this.#states;
     const count = this.#count;
-    if (scratch.length < count * width) scratch = new Float64Array(2 * count * width);
+    if (scratch.length < count * stateSize) scratch = new Float64Array(2 * count * stateSize);
     const suffix = scratch;
     let front = 0;
     let middle = 0;
     let end = 0;
-    let step = count === 0 ? panes.stepCount : panes.stepOf[numbers[0]!]!;
+    let step = count === 0 ? panes.stepCount : panes.stepOf[paneNumbers[0]!]!;
     for (; step < panes.stepCount; step++) {
-      for (const last = panes.last[step]!; end < count && numbers[end]! <= last; end++) {
-        if (end === middle) copy(back, 0, states, end * width, width);
-        else this.#fold.join(back, 0, states, end * width);
+      for (const last = panes.last[step]!; end < count && paneNumbers[end]! <= last; end++) {
+        if (end === middle) copy(back, 0, states, end * stateSize, stateSize);
+        else this.#fold.join(back, 0, states, end * stateSize);
       }
-      for (const first = panes.first[step]!; front < end && numbers[front]! < first; ) front++;
+      for (const first = panes.first[step]!; front < end && paneNumbers[front]! < first; ) front++;
       if (front === end) {
         if (end === count) break;
         middle = end;
-        step = Math.max(step, panes.stepOf[numbers[end]!]! - 1);
+        step = Math.max(step, panes.stepOf[paneNumbers[end]!]! - 1);
         continue;
       }
       if (front > middle) {
@@ -86,64 +89,67 @@ export class FoldColumn implements Accumulator {
         middle = end;
       }
       if (front < middle) {
-        copy(whole, 0, suffix, front * width, width);
-        if (middle < end) this.#fold.join(whole, 0, back, 0);
+        copy(windowState, 0, suffix, front * stateSize, stateSize);
+        if (middle < end) this.#fold.join(windowState, 0, back, 0);
       } else {
-        copy(whole, 0, back, 0, width);
+        copy(windowState, 0, back, 0, stateSize);
       }
-      points.add(step, this.#fold.result(whole, 0));
+      points.add(step, this.#fold.result(windowState, 0));
     }
   }
 
   write(out: StateWriter): void {
-    out.add(this.#panes, this.#count, this.#states, this.#count * this.#fold.width);
+    out.add(this.#panes, this.#count, this.#states, this.#count * this.#fold.stateSize);
   }
 
   join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
-    const { width, join, merge = join } = this.#fold;
-    for (let index = paneFrom, from = numberFrom; index < paneEnd; index++, from += width) {
+    const { stateSize, join, merge = join } = this.#fold;
+    for (let index = paneFrom, from = numberFrom; index < paneEnd; index++, from += stateSize) {
       const pane = panes[index]!;
       const at = this.#findPane(pane);
-      this.#at = at;
+      this.#lastIndex = at;
       if (at < this.#count && this.#panes[at] === pane) {
-        merge(this.#states, at * width, numbers, from);
+        merge(this.#states, at * stateSize, numbers, from);
       } else {
         this.#insert(at, pane);
-        copy(this.#states, at * width, numbers, from, width);
+        copy(this.#states, at * stateSize, numbers, from, stateSize);
       }
     }
   }
 
   /** Returns the index of the pane, or its insertion point. */
   #findPane(pane: number): number {
-    const numbers = this.#panes;
+    const paneNumbers = this.#panes;
     const count = this.#count;
-    if (count === 0 || numbers[count - 1]! < pane) return count;
-    const next = this.#at + 1;
-    if (next < count && numbers[next] === pane) return next;
-    return lowerBound(numbers, pane, 0, count);
+    if (count === 0 || paneNumbers[count - 1]! < pane) return count;
+    const next = this.#lastIndex + 1;
+    if (next < count && paneNumbers[next] === pane) return next;
+    return lowerBound(paneNumbers, pane, 0, count);
   }
 
   #insert(at: number, pane: number): void {
-    const { width } = this.#fold;
+    const { stateSize } = this.#fold;
     const count = ++this.#count;
     if (count > this.#panes.length) {
       this.#panes = growWithinBudget(this.#panes, count, this.#reserve);
-      this.#states = growWithinBudget(this.#states, count * width, this.#reserve);
+      this.#states = growWithinBudget(this.#states, count * stateSize, this.#reserve);
     }
     if (at < count - 1) {
       this.#panes.copyWithin(at + 1, at, count - 1);
-      this.#states.copyWithin((at + 1) * width, at * width, (count - 1) * width);
+      this.#states.copyWithin((at + 1) * stateSize, at * stateSize, (count - 1) * stateSize);
     }
     this.#panes[at] = pane;
   }
 
-  /** suffix[i] becomes the states i up to, not including, `end` joined. */
+  /**
+   * Sets each `suffix[i]` to the combination of the states from `i` up to, but excluding, `end`.
+   */
   #joinSuffixes(suffix: Float64Array, front: number, end: number): void {
-    const { width } = this.#fold;
+    const { stateSize } = this.#fold;
     for (let index = end - 1; index >= front; index--) {
-      copy(suffix, index * width, this.#states, index * width, width);
-      if (index + 1 < end) this.#fold.join(suffix, index * width, suffix, (index + 1) * width);
+      copy(suffix, index * stateSize, this.#states, index * stateSize, stateSize);
+      if (index + 1 < end)
+        this.#fold.join(suffix, index * stateSize, suffix, (index + 1) * stateSize);
     }
   }
 }
@@ -153,7 +159,7 @@ function copy(
   at: number,
   source: Float64Array,
   sourceAt: number,
-  width: number,
+  stateSize: number,
 ): void {
-  for (let index = 0; index < width; index++) target[at + index] = source[sourceAt + index]!;
+  for (let index = 0; index < stateSize; index++) target[at + index] = source[sourceAt + index]!;
 }

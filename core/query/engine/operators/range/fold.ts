@@ -1,10 +1,13 @@
 /**
- * Folds reduce samples to one number with fixed-size state. The states of adjacent intervals can be
- * combined, which is all that sliding windows over panes need.
+ * Defines the range aggregations that need only fixed-size state, such as sum, minimum and
+ * variance. Each is a fold over the samples. The states of adjacent time intervals can be combined,
+ * which lets overlapping windows share work.
  */
 import type { StreamId } from "../../../../model/block.ts";
 
-/** A sample's time on the leaf's scale, and its stream for breaking ties. */
+/**
+ * Where a sample came from: its timestamp in `TimeScale` units, and its stream for breaking ties.
+ */
 export interface Origin {
   time: number;
   /** The fingerprint of the stream as a number: its upper 53 bits. */
@@ -15,11 +18,11 @@ export function getStreamHash({ fingerprint }: StreamId): number {
   return Number(BigInt.asUintN(64, fingerprint) >> 11n);
 }
 
-export const WIDTH_MAX = 3;
+export const STATE_SIZE_MAX = 3;
 
 export interface Fold {
-  /** Numbers of state, at most WIDTH_MAX. */
-  readonly width: number;
+  /** How many array elements one state occupies. */
+  readonly stateSize: number;
   /** Initializes the state at `at` with one value. */
   start(state: Float64Array, at: number, value: number, origin: Origin): void;
   add(state: Float64Array, at: number, value: number, origin: Origin): void;
@@ -30,9 +33,12 @@ export interface Fold {
   result(state: Float64Array, at: number): number;
 }
 
-/** The sum of a window, and the count when every value is 1. It begins with 0, so that -0 alone is 0. */
+/**
+ * Sums the values, which also counts samples whose value is 1. Adding the first value to 0 turns -0
+ * into 0.
+ */
 export const sumFold: Fold = {
-  width: 1,
+  stateSize: 1,
   start: (state, at, value) => {
     state[at] = 0 + value;
   },
@@ -45,17 +51,17 @@ export const sumFold: Fold = {
   result: (state, at) => state[at]!,
 };
 
-/** Least and greatest. NaN only when there is nothing else. */
-const minFold = extremeFold((value, current) => value < current);
-const maxFold = extremeFold((value, current) => value > current);
+/** The minimum and maximum ignore NaN unless all values are NaN. */
+const minFold = createMinMaxFold((value, current) => value < current);
+const maxFold = createMinMaxFold((value, current) => value > current);
 
-function extremeFold(beats: (value: number, current: number) => boolean): Fold {
+function createMinMaxFold(beats: (value: number, current: number) => boolean): Fold {
   const add = (state: Float64Array, at: number, value: number) => {
     const current = state[at]!;
     if (beats(value, current) || Number.isNaN(current)) state[at] = value;
   };
   return {
-    width: 1,
+    stateSize: 1,
     start: (state, at, value) => {
       state[at] = value;
     },
@@ -67,7 +73,7 @@ function extremeFold(beats: (value: number, current: number) => boolean): Fold {
 
 /** The mean, kept as count and mean so that it cannot overflow. */
 const meanFold: Fold = {
-  width: 2,
+  stateSize: 2,
   start: (state, at, value) => {
     state[at] = 1;
     state[at + 1] = 0 + value;
@@ -90,18 +96,21 @@ const meanFold: Fold = {
   result: (state, at) => state[at + 1]!,
 };
 
-/** An infinite mean stays what it is, unless the opposite infinity or NaN comes. */
+/** An infinite mean is unchanged by any value except NaN and the opposite infinity. */
 function staysInfinite(mean: number, value: number): boolean {
   return Math.abs(mean) === Number.POSITIVE_INFINITY && (value === mean || Number.isFinite(value));
 }
 
-/** The population variance by Welford's method: count, mean, sum of squared distances. */
+/**
+ * Computes the population variance by Welford's method. The state is the count, the mean and the
+ * sum of squared deviations.
+ */
 const varianceFold: Fold = {
-  width: 3,
+  stateSize: 3,
   start: (state, at, value) => {
     state[at] = 1;
     state[at + 1] = value;
-    state[at + 2] = value - value; // NaN for an infinity, as the distance to itself is.
+    state[at + 2] = value - value; // 0 for a finite value, otherwise NaN.
   },
   add: (state, at, value) => {
     const count = ++state[at]!;
@@ -127,25 +136,30 @@ const deviationFold: Fold = {
 };
 
 /** The state of `first` and `last` is value, time and hash. */
-const END_WIDTH = 3;
+const FIRST_LAST_STATE_SIZE = 3;
 
 /** The earliest value. Ties go to the smaller stream hash, then to the first arrival. */
 const firstFold: Fold = {
-  ...endFold((time, hash, best, bestHash) => (time !== best ? time < best : hash < bestHash)),
-  // Panes follow each other, so the earlier one has the earlier value.
+  ...createFirstLastFold((time, hash, bestTime, bestHash) =>
+    time !== bestTime ? time < bestTime : hash < bestHash,
+  ),
+  // The earlier interval already holds the first value.
   join: () => {},
 };
 
 /** The latest value. Ties go to the larger stream hash, then to the last arrival. */
 const lastFold: Fold = {
-  ...endFold((time, hash, best, bestHash) => (time !== best ? time > best : hash >= bestHash)),
+  ...createFirstLastFold((time, hash, bestTime, bestHash) =>
+    time !== bestTime ? time > bestTime : hash >= bestHash,
+  ),
   join: (state, at, later, laterAt) => {
-    for (let index = 0; index < END_WIDTH; index++) state[at + index] = later[laterAt + index]!;
+    for (let index = 0; index < FIRST_LAST_STATE_SIZE; index++)
+      state[at + index] = later[laterAt + index]!;
   },
 };
 
-function endFold(
-  beats: (time: number, hash: number, best: number, bestHash: number) => boolean,
+function createFirstLastFold(
+  beats: (time: number, hash: number, bestTime: number, bestHash: number) => boolean,
 ): Omit<Fold, "join"> {
   const start: Fold["start"] = (state, at, value, { time, hash }) => {
     state[at] = value;
@@ -158,7 +172,7 @@ function endFold(
     }
   };
   return {
-    width: END_WIDTH,
+    stateSize: FIRST_LAST_STATE_SIZE,
     start,
     add,
     merge: (state, at, other, otherAt) =>

@@ -1,7 +1,7 @@
 /**
- * Range aggregations over panes against their definitions, on random samples: overlapping windows,
- * gaps between them, ties of time across streams, infinities, and spans beyond what a double counts
- * in nanoseconds.
+ * Compares range aggregations with a naive implementation on random samples. The cases cover
+ * overlapping windows, gaps between windows, equal timestamps across streams, infinities, and time
+ * ranges too long for a double to hold in nanoseconds.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -52,11 +52,16 @@ interface InputSample {
   readonly value: number;
 }
 
-const ordinary = fc.oneof(
+const finiteValues = fc.oneof(
   fc.integer({ min: -50, max: 50 }),
   fc.double({ min: -1e6, max: 1e6, noNaN: true }),
 );
-const odd = fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0);
+const specialValues = fc.constantFrom(
+  Number.NaN,
+  Number.POSITIVE_INFINITY,
+  Number.NEGATIVE_INFINITY,
+  0,
+);
 
 function arbitrarySamples(value: fc.Arbitrary<number>): fc.Arbitrary<InputSample[]> {
   return fc.array(fc.record({ stream: fc.nat(2), at: fc.integer({ min: -20, max: 120 }), value }), {
@@ -64,7 +69,7 @@ function arbitrarySamples(value: fc.Arbitrary<number>): fc.Arbitrary<InputSample
   });
 }
 
-const shape = fc.record({
+const aggregationParams = fc.record({
   op: fc.constantFrom(...RANGE_OPS),
   quantile: fc.constantFrom(-1, 0, 0.1, 0.5, 0.99, 1, 1.5),
   range: fc.integer({ min: 0, max: 40 }),
@@ -74,7 +79,10 @@ const shape = fc.record({
   blockRows: fc.integer({ min: 1, max: 20 }),
 });
 
-/** Feeds the samples of one series in blocks of each stream, ordered by their first row. */
+/**
+ * Runs the aggregation over the samples as one series, and returns its value at each step. Each
+ * stream's samples are split into blocks, which are added in order of their first timestamp.
+ */
 async function run(
   samples: readonly InputSample[],
   leaf: Leaf,
@@ -84,9 +92,12 @@ async function run(
   const leafRun = new LeafRun(leaf, steps, () => {});
   const set = new LabelSet(createLabels({ g: "x" }), new Uint8Array(1));
   const blocks = STREAMS.flatMap((stream, number) => {
-    const own = samples.filter((sample) => sample.stream === number).sort((a, b) => a.at - b.at);
+    const streamSamples = samples
+      .filter((sample) => sample.stream === number)
+      .sort((a, b) => a.at - b.at);
     const pieces = [];
-    for (let at = 0; at < own.length; at += blockRows) pieces.push(own.slice(at, at + blockRows));
+    for (let at = 0; at < streamSamples.length; at += blockRows)
+      pieces.push(streamSamples.slice(at, at + blockRows));
     return pieces.map((piece) => ({ stream, piece }));
   });
   for (const { stream, piece } of blocks.sort((a, b) => a.piece[0]!.at - b.piece[0]!.at)) {
@@ -101,7 +112,7 @@ async function run(
   for await (const batch of leafRun.series(new Pacer(CLOCK))) {
     for (const series of batch) {
       series.steps.forEach((step, index) => {
-        assert.equal(results[step], undefined, "a step comes once");
+        assert.equal(results[step], undefined, "each step must appear only once");
         results[step] = series.values[index];
       });
     }
@@ -114,46 +125,50 @@ function entryAt(time: bigint) {
 }
 
 function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> {
-  const property = fc.asyncProperty(arbitrarySamples(value), shape, async (samples, picked) => {
-    const leaf: Leaf = {
-      op: picked.op,
-      parameter: picked.quantile,
-      range: BigInt(picked.range) * unit,
-      offset: BigInt(picked.offset) * unit,
-    };
-    const steps: Steps = { first: BASE, step: BigInt(picked.step) * unit, count: picked.count };
-    const naive = [0, 1, 2].flatMap((number) =>
-      samples
-        .filter(({ stream }) => stream === number)
-        .map(({ at, value }): NaiveSample => {
-          const hash = STREAMS[number]!.fingerprint;
-          return { time: BASE + BigInt(at) * unit, hash, value };
-        }),
-    );
-    const want = naiveWindows(naive, leaf, steps);
-    const got = await run(samples, leaf, steps, { unit, blockRows: picked.blockRows });
-    got.forEach((result, step) => {
-      assert.ok(
-        isClose(result, want[step]),
-        `${picked.op} at step ${step}: ${result}, want ${want[step]}`,
+  const property = fc.asyncProperty(
+    arbitrarySamples(value),
+    aggregationParams,
+    async (samples, params) => {
+      const leaf: Leaf = {
+        op: params.op,
+        parameter: params.quantile,
+        range: BigInt(params.range) * unit,
+        offset: BigInt(params.offset) * unit,
+      };
+      const steps: Steps = { first: BASE, step: BigInt(params.step) * unit, count: params.count };
+      const naive = [0, 1, 2].flatMap((number) =>
+        samples
+          .filter(({ stream }) => stream === number)
+          .map(({ at, value }): NaiveSample => {
+            const hash = STREAMS[number]!.fingerprint;
+            return { time: BASE + BigInt(at) * unit, hash, value };
+          }),
       );
-    });
-  });
+      const want = naiveWindows(naive, leaf, steps);
+      const got = await run(samples, leaf, steps, { unit, blockRows: params.blockRows });
+      got.forEach((result, step) => {
+        assert.ok(
+          isClose(result, want[step]),
+          `${params.op} at step ${step}: ${result}, want ${want[step]}`,
+        );
+      });
+    },
+  );
   return fc.assert(property, { seed: SEED, numRuns: 400 });
 }
 
 test("LeafRun matches the naive aggregations at millisecond scale", () =>
-  check(NS_PER_MS, ordinary));
+  check(NS_PER_MS, finiteValues));
 
 test("LeafRun matches the naive aggregations for NaN and infinities", () =>
-  check(NS_PER_MS, fc.oneof(ordinary, odd)));
+  check(NS_PER_MS, fc.oneof(finiteValues, specialValues)));
 
 test("LeafRun matches the naive aggregations over years", () =>
-  check(NS_PER_MS * 86_400_000n * 30n, ordinary));
+  check(NS_PER_MS * 86_400_000n * 30n, finiteValues));
 
 test("a window is open at its start and closed at its end, to the nanosecond", async () => {
   const leaf: Leaf = { op: "count_over_time", range: 10n * NS_PER_MS, offset: 0n };
-  const given = (at: bigint, count: number, want: (number | undefined)[]) =>
+  const assertCounts = (at: bigint, count: number, want: (number | undefined)[]) =>
     run(
       [{ stream: 0, at: Number(at), value: 1 }],
       leaf,
@@ -163,15 +178,15 @@ test("a window is open at its start and closed at its end, to the nanosecond", a
         blockRows: 1,
       },
     ).then((got) => assert.deepEqual(got, want, `${at}`));
-  await given(0n, 2, [1, undefined]);
-  await given(1n, 2, [undefined, 1]);
-  await given(-10n * NS_PER_MS, 2, [undefined, undefined]);
-  await given(-10n * NS_PER_MS + 1n, 2, [1, undefined]);
-  await given(10n * NS_PER_MS, 2, [undefined, 1]);
-  await given(10n * NS_PER_MS + 1n, 2, [undefined, undefined]);
+  await assertCounts(0n, 2, [1, undefined]);
+  await assertCounts(1n, 2, [undefined, 1]);
+  await assertCounts(-10n * NS_PER_MS, 2, [undefined, undefined]);
+  await assertCounts(-10n * NS_PER_MS + 1n, 2, [1, undefined]);
+  await assertCounts(10n * NS_PER_MS, 2, [undefined, 1]);
+  await assertCounts(10n * NS_PER_MS + 1n, 2, [undefined, undefined]);
 });
 
-test("bounds stay exact where spans no longer fit a double", async () => {
+test("window bounds stay exact for time ranges longer than 2^53 nanoseconds", async () => {
   const year = 365n * 86_400_000n * NS_PER_MS;
   const leaf: Leaf = { op: "count_over_time", range: year, offset: 0n };
   const steps: Steps = { first: BASE, step: year, count: 5 };

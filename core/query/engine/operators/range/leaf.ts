@@ -1,6 +1,7 @@
 /**
- * Executes a range aggregation: accumulates the samples of blocks, then produces each series' value
- * at each step.
+ * Executes one range aggregation, such as `rate(...[5m])`, which is a leaf of the metric plan. It
+ * accumulates samples by series and pane (time bucket, see panes.ts), and then produces each
+ * series' value at each step.
  */
 
 import { toLanes } from "../../../../lib/bytes/timestamp-lanes.ts";
@@ -34,22 +35,27 @@ interface SeriesState {
 export class LeafRun {
   readonly panes: Panes;
   readonly #reserve: ReserveMemory;
-  readonly #count: ReturnType<typeof createSeriesCounter> | undefined;
+  readonly #countSeries: ReturnType<typeof createSeriesCounter> | undefined;
   readonly #newAccumulator: () => Accumulator;
-  /** What each window's result is divided by. */
+  /**
+   * Each window's result is divided by this: the range in seconds for `rate` and `bytes_rate`,
+   * otherwise 1.
+   */
   readonly #divisor: number;
-  /** Whether samples of one series and pane may be added up before they are handed on. */
+  /**
+   * Whether a caller may sum the samples of one series and pane, and add them as a single sample.
+   */
   readonly isAdditive: boolean = false;
   readonly #bySet = new Map<LabelSet, SeriesState>();
   readonly #byKey = new Map<string, SeriesState>();
   /** Caches the previous sample's series, which the next sample usually shares. */
   #lastSet: LabelSet | undefined;
-  #last: SeriesState | undefined;
+  #lastState: SeriesState | undefined;
 
   constructor(leaf: Leaf, steps: Steps, reserve: ReserveMemory) {
     this.panes = new Panes(steps, leaf);
     this.#reserve = reserve;
-    this.#count = leaf.answer && createSeriesCounter(leaf.answer);
+    this.#countSeries = leaf.answer && createSeriesCounter(leaf.answer);
     const { op, parameter = 0 } = leaf;
     const seconds = Number(leaf.range) / 1e9;
     this.#divisor = op === "rate" || op === "bytes_rate" ? seconds : 1;
@@ -75,12 +81,12 @@ export class LeafRun {
     const panes = this.panes;
     const origin = { time: 0, hash: this.isAdditive ? 0 : getStreamHash(stream) };
     let pane = 0;
-    let upper = panes.edges[0]!;
+    let paneEnd = panes.edges[0]!;
     for (let index = 0; index < count; index++) {
       origin.time = panes.scale.at(lanes, rows[index]!);
-      if (origin.time > upper) {
+      if (origin.time > paneEnd) {
         pane = panes.from(pane, origin.time);
-        upper = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
+        paneEnd = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
       }
       if (panes.live[pane] !== 1) continue;
       const set = labels instanceof LabelSet ? labels : labels[index]!;
@@ -94,18 +100,21 @@ export class LeafRun {
   }
 
   /** Merges a partial state of the same leaf and steps. */
-  async merge(part: PackedSeries, pacer: Pacer): Promise<void> {
-    for (let index = 0; index < part.count; index++) {
-      const { key, stretch, labels } = unpackSeries(part, index);
+  async merge(partial: PackedSeries, pacer: Pacer): Promise<void> {
+    for (let index = 0; index < partial.count; index++) {
+      const { key, stateRange, labels } = unpackSeries(partial, index);
       (this.#byKey.get(key) ?? this.#getOrCreateState(key, labels())).accumulator.join(
-        part.states,
-        stretch,
+        partial.states,
+        stateRange,
       );
       if ((index + 1) % MERGE_BATCH_SERIES === 0) await pacer.step();
     }
   }
 
-  /** The series, each with the steps at which it has samples; in an order that does not depend on blocks. */
+  /**
+   * Yields the finished series sorted by key, so that the order does not depend on how the data was
+   * read.
+   */
   async *series(pacer: Pacer): AsyncGenerator<readonly Series[]> {
     const all = await sortCooperatively(
       [...this.#byKey.values()],
@@ -120,27 +129,30 @@ export class LeafRun {
     yield* inBatches(all, buildSeries, pacer);
   }
 
-  /** Creates the series if it is new, so the caller must have a sample in a live pane. */
+  /**
+   * Returns a series' accumulator, creating the series if needed. Call it only for a sample that
+   * lies inside a window.
+   */
   accumulator(set: LabelSet): Accumulator {
     return this.#getOrCreateState(set.key, set.labels).accumulator;
   }
 
   #getStateBySet(set: LabelSet): SeriesState {
-    if (set === this.#lastSet) return this.#last!;
+    if (set === this.#lastSet) return this.#lastState!;
     let state = this.#bySet.get(set);
     if (state === undefined) {
       state = this.#getOrCreateState(set.key, set.labels);
       this.#bySet.set(set, state);
     }
     this.#lastSet = set;
-    this.#last = state;
+    this.#lastState = state;
     return state;
   }
 
   #getOrCreateState(key: string, labels: Labels): SeriesState {
     let state = this.#byKey.get(key);
     if (state === undefined) {
-      this.#count?.(key, labels);
+      this.#countSeries?.(key, labels);
       this.#reserve(300 + 4 * key.length);
       state = { key, labels, accumulator: this.#newAccumulator() };
       this.#byKey.set(key, state);
@@ -155,4 +167,5 @@ function divideValues(series: Series, divisor: number): Series {
   return series;
 }
 
+/** A placeholder for aggregations that ignore a sample's timestamp and stream. */
 export const NO_ORIGIN = { time: 0, hash: 0 };

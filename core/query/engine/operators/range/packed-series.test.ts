@@ -1,3 +1,4 @@
+/** Tests the columnar serialization of a range aggregation's partial state. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -45,7 +46,7 @@ test("keys, labels and states round-trip through packSeries() and unpackSeries()
         assert.equal(unpacked.key, key);
         assert.deepEqual(unpacked.labels(), labels);
         const merged = createColumn([]);
-        merged.join(packed.states, unpacked.stretch);
+        merged.join(packed.states, unpacked.stateRange);
         assert.deepEqual(serialize(merged), serialize(accumulator));
       }
       assert.equal(packed.count, series.size);

@@ -13,7 +13,7 @@ import { StateWriter } from "./accumulator.ts";
 export interface PackedSeries {
   readonly count: number;
   readonly text: string;
-  /** Names of labels, each once. */
+  /** The distinct label names. */
   readonly names: readonly string[];
   /**
    * For each series: the start and end of its key in `text`, and the ends of its labels, panes and
@@ -25,16 +25,16 @@ export interface PackedSeries {
   readonly states: States;
 }
 
-const SERIES_WIDTH = 5;
-const LABEL_WIDTH = 3;
+const FIELDS_PER_SERIES = 5;
+const FIELDS_PER_LABEL = 3;
 
-/** Keys are the labels as they are printed. */
+/** Packs the series of a map whose keys are their printed labels. */
 export function packSeries(
   all: ReadonlyMap<string, { labels: Labels; accumulator: Accumulator }>,
 ): PackedSeries {
   const texts: string[] = [];
   const names = new Map<string, number>();
-  const series = new Uint32Array(SERIES_WIDTH * all.size);
+  const series = new Uint32Array(FIELDS_PER_SERIES * all.size);
   const columns: number[] = [];
   const states = new StateWriter();
   let size = 0;
@@ -49,17 +49,17 @@ export function packSeries(
     const end = size;
     let at = start + "{".length;
     for (const [name, value] of labels) {
-      const quoted = quote(value).length;
-      const inKey = at + name.length + '="'.length;
+      const quotedLength = quote(value).length;
+      const offsetInKey = at + name.length + '="'.length;
       // A value without escapes appears verbatim in the key.
-      const from = quoted === value.length + 2 ? inKey : add(value);
-      at += name.length + "=".length + quoted + ", ".length;
+      const from = quotedLength === value.length + 2 ? offsetInKey : add(value);
+      at += name.length + "=".length + quotedLength + ", ".length;
       if (!names.has(name)) names.set(name, names.size);
       columns.push(names.get(name)!, from, from + value.length);
     }
     accumulator.write(states);
     const { paneCount, numberCount } = states;
-    series.set([start, end, columns.length, paneCount, numberCount], SERIES_WIDTH * index++);
+    series.set([start, end, columns.length, paneCount, numberCount], FIELDS_PER_SERIES * index++);
   }
   return {
     count: index,
@@ -71,15 +71,17 @@ export function packSeries(
   };
 }
 
-/** Whether the count and the offsets, which bound the loops of a merge, agree with the columns. */
+/**
+ * Validates data from another process: the count and the offsets must agree with the array lengths.
+ */
 export function isConsistent({ count, series, labels, states }: PackedSeries): boolean {
   const columns = [labels, states.panes, states.numbers];
   if (![series, ...columns].every((column) => ArrayBuffer.isView(column))) return false;
-  if (!Number.isInteger(count) || series.length !== SERIES_WIDTH * count) return false;
+  if (!Number.isInteger(count) || series.length !== FIELDS_PER_SERIES * count) return false;
   return columns.every((column, index) => {
     let end = 0;
-    // The ends in these columns follow the two bounds of the key.
-    for (let at = 2 + index; at < series.length; at += SERIES_WIDTH) {
+    // Fields 0 and 1 of a series locate its key. Fields 2 to 4 are its end offsets in these arrays.
+    for (let at = 2 + index; at < series.length; at += FIELDS_PER_SERIES) {
       if (!(series[at]! >= end)) return false;
       end = series[at]!;
     }
@@ -87,18 +89,21 @@ export function isConsistent({ count, series, labels, states }: PackedSeries): b
   });
 }
 
-/** The labels are decoded on demand, because another part may have brought the series already. */
+/**
+ * Reads one series. Its labels are decoded lazily, because the caller may already know the series
+ * from another partial result.
+ */
 export function unpackSeries({ text, names, series, labels }: PackedSeries, index: number) {
-  const end = (field: number) => series[SERIES_WIDTH * index + field]!;
-  const start = (field: number) => (index === 0 ? 0 : end(field - SERIES_WIDTH));
+  const end = (field: number) => series[FIELDS_PER_SERIES * index + field]!;
+  const start = (field: number) => (index === 0 ? 0 : end(field - FIELDS_PER_SERIES));
   return {
     key: text.slice(end(0), end(1)),
-    stretch: { paneFrom: start(3), paneEnd: end(3), numberFrom: start(4), numberEnd: end(4) },
+    stateRange: { paneFrom: start(3), paneEnd: end(3), numberFrom: start(4), numberEnd: end(4) },
     labels(): Labels {
-      const own: Label[] = [];
-      for (let at = start(2); at < end(2); at += LABEL_WIDTH)
-        own.push([names[labels[at]!]!, text.slice(labels[at + 1]!, labels[at + 2]!)]);
-      return own;
+      const decoded: Label[] = [];
+      for (let at = start(2); at < end(2); at += FIELDS_PER_LABEL)
+        decoded.push([names[labels[at]!]!, text.slice(labels[at + 1]!, labels[at + 2]!)]);
+      return decoded;
     },
   };
 }

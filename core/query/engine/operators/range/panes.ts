@@ -22,17 +22,23 @@ export interface WindowShape {
 
 export class Panes {
   readonly scale: TimeScale;
-  /** Unix nanoseconds: where the scale has its 0. */
+  /** The Unix time in nanoseconds that `scale` maps to 0. */
   readonly baseTime: bigint;
   readonly stepCount: number;
   /** Pane p is (edges[p − 1], edges[p]]. There is no pane 0: nothing at or before edges[0] counts. */
   readonly edges: Float64Array;
-  /** First and last pane of each step's window. An empty window has them the wrong way round. */
+  /**
+   * The first and last pane of each step's window. For an empty window, `first` is greater than
+   * `last`.
+   */
   readonly first: Int32Array;
   readonly last: Int32Array;
-  /** The first step whose window has the pane or one after it. */
+  /** For each pane, the first step whose window ends with that pane or a later one. */
   readonly stepOf: Int32Array;
-  /** Whether a pane is in any window: with a range shorter than the step some are not. */
+  /**
+   * 1 for each pane that is inside a window. Gaps between windows occur if the range is shorter
+   * than the step.
+   */
   readonly live: Uint8Array;
 
   constructor(steps: Steps, { range, offset }: WindowShape) {
@@ -65,13 +71,13 @@ export class Panes {
     return this.from(0, time);
   }
 
-  /** The same when the pane is known not to be before `pane`. */
+  /** Like `at`, but starts searching at `pane`. */
   from(pane: number, time: number): number {
     return lowerBound(this.edges, time, pane, this.edges.length);
   }
 }
 
-/** Starts and ends of all windows, in order, each once. */
+/** Returns the start and end times of all windows, sorted and without duplicates. */
 function computeEdges(step: number, size: number, count: number): Float64Array {
   const edges = new Float64Array(2 * count);
   let used = 0;
@@ -87,10 +93,13 @@ function computeEdges(step: number, size: number, count: number): Float64Array {
   return edges.subarray(0, used);
 }
 
-/** A double holds whole numbers up to here: 104 days of nanoseconds. */
-const EXACT = 2 ** 53;
+/** A double represents integers exactly up to this value, which is 104 days in nanoseconds. */
+const EXACT_INTEGER_MAX = 2 ** 53;
 
-/** Divides a millisecond of nanoseconds, so bounds in whole milliseconds stay whole numbers. */
+/**
+ * The unit for long ranges, in nanoseconds. It divides 1 ms evenly, so whole milliseconds remain
+ * integers.
+ */
 const COARSE_UNIT = 64;
 
 /**
@@ -105,17 +114,20 @@ export class TimeScale {
 
   /** `span` is the distance in nanoseconds from `base` to the last timestamp of interest. */
   constructor(base: bigint, span: bigint) {
-    this.unit = span < EXACT ? 1 : COARSE_UNIT;
+    this.unit = span < EXACT_INTEGER_MAX ? 1 : COARSE_UNIT;
     this.#high = Number(base >> 32n);
     this.#low = Number(base & 0xffffffffn);
   }
 
-  /** Nanoseconds since the base, as this scale counts them. */
+  /** Converts a duration in nanoseconds to this scale's unit. */
   of(nanoseconds: bigint): number {
     return Number(nanoseconds) / this.unit;
   }
 
-  /** The time of a row, from the lanes of its column. */
+  /**
+   * Converts a row's timestamp to this scale. `lanes` views the 64-bit timestamps as pairs of low
+   * and high 32-bit words, which avoids BigInt arithmetic.
+   */
   at(lanes: Uint32Array, row: number): number {
     const low = lanes[2 * row]! - this.#low;
     const high = (lanes[2 * row + 1]! | 0) - this.#high;

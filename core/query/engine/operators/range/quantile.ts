@@ -1,6 +1,7 @@
 /**
- * Implements `quantile_over_time`. Each pane's values are sorted once, and each window interpolates
- * between two ranks.
+ * Implements `quantile_over_time`. The values of each pane (time bucket, see panes.ts) are sorted
+ * once, into runs. Each window then finds the two values nearest to the quantile's rank across its
+ * runs (see rank.ts) and interpolates between them.
  */
 
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -15,7 +16,9 @@ import {
 import type { Panes } from "./panes.ts";
 import { RankedRuns } from "./rank.ts";
 
-/** The number of values sorted, or of cut moves, between clock checks. */
+/**
+ * The maximum number of values to sort, or to step over in a rank search, between chances to yield.
+ */
 const RUN_MAX = 1 << 13;
 const STEPS_PER_CHECK = 16;
 
@@ -59,7 +62,8 @@ export class QuantileColumn implements Accumulator {
     let end = 0;
     let step = runs.length === 0 ? panes.stepCount : panes.stepOf[runs[0]!.pane]!;
     for (; step < panes.stepCount; step++) {
-      // Remove runs first: if windows do not overlap, the old cut is no guide for the new values.
+      // Remove expired runs first, so that their values do not affect where new runs are
+      // partitioned.
       while (front < end && runs[front]!.pane < panes.first[step]!) window.remove(front++);
       while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
       if (front < end) {
@@ -71,11 +75,14 @@ export class QuantileColumn implements Accumulator {
     }
   }
 
-  /** The values of each pane, ascending, in the order of panes. A large pane has several runs. */
+  /**
+   * Sorts each pane's values and returns the runs in pane order. A large pane is split into several
+   * runs.
+   */
   async #sortedRuns(pacer: Pacer): Promise<Run[]> {
     const runs: Run[] = [];
     let sorted = 0;
-    for (const [pane, values] of this.#byPane()) {
+    for (const [pane, values] of this.#groupByPane()) {
       for (let from = 0; from < values.length; from += RUN_MAX) {
         const part = values.length > RUN_MAX ? values.subarray(from, from + RUN_MAX) : values;
         runs.push(createSortedRun(pane, part));
@@ -88,7 +95,7 @@ export class QuantileColumn implements Accumulator {
     return runs;
   }
 
-  #byPane(): [pane: number, values: Float64Array][] {
+  #groupByPane(): [pane: number, values: Float64Array][] {
     const panes = this.#panes.subarray(0, this.#count);
     let minPane = 0x7fffffff;
     let maxPane = -1;
@@ -98,7 +105,8 @@ export class QuantileColumn implements Accumulator {
       if (pane > maxPane) maxPane = pane;
     }
     if (maxPane < 0) return [];
-    // ends[i] is first where the run of pane `least + i` starts, and when all are placed, where it ends.
+    // A counting sort: `ends[i]` begins as the start offset of pane `minPane + i`, and advances to
+    // its end.
     const ends = new Int32Array(maxPane - minPane + 2);
     for (let row = 0; row < panes.length; row++) ends[panes[row]! - minPane + 1]!++;
     for (let index = 1; index < ends.length; index++) ends[index]! += ends[index - 1]!;
@@ -119,7 +127,7 @@ interface Run {
   readonly pane: number;
   /** Ascending, without NaN. */
   readonly values: Float64Array;
-  /** How many NaN there were. */
+  /** The number of NaN values that were removed. */
   readonly nanCount: number;
 }
 
@@ -130,25 +138,25 @@ function createSortedRun(pane: number, values: Float64Array): Run {
   return { pane, values: values.subarray(0, size), nanCount: values.length - size };
 }
 
-/** The values of some runs by rank; NaN ranks lower than anything else. */
+/** A sliding window over sorted runs that looks up values by rank. NaN ranks lowest. */
 class Window {
   readonly #runs: readonly Run[];
   readonly #ranked: RankedRuns;
   readonly #quantile: number;
   /** The quantile clamped to [0, 1]. */
-  readonly #share: number;
+  readonly #clampedQuantile: number;
   #nanCount = 0;
 
   constructor(runs: readonly Run[], quantile: number) {
     this.#runs = runs;
     this.#ranked = new RankedRuns(runs.map(({ values }) => values));
     this.#quantile = quantile;
-    this.#share = Math.min(1, Math.max(0, quantile));
+    this.#clampedQuantile = Math.min(1, Math.max(0, quantile));
   }
 
   insert(run: number): void {
     this.#nanCount += this.#runs[run]!.nanCount;
-    this.#ranked.insert(run, this.#share);
+    this.#ranked.insert(run, this.#clampedQuantile);
   }
 
   remove(run: number): void {
@@ -158,7 +166,7 @@ class Window {
 
   /** Does a bounded part of the work of `quantile`, and returns whether the rank was reached. */
   approach(): boolean {
-    const rank = Math.floor(this.#share * this.#lastRank) - this.#nanCount;
+    const rank = Math.floor(this.#clampedQuantile * this.#lastRank) - this.#nanCount;
     return this.#ranked.approach(Math.max(0, rank), RUN_MAX);
   }
 
@@ -168,14 +176,17 @@ class Window {
     const rank = this.#quantile * this.#lastRank;
     const low = Math.floor(rank);
     const weight = rank - low;
-    return this.#at(low) * (1 - weight) + this.#at(Math.min(this.#lastRank, low + 1)) * weight;
+    return (
+      this.#valueAtRank(low) * (1 - weight) +
+      this.#valueAtRank(Math.min(this.#lastRank, low + 1)) * weight
+    );
   }
 
   get #lastRank(): number {
     return this.#ranked.size + this.#nanCount - 1;
   }
 
-  #at(rank: number): number {
+  #valueAtRank(rank: number): number {
     return rank < this.#nanCount ? Number.NaN : this.#ranked.at(rank - this.#nanCount);
   }
 }

@@ -1,3 +1,4 @@
+/** Tests selection by rank across a sliding window of sorted arrays. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../../sim/random.ts";
@@ -27,17 +28,17 @@ test("RankedRuns matches a full sort as runs are inserted and removed", () => {
   }
 });
 
-test("the cut of a sliding window moves by no more than what enters and leaves", () => {
+test("sliding the window costs at most one move per value that enters or leaves", () => {
   const random = new Random(1);
-  const size = 5;
-  const width = 1000;
-  const runs = Array.from({ length: 3 * width }, () =>
-    Float64Array.from({ length: size }, () => random.int(0, 1000)).sort(),
+  const runLength = 5;
+  const windowRuns = 1000;
+  const runs = Array.from({ length: 3 * windowRuns }, () =>
+    Float64Array.from({ length: runLength }, () => random.int(0, 1000)).sort(),
   );
   const ranked = new RankedRuns(runs);
   for (const run of runs.keys()) {
     ranked.insert(run, 0.9);
-    if (run >= width) ranked.remove(run - width);
-    assert.ok(ranked.approach(Math.floor(0.9 * ranked.size), 2 * size), `run ${run}`);
+    if (run >= windowRuns) ranked.remove(run - windowRuns);
+    assert.ok(ranked.approach(Math.floor(0.9 * ranked.size), 2 * runLength), `run ${run}`);
   }
 });

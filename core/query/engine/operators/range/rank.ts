@@ -1,29 +1,33 @@
 /**
- * Finds values by their rank among sorted runs that come and go, without bringing the runs together. One cut goes through all:
+ * Finds the k-th smallest value in a changing set of sorted arrays (runs) without merging them. A
+ * cut partitions every run, so that no value before the cut exceeds any value after it:
  *
  *     run 0     1  4 | 8  9
- *     run 1     2  3  5 | 7        nothing before the cut is greater than anything behind it
+ *     run 1     2  3  5 | 7
  *     run 2     | 6
  *
- * It moves a value at a time, and neighbouring windows have it at nearly the same place: a step costs about what enters and leaves.
+ * The cut moves one value at a time until k values lie before it. Consecutive sliding windows need
+ * nearly the same cut, so the cost is proportional to the values that enter and leave.
  */
 
 const NONE = -1;
 
 export class RankedRuns {
   readonly #runs: readonly Float64Array[];
-  /** By run, how many of its values are before the cut. */
+  /** For each run, the number of its values before the cut. */
   readonly #cuts: Int32Array;
   /**
    * The values adjacent to the cut. Those before it are negated, so that both trees find a minimum.
    */
   readonly #before: TournamentTree;
   readonly #after: TournamentTree;
-  /** Values before the cut: the rank of the first behind it. */
+  /**
+   * The total number of values before the cut, which is the rank of the smallest value after it.
+   */
   #rank = 0;
   size = 0;
 
-  /** Each is ascending, without NaN. None of them counts until it is inserted. */
+  /** Each run must be ascending and free of NaN. The set starts empty; add runs with `insert`. */
   constructor(runs: readonly Float64Array[]) {
     this.#runs = runs;
     this.#cuts = new Int32Array(runs.length);
@@ -32,14 +36,14 @@ export class RankedRuns {
   }
 
   /**
-   * Of the positions consistent with the cut, this picks the one closest to the fraction `share` of
-   * the run.
+   * Adds a run to the set. Among the valid positions for its cut, this picks the closest to the
+   * given fraction of its length.
    */
-  insert(run: number, share: number): void {
+  insert(run: number, fraction: number): void {
     const values = this.#runs[run]!;
     const low = this.#before.run === NONE ? Number.NEGATIVE_INFINITY : -this.#before.value;
     const high = this.#after.run === NONE ? Number.POSITIVE_INFINITY : this.#after.value;
-    let cut = Math.round(share * values.length);
+    let cut = Math.round(fraction * values.length);
     if (cut < values.length && values[cut]! < low) cut = countBefore(values, low, false);
     else if (cut > 0 && values[cut - 1]! > high) cut = countBefore(values, high, true);
     this.size += values.length;
@@ -116,7 +120,7 @@ class TournamentTree {
   }
 }
 
-/** How many values are less than `bound`, with those that are equal or without. */
+/** Counts the values less than `bound`, including equal values if `withEqual` is set. */
 function countBefore(values: Float64Array, bound: number, withEqual: boolean): number {
   let low = 0;
   let high = values.length;

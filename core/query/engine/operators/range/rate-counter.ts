@@ -113,14 +113,14 @@ export class CounterColumn implements Accumulator {
 }
 
 interface Window {
-  /** Its bounds. */
+  /** The window covers the times in (after, through]. */
   readonly after: number;
   readonly through: number;
-  /** The times of its first and its last sample. */
+  /** The times of the window's first and last sample. */
   readonly start: number;
   readonly last: number;
   readonly count: number;
-  /** Of the first sample. */
+  /** The value of the first sample. */
   readonly value: number;
   /** The last value minus the first, corrected for resets. */
   readonly increase: number;
@@ -135,14 +135,17 @@ function extrapolateIncrease({
   value,
   increase,
 }: Window): number {
-  const sampled = last - start;
+  const sampledDuration = last - start;
   // A single timestamp has no rate.
-  if (sampled === 0) return 0;
-  const gap = sampled / (count - 1);
-  const reach = (distance: number) => (distance < 1.1 * gap ? distance : gap / 2);
-  let toStart = reach(start - after);
-  if (increase > 0 && value >= 0) toStart = Math.min(toStart, sampled * (value / increase));
-  return increase * ((toStart + sampled + reach(through - last)) / sampled);
+  if (sampledDuration === 0) return 0;
+  const averageGap = sampledDuration / (count - 1);
+  const limitExtrapolation = (distance: number) =>
+    distance < 1.1 * averageGap ? distance : averageGap / 2;
+  let toStart = limitExtrapolation(start - after);
+  if (increase > 0 && value >= 0) toStart = Math.min(toStart, sampledDuration * (value / increase));
+  return (
+    increase * ((toStart + sampledDuration + limitExtrapolation(through - last)) / sampledDuration)
+  );
 }
 
 /**
@@ -152,16 +155,18 @@ function extrapolateIncrease({
  */
 class ResetCorrections {
   readonly #values: Float64Array;
-  /** By sample before `#middle`, what was lost from it up to that one. */
-  readonly #ahead: Float64Array;
+  /**
+   * For each sample before `#middle`, the sum of the corrections from that sample up to `#middle`.
+   */
+  readonly #suffixSums: Float64Array;
   #middle = 0;
-  /** What was lost from `#middle` up to `#last`. */
-  #behind = 0;
+  /** The sum of the corrections from `#middle` up to `#last`. */
+  #backSum = 0;
   #last = 0;
 
   constructor(values: Float64Array) {
     this.#values = values;
-    this.#ahead = new Float64Array(values.length);
+    this.#suffixSums = new Float64Array(values.length);
   }
 
   /**
@@ -171,15 +176,15 @@ class ResetCorrections {
     if (first > this.#middle) {
       this.#middle = end - 1;
       this.#last = end - 1;
-      this.#behind = 0;
+      this.#backSum = 0;
       for (let at = end - 2; at >= first; at--)
-        this.#ahead[at] = this.#lostAfter(at) + this.#ahead[at + 1]!;
+        this.#suffixSums[at] = this.#correctionAfter(at) + this.#suffixSums[at + 1]!;
     }
-    while (this.#last < end - 1) this.#behind += this.#lostAfter(this.#last++);
-    return this.#ahead[first]! + this.#behind;
+    while (this.#last < end - 1) this.#backSum += this.#correctionAfter(this.#last++);
+    return this.#suffixSums[first]! + this.#backSum;
   }
 
-  #lostAfter(at: number): number {
+  #correctionAfter(at: number): number {
     const value = this.#values[at]!;
     return this.#values[at + 1]! < value ? value : 0;
   }

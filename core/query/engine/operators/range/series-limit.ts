@@ -1,7 +1,7 @@
 /**
- * Enforces `max_query_series` during the scan, where every series found reaches the result.
- * Otherwise a query over lines with trace IDs would build a series per line and fail with a
- * misleading memory error.
+ * Enforces `max_query_series` early, during the scan, for queries in which every scanned series or
+ * group ends up in the result. Without this, a query over lines with unique trace IDs would build
+ * one series per line and fail with a misleading memory error.
  */
 import { printLabels } from "../../../../lib/labels/labels.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
@@ -17,7 +17,10 @@ export function tooManySeries(allowed: number): LimitExceeded {
   );
 }
 
-/** Returns the plan's leaves, with the series limit attached where a leaf can enforce it. */
+/**
+ * Returns the plan's leaves (range aggregations), with the series limit attached to a leaf that can
+ * enforce it.
+ */
 export function attachSeriesLimit({ root, leaves, seriesMax }: MetricPlan): readonly Leaf[] {
   const isGrouped = root.kind === "aggregate" && isFolding(root.op) && !root.grouping.without;
   const [node, grouping] = isGrouped ? [root.inner, root.grouping] : [root, undefined];

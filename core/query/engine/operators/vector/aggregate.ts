@@ -12,9 +12,15 @@ import {
 } from "./series.ts";
 
 interface Reducer {
-  /** The running value starts as the first sample. `count` includes the new one. */
+  /**
+   * Returns the new running value, which starts as the first sample. `count` includes the new
+   * sample.
+   */
   readonly update: (running: number, value: number, count: number) => number;
-  /** Without it the running value is the result. `squares` sums the squared distances from it. */
+  /**
+   * Computes the result, which defaults to the running value. `squares` is the sum of squared
+   * deviations from the mean.
+   */
   readonly finish?: (count: number, squares: number) => number;
   readonly needsSquares?: boolean;
 }
@@ -36,11 +42,15 @@ const REDUCERS = {
   approx_count_distinct: COUNT,
 } satisfies Record<string, Reducer>;
 
+/** Whether the operator reduces each group to a single value, unlike `topk` or `sort`. */
 export function isFolding(op: string): boolean {
   return Object.hasOwn(REDUCERS, op);
 }
 
-/** The labels that a grouping keeps. A listed label that is not there is left out, not empty. */
+/**
+ * Returns the labels that a `by` or `without` clause keeps. Missing labels are not added as empty
+ * values.
+ */
 export function groupLabels(labels: Labels, { without, names }: Grouping): Labels {
   if (!without && labels.every((label) => names.includes(label[0]))) return labels;
   return without
@@ -61,12 +71,14 @@ export async function* aggregate(
     const labels = grouping ? groupLabels(series.labels, grouping) : series.labels;
     const isUnchanged = labels.length === series.labels.length;
     const key = isUnchanged ? series.key : printLabels(labels);
-    const known = groups.get(key);
-    if (known instanceof Group) return known.add(series);
-    // Series that differ in an empty label are separate groups, which then have the same labels.
+    const existing = groups.get(key);
+    if (existing instanceof Group) return existing.add(series);
+    // Empty labels are dropped from the output but not from the key, so two groups can have equal
+    // output labels.
     const output = grouping?.without ? createLabels(labels) : labels;
-    // Fast path: a grouping that was pushed down leaves one series per group, which is its result.
-    if (known === undefined && output.length === series.labels.length && !reducer.finish) {
+    // Fast path: a group with a single series is its own result. This is common after a grouping
+    // was pushed down.
+    if (existing === undefined && output.length === series.labels.length && !reducer.finish) {
       context.budget.hold(seriesBytes(series));
       groups.set(key, series);
       return;
@@ -74,7 +86,7 @@ export async function* aggregate(
     context.budget.hold(400 + 4 * key.length);
     const group = new Group(output, reducer, context);
     groups.set(key, group);
-    if (known !== undefined) group.add(known);
+    if (existing !== undefined) group.add(existing);
     group.add(series);
   };
   for await (const batch of input) batch.forEach(add);
@@ -90,15 +102,17 @@ class Group {
   readonly #labels: Labels;
   readonly #reducer: Reducer;
   readonly #context: VectorContext;
-  /** Numbers per step: the count, the running value and, if needed, the squares. */
-  readonly #width: number;
+  /**
+   * The array elements per step: the count, the running value and, if needed, the sum of squares.
+   */
+  readonly #stateSize: number;
   readonly #pages: Float64Array[] = [];
 
   constructor(labels: Labels, reducer: Reducer, context: VectorContext) {
     this.#labels = labels;
     this.#reducer = reducer;
     this.#context = context;
-    this.#width = reducer.needsSquares ? 3 : 2;
+    this.#stateSize = reducer.needsSquares ? 3 : 2;
   }
 
   add({ steps, values }: Series): void {
@@ -107,7 +121,7 @@ class Group {
       const step = steps[index]!;
       const value = values[index]!;
       const page = (this.#pages[Math.floor(step / PAGE_STEPS)] ??= this.#newPage());
-      const at = (step % PAGE_STEPS) * this.#width;
+      const at = (step % PAGE_STEPS) * this.#stateSize;
       const count = ++page[at]!;
       const previous = page[at + 1]!;
       page[at + 1] = count === 1 ? value : update(previous, value, count);
@@ -119,7 +133,11 @@ class Group {
   result(points: Points): Series {
     const { finish, needsSquares } = this.#reducer;
     this.#pages.forEach((page, number) => {
-      for (let at = 0, step = number * PAGE_STEPS; at < page.length; at += this.#width, step++) {
+      for (
+        let at = 0, step = number * PAGE_STEPS;
+        at < page.length;
+        at += this.#stateSize, step++
+      ) {
         if (page[at] === 0) continue;
         points.add(step, finish?.(page[at]!, needsSquares ? page[at + 2]! : 0) ?? page[at + 1]!);
       }
@@ -128,7 +146,7 @@ class Group {
   }
 
   #newPage(): Float64Array {
-    const length = Math.min(PAGE_STEPS, this.#context.stepCount) * this.#width;
+    const length = Math.min(PAGE_STEPS, this.#context.stepCount) * this.#stateSize;
     this.#context.budget.hold(8 * length);
     return new Float64Array(length);
   }

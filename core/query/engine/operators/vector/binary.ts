@@ -13,7 +13,10 @@ import {
   type VectorContext,
 } from "./series.ts";
 
-/** Two vectors do not match. Loki answers 500, although it is the query that is wrong. */
+/**
+ * Thrown when vector matching is ambiguous. The status is 500 as in Loki, although the query is at
+ * fault.
+ */
 export class MatchError extends BadRequest {
   override readonly name = "MatchError";
 
@@ -22,7 +25,10 @@ export class MatchError extends BadRequest {
   }
 }
 
-/** A comparison keeps the vector's value, whichever side the scalar is on. */
+/**
+ * Applies an operator between a vector and a scalar. A filtering comparison keeps the vector's
+ * value, whichever side the scalar is on.
+ */
 export function applyScalar(node: ScalarNode, input: SeriesBatches): SeriesBatches {
   const { op, bool, scalar, side } = node;
   const isFilter = isComparison(op) && !bool;
@@ -32,7 +38,10 @@ export function applyScalar(node: ScalarNode, input: SeriesBatches): SeriesBatch
   return mapSeries(input, (series) => ({ ...series, values: series.values.map(apply) }));
 }
 
-/** A hash join by signature and step: the build side is read first, then the probe side streams. */
+/**
+ * Applies an operator between two vectors, as a hash join on the matching labels (the signature)
+ * and the step. The build side is read first, and the probe side is then streamed.
+ */
 export function joinVectors(
   node: MatchNode | SetNode,
   left: SeriesBatches,
@@ -88,10 +97,13 @@ async function* combineSets(
   });
 }
 
-/** The samples of the "one" side that have one signature, by step. */
+/** The samples on the "one" side of a match that share a signature, indexed by step. */
 interface Partners {
   readonly labels: Labels[];
-  /** The index into `labels` plus one; 0 where there is no sample. */
+  /**
+   * For each step, 1 + the index in `labels` of the series that has the sample, or 0 if there is
+   * none.
+   */
   readonly owners: Uint32Array;
   readonly values: Float64Array;
 }
@@ -135,8 +147,8 @@ async function* matchSamples(
   const table = await indexPartners(one, matching, context);
   const isSwapped = matching.card === "one-to-many";
   const matched = new Map<string, Uint8Array>();
-  const newOutput = (own: Labels, partner: Labels) => {
-    const labels = outputLabels(matching, own, partner);
+  const newOutput = (manyLabels: Labels, partner: Labels) => {
+    const labels = outputLabels(matching, manyLabels, partner);
     const key = printLabels(labels);
     return { labels, key, points: new Points(), flags: stepFlags(matched, key, context) };
   };
@@ -150,7 +162,7 @@ async function* matchSamples(
       if (owner === 0) return;
       if (!outputs.has(owner)) outputs.set(owner, newOutput(labels, partners.labels[owner - 1]!));
       const { flags, points } = outputs.get(owner)!;
-      if (flags[step] === 1) throw ambiguous(matching);
+      if (flags[step] === 1) throw createAmbiguousMatchError(matching);
       flags[step] = 1;
       const left = isSwapped ? partners.values[step]! : values[index]!;
       const right = isSwapped ? values[index]! : partners.values[step]!;
@@ -172,7 +184,7 @@ function outputLabels(matching: VectorMatching, many: Labels, one: Labels): Labe
   return createLabels([...many.filter(([name]) => !matching.include.includes(name)), ...included]);
 }
 
-function ambiguous({ card }: VectorMatching): MatchError {
+function createAmbiguousMatchError({ card }: VectorMatching): MatchError {
   const reason =
     card === "one-to-one"
       ? "many-to-one matching must be explicit (group_left/group_right)"
@@ -180,7 +192,7 @@ function ambiguous({ card }: VectorMatching): MatchError {
   return new MatchError(`multiple matches for labels: ${reason}`);
 }
 
-/** The key's flag for each step, allocated on first use. */
+/** Returns the array of per-step flags for a key, allocating it on first use. */
 function stepFlags(table: Map<string, Uint8Array>, key: string, context: VectorContext) {
   if (!table.has(key)) {
     context.budget.hold(context.stepCount + 100);

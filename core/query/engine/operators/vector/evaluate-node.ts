@@ -47,13 +47,14 @@ function evaluateAggregate(node: AggregateNode, context: Evaluation): SeriesBatc
   // The series of a range query are returned in label order, so sorting has no effect.
   if (op === "sort" || op === "sort_desc")
     return context.instant ? sortSeries(node, input, context) : input;
-  // Above a leaf, two series may have equal labels. They count once.
+  // Operators such as `label_replace` can produce series with equal labels. Merge them so that they
+  // count once.
   if (op.endsWith("count_distinct") && inner.kind !== "leaf")
     input = aggregate("max", undefined, input, context);
   return aggregate(op, grouping, input, context);
 }
 
-/** One series with the value at every step at which `except` has no sample. */
+/** Yields one series that has `value` at every step where `except` has no sample. */
 async function* fillSteps(
   labels: Labels,
   value: number,

@@ -1,4 +1,6 @@
-/** `label_replace(v, target, replacement, source, pattern)`. */
+/**
+ * Implements `label_replace`, which sets a target label from the regex captures of a source label.
+ */
 
 import { createLabels, labelValue, printLabels } from "../../../../lib/labels/labels.ts";
 import { compileRegex } from "../../../../lib/regex/regex.ts";
@@ -30,7 +32,7 @@ export async function* replaceLabels(
     budget.hold(2 * key.length);
     return { ...series, labels, key };
   };
-  // A single long value can use up a time slice.
+  // Check whether to yield before every series, because matching a single long value can be slow.
   const paced = (series: Series) => pacer.step()?.then(() => replace(series)) ?? replace(series);
   for await (const batch of input) yield* inBatches(batch, paced, pacer);
 }
@@ -38,8 +40,9 @@ export async function* replaceLabels(
 const VARIABLE = /\$(?:\$|\{(\w+)\}|(\w+))/g;
 
 /**
- * Go's template of a replacement: `$1`, `${1}` and `$name` are groups, empty when there is none; `$$`
- * is a dollar sign. A name is as long as can be, so `$1x` is the group `1x`.
+ * Expands a replacement template like Go's `Regexp.Expand`. `$1`, `${1}` and `$name` insert a
+ * capture group, or nothing if it does not exist, and `$$` inserts a dollar sign. Names are greedy,
+ * so `$1x` refers to the group `1x`.
  */
 function expand(
   template: string,

@@ -29,7 +29,7 @@ export async function buildMetricResult(
   const timeMs = times[0]!;
   if (instant && root.kind === "constant") return { kind: "scalar", timeMs, value: root.value };
 
-  // A matrix merges series with equal labels. A vector lists each.
+  // A range query merges series with equal labels, whereas an instant query keeps them separate.
   const groups = new Map<string | Series, Series[]>();
   const batches = evaluateNode(root, { leaves, stepCount: steps.count, instant, budget, pacer });
   for await (const batch of batches) {
@@ -44,11 +44,11 @@ export async function buildMetricResult(
       else group.push(series);
     }
   }
-  const sorted = await sortCooperatively([...groups.values()], ORDERS[order], pacer);
+  const sorted = await sortCooperatively([...groups.values()], COMPARATORS[order], pacer);
   if (instant) {
     const samples = sorted
       .flat()
-      .map((it) => ({ labels: it.labels, timeMs, value: it.values[0]! }));
+      .map((series) => ({ labels: series.labels, timeMs, value: series.values[0]! }));
     return { kind: "vector", samples };
   }
   const series: MatrixSeries[] = [];
@@ -60,13 +60,13 @@ export async function buildMetricResult(
   return { kind: "matrix", series };
 }
 
-const ORDERS: Record<MetricPlan["order"], (a: Series[], b: Series[]) => number> = {
+const COMPARATORS: Record<MetricPlan["order"], (a: Series[], b: Series[]) => number> = {
   labels: (a, b) => compareLabels(a[0]!.labels, b[0]!.labels),
   text: (a, b) => compareText(a[0]!.key, b[0]!.key),
   evaluation: () => 0,
 };
 
-/** Timestamps may repeat in the result. */
+/** Merges series with equal labels into one, sorted by time. Duplicate timestamps are kept. */
 function mergePoints(group: readonly Series[], stepTimes: readonly number[]): MatrixSeries {
   const { labels } = group[0]!;
   const times: number[] = [];
@@ -82,7 +82,10 @@ function mergePoints(group: readonly Series[], stepTimes: readonly number[]): Ma
   return { labels, times: order.map((at) => times[at]!), values: order.map((at) => values[at]!) };
 }
 
-/** Throws LimitExceeded, or only warns if the client accepts partial results. */
+/**
+ * Returns false within the limit. Past it, throws LimitExceeded, or warns and returns true if the
+ * client accepts partial results.
+ */
 export function exceedsSeriesLimit(
   count: number,
   allowed: number,

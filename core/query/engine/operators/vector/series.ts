@@ -8,7 +8,10 @@ import type { Budget } from "../../runtime/budget.ts";
 
 export interface Series {
   readonly labels: Labels;
-  /** The printed labels. After `label_replace`, two series may have the same. */
+  /**
+   * The labels as a string. It is not unique, since `label_replace` can give two series the same
+   * labels.
+   */
   readonly key: string;
   /** Indexes of steps, strictly ascending. */
   readonly steps: Uint32Array;
@@ -27,7 +30,7 @@ export interface VectorContext {
 const BATCH_SERIES = 256;
 const BATCH_POINTS = 1 << 14;
 
-/** Builds each item's series only when its batch is requested. */
+/** Lazily converts items to series and yields them in batches of bounded size. */
 export async function* inBatches<T>(
   items: Iterable<T>,
   buildSeries: (item: T) => Series | Promise<Series>,
@@ -94,7 +97,7 @@ export class Points {
   }
 }
 
-/** Roughly what a series takes in memory. */
+/** Estimates the memory of a series in bytes. */
 export function seriesBytes({ key, steps }: Series): number {
   return 200 + 4 * key.length + 12 * steps.length;
 }

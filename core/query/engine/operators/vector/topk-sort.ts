@@ -37,8 +37,9 @@ export async function* sortSeries(
 }
 
 /**
- * `topk` and `bottomk`. Which of several equal samples win is visible, so this matches Loki: series
- * pass in label order through one binary heap per group and step, whose root is the worst sample.
+ * Implements `topk` and `bottomk`. It uses Loki's algorithm so that ties are broken the same way:
+ * series are fed in label order into one binary heap per group and step, whose root is the worst
+ * sample.
  */
 export async function* topSeries(
   { op, parameter: size = 0, grouping }: AggregateNode,
