@@ -70,6 +70,7 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   ],
   [["boom", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 1, /a boom/],
   [["bang", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 0, ""],
+  [["*** FAILED ***", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 0, ""],
   [["bang", "plain.log", "--fail-on-empty", "-q"], 1, ""],
   [["<nil>", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
   [["boom", "plain.log", FAIL_ON_MATCH, "--explain"], 2, /does not work/],

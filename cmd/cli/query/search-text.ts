@@ -178,7 +178,11 @@ export function buildColourAwareFilters(text: string, search: TextSearch): strin
 /** Returns a warning if the text is searched literally but looks like a regular expression. */
 export function getLooksLikeRegexWarning(text: string, search: TextSearch): string | undefined {
   if (search.isFixed || search.isRegex || !isPlainSearch(text, search)) return undefined;
-  if (!/\.[*+?]|\||^\^|\$$|\\[\w.<(]|\[[^\]]*\w-\w|\[[A-Z][a-z]\]|[\])][*+?{]|\(\?|\*/.test(text))
+  if (
+    !/\.[*+?]|\||^\^|\$$|\\[\w.<(]|\[[^\]]*\w-\w|\[[A-Z][a-z]\]|[\])][*+?{]|\(\?|(?<!\*)\*(?!\*)/.test(
+      text,
+    )
+  )
     return undefined;
   return `${JSON.stringify(text)} was searched as literal text: add -E for a regular expression, or -F to confirm`;
 }
