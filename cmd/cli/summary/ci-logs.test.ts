@@ -8,7 +8,7 @@ import { UTC } from "../../../core/lib/go/zone.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 import { lanesToMs } from "./read-lines.ts";
-import { renderJsonLines, renderText } from "./render.ts";
+import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 
 const OPTIONS = { top: 5, zone: UTC, width: 200 };
 const EXIT = "##[error]Process completed with exit code 1.";
@@ -271,3 +271,43 @@ test("-o github annotates an archive's cause once, and log text cannot add a com
     assert.match(stdout, /100%250A.*in 5 lines.*skipped 1 step log/s);
     assert.doesNotMatch(stdout, /##\w*\[/);
   }));
+
+test("log text cannot issue a CI command through Markdown or JSON lines", () => {
+  const line = "ERROR ##[warning]a ###vso[task.logissue]b \\##[c]";
+  const summary = summarize(line);
+  for (const renderer of [renderMarkdown, renderJsonLines])
+    assert.doesNotMatch(renderer(summary, OPTIONS).join("\n"), /##\w*\[/);
+  assert.equal(records(summary, "cause")[0].text, line);
+});
+
+test("the closing line of Jenkins decides after a time of day too", () => {
+  for (const [word, result] of Object.entries({ SUCCESS: "passed", FAILURE: "failed" })) {
+    const { verdict } = summarize(`09:30:07 ${LINT}\n09:30:08 Finished: ${word}`);
+    assert.deepEqual(verdict, { result, basis: "ci" });
+  }
+});
+
+test("a step that fails after one with continue-on-error is named", () => {
+  const log = `##[group]Run lint\n${LINT}\n${EXIT}\n##[group]Run build\ntoo many icons\n${EXIT}`;
+  assert.match(render(summarize(log)), /Later failed steps\n {2}- Run build: too many icons/);
+});
+
+test("lists are shortened to fit the height, and the first 15 rows stay the same", () => {
+  const lines = Array.from({ length: 8 }, (_, index) => {
+    const words = "disk ".repeat(index + 1);
+    return `WARN ${words}\nERROR ${words}\nnot ok ${index} - ${words}`;
+  });
+  const summary = summarize([...lines, NOISE, EXIT].join("\n"));
+  const full = renderText(summary, OPTIONS);
+  assert.ok(full.length > 30);
+  for (const height of [25, 30]) {
+    const rows = renderText(summary, { ...OPTIONS, height });
+    assert.equal(rows.length, height);
+    assert.deepEqual(rows.slice(0, 15), full.slice(0, 15));
+    const shown = rows.filter((row) => row.startsWith("  - disk")).length;
+    assert.ok(rows.includes(`Failed tests (${shown} of 8)`));
+  }
+  assert.deepEqual(renderText(summary, { ...OPTIONS, height: 20 }).slice(19), [
+    "Use --top 5 to see: Errors; Warnings",
+  ]);
+});

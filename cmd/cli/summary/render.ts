@@ -20,6 +20,8 @@ export interface RenderOptions {
   readonly zone: Zone;
   /** List rows are truncated to this width; the line of the cause is not. */
   readonly width: number;
+  /** If set, the lists of the text output are shortened so that it has at most this many rows. */
+  readonly height?: number | undefined;
   readonly colour?: boolean;
 }
 
@@ -27,8 +29,13 @@ export interface RenderOptions {
 interface ReportSection {
   readonly title: string;
   readonly rows: readonly string[];
+  /** Only for lists: the number of items, including those that are not shown. */
+  readonly total?: number;
 }
 
+/** The first rows hold the verdict and the cause, and are never shortened. */
+const HEAD_ROWS = 15;
+const NOTES_TITLE = "Notes";
 const STATUS = {
   failed: "Failed",
   errors: "Errors logged",
@@ -45,11 +52,48 @@ const BARS = " ▁▂▃▄▅▆▇█";
 export function renderText(summary: Summary, options: RenderOptions): string[] {
   const paint = (code: number, text: string) =>
     options.colour ? `\x1b[${code}m${text}\x1b[0m` : text;
-  return buildSections(summary, options).flatMap(({ title, rows }, index) => [
+  const sections = fitHeight(buildSections(summary, options), options.height);
+  return sections.flatMap((section, index) => [
     ...(index === 0 ? [] : [""]),
-    paint(1, title),
-    ...rows.map(removeCommands).map((row) => (row.startsWith(">") ? paint(31, row) : row)),
+    paint(1, formatTitle(section)),
+    ...section.rows.map((row) => (row.startsWith(">") ? paint(31, row) : row)),
   ]);
+}
+
+/** Shortens the longest lists first. If one row each is still too much, omits the last sections. */
+function fitHeight(
+  all: readonly ReportSection[],
+  height = Number.POSITIVE_INFINITY,
+): ReportSection[] {
+  const sections = all.map((section) => ({ ...section, rows: [...section.rows] }));
+  const optional = sections.filter(
+    ({ title }, index) => title !== NOTES_TITLE && countRows(all.slice(0, index)) + 1 >= HEAD_ROWS,
+  );
+  const omitted: string[] = [];
+  const footer = () =>
+    omitted.length === 0 ? [] : [{ title: `Use --top 5 to see: ${omitted.join("; ")}`, rows: [] }];
+  while (countRows([...sections, ...footer()]) > height && optional.length > 0) {
+    const longest = optional
+      .filter(({ total, rows }) => total !== undefined && rows.length > 1)
+      .sort((a, b) => a.rows.length - b.rows.length)
+      .at(-1);
+    if (longest !== undefined) longest.rows.pop();
+    else {
+      const last = optional.pop()!;
+      sections.splice(sections.indexOf(last), 1);
+      omitted.unshift(last.title);
+    }
+  }
+  return [...sections, ...footer()];
+}
+
+/** Includes the titles and the blank rows between sections. */
+function countRows(sections: readonly ReportSection[]): number {
+  return sections.reduce((sum, { rows }) => sum + rows.length + 2, -1);
+}
+
+function formatTitle({ title, rows, total = 0 }: ReportSection): string {
+  return total > rows.length ? `${title} (${rows.length} of ${total})` : title;
 }
 
 /** A CI runner obeys `##[…]` anywhere in a line. It obeys `::…` at the start, where no row has log text. */
@@ -58,16 +102,16 @@ function removeCommands(row: string): string {
 }
 
 function escapeRow(row: string): string {
-  return escapeForTerminal(stripColours(row).replaceAll("\n", " ")).replaceAll("\x1b", "^[");
+  const line = stripColours(row).replaceAll("\n", " ");
+  return removeCommands(escapeForTerminal(line).replaceAll("\x1b", "^["));
 }
 
 /** An annotation for the cause of each failed job and for each failed test, then the text. */
 export function renderGithub(summary: Summary, options: RenderOptions): string[] {
-  const clean = (text: string) => removeCommands(escapeRow(text));
   const annotate = (title: string, location: SourceLocation | undefined, rows: string[]) => {
     const file = location?.file.replaceAll("\\", "/").replace(WORKSPACE, "");
-    const properties = { file, line: location?.line, title: clean(title) };
-    return formatWorkflowCommand("error", properties, rows.map(clean).join("\n"));
+    const properties = { file, line: location?.line, title: escapeRow(title) };
+    return formatWorkflowCommand("error", properties, rows.map(escapeRow).join("\n"));
   };
   const causes = summary.jobs.flatMap(({ source, explanation }) => {
     if (explanation === undefined) return [];
@@ -95,14 +139,15 @@ function listFailedTests({ jobs }: Summary) {
 }
 
 export function renderMarkdown(summary: Summary, options: RenderOptions): string[] {
-  return buildSections(summary, options).flatMap(({ title, rows }, index) => {
+  return buildSections(summary, options).flatMap((section, index) => {
+    const { rows } = section;
     const longest = (rows.join("\n").match(/`+/g) ?? []).reduce(
       (max, { length }) => Math.max(max, length),
       2,
     );
     const fence = "`".repeat(longest + 1);
     return [
-      `${index === 0 ? "##" : "###"} ${title}`,
+      `${index === 0 ? "##" : "###"} ${formatTitle(section)}`,
       ...(rows.length === 0 ? [] : [`${fence}text`, ...rows, fence]),
       "",
     ];
@@ -191,7 +236,12 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
     ...(timeline === undefined ? [] : [{ type: "timeline", ...timeline }]),
     ...list("step", "steps", summary.steps),
     ...summary.notes.map((text) => ({ type: "note", text })),
-  ].map((record) => JSON.stringify(record));
+  ].map(formatRecord);
+}
+
+/** Escaping `##` hides commands from a CI runner, while a JSON parser still gets the same text. */
+function formatRecord(record: object): string {
+  return JSON.stringify(record).replace(/(?<=#)#/g, "\\u0023");
 }
 
 function buildSections(summary: Summary, { top, zone, width }: RenderOptions): ReportSection[] {
@@ -205,7 +255,8 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
     items: readonly T[],
     row: (item: T) => string,
   ): ReportSection => ({
-    title: items.length > top ? `${title} (${top} of ${items.length})` : title,
+    title,
+    total: items.length,
     rows: items.slice(0, top).map((item) => truncate(row(item))),
   });
   const text = ({ count, baselineCount, pattern, example }: PatternCount) =>
@@ -251,6 +302,11 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
       ],
       (test) => `  - ${test}`,
     ),
+    list(
+      "Later failed steps",
+      jobs[0]?.laterFailures ?? [],
+      ({ labels, excerpt }) => `  - ${stepName(labels)}: ${excerpt.line.text.trim()}`,
+    ),
     {
       title: "Baseline",
       rows: changes?.length === 0 ? ["  nothing is new, gone or far more frequent"] : [],
@@ -284,11 +340,11 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
       summary.steps,
       ({ name, durationMs }) => `${formatDuration(durationMs).padStart(7)}  ${name}`,
     ),
-    { title: "Notes", rows: summary.notes.map((note) => `  - ${note}`) },
+    { title: NOTES_TITLE, rows: summary.notes.map((note) => `  - ${note}`) },
   ];
   return all
     .filter(({ rows }, index) => index === 0 || rows.length > 0)
-    .map(({ title, rows }) => ({ title, rows: rows.map(escapeRow) }));
+    .map((section) => ({ ...section, rows: section.rows.map(escapeRow) }));
 }
 
 function formatJob({ source, job, result, basis, errors, explanation }: JobReport): string {

@@ -47,6 +47,7 @@ const RENDERERS = {
 const TOP_MAX = 100;
 const NOTES_MAX = 10;
 const PIPED_WIDTH = 200;
+const SCREEN_ROWS = 40;
 
 const args: ArgsDef = {
   files: {
@@ -177,10 +178,12 @@ async function run(flags: Flags): Promise<number> {
   }).forEach(warn);
   if (notes.length > NOTES_MAX) notes.push(`and ${notes.splice(NOTES_MAX).length} more, on stderr`);
   const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
+  // With --top or a baseline, the lists are what the user asked for.
+  const height = flags.given("top") || baseline !== undefined ? undefined : SCREEN_ROWS;
   await print(
     render(
       { ...summary, notes: [...summary.notes, ...notes] },
-      { top, zone, width, colour: wantsColour() },
+      { top, zone, width, height, colour: wantsColour() },
     ),
   );
   return isIncomplete || texts.some(({ isDamaged }) => isDamaged) ? 1 : 0;

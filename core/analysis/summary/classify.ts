@@ -40,7 +40,10 @@ const anyOf = (...patterns: RegExp[]) => new RegExp(patterns.map(({ source }) =>
 
 /** Lines that report no failure, whatever words they contain. All are anchored, which makes them cheap. */
 const GOOD_NEWS: readonly (readonly [Role, RegExp])[] = [
-  ["job-passed", /^(?:Job succeeded|Finished: SUCCESS|Done\. Your build exited with 0\.)$/],
+  [
+    "job-passed",
+    /^(?:Job succeeded|(?:[\d:]{8} )?Finished: SUCCESS|Done\. Your build exited with 0\.)$/,
+  ],
   [
     "job-ended",
     /^(?:Cleaning up orphan processes|##\[section\]Finishing: Finalize Job|CircleCI received exit code 0)$/,
@@ -107,7 +110,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^##\[error\]The (?:[Oo]peration (?:was|will be) cancel|runner has received|action .*timed out|job .*(?:exceeded|ran longer))/,
       /^Error: Process completed with exit code/,
       /^ERROR: (?:Job failed|script returned exit code)/,
-      /^Finished: (?:FAILURE|ABORTED|UNSTABLE)|^Build step .* marked build as failure/,
+      /^(?:[\d:]{8} )?Finished: (?:FAILURE|ABORTED|UNSTABLE)|^Build step .* marked build as failure/,
       /^Exited with code (?!0)|^CircleCI received exit code [1-9]|^Too long with no output/,
       /^(?:🚨 )?Error: The command (?:exited with status -?[1-9]|was interrupted)/,
       /The command ".*" (?:exited with [1-9]\d*|failed and exited with \d+ during .*)\.$/,

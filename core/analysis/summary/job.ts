@@ -23,6 +23,8 @@ export interface JobReport extends Verdict {
   readonly errors: number;
   /** Present only if the job failed. */
   readonly explanation: Explanation | undefined;
+  /** The steps that failed after the first. One of them is the cause if the first was allowed to fail. */
+  readonly laterFailures: readonly Explanation[];
   readonly firstError: Finding | undefined;
   readonly firstSuspect: Finding | undefined;
   readonly lastException: TextLine | undefined;
@@ -36,7 +38,8 @@ const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
 const CLEANUP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
 /** These end a whole job, and say nothing about the step that happens to be open. */
-const JOB_EXIT = /Done\. Your build|^Your build has been|^Finished: |^ERROR: Job failed/;
+const JOB_EXIT =
+  /Done\. Your build|^Your build has been|^(?:[\d:]{8} )?Finished: |^ERROR: Job failed/;
 /** RSpec and PHPUnit number their skipped tests just as they do their failures. */
 const LIST_HEADING =
   /^(?:Pending:|Failures:|Finished in |OK, but|FAILURES!|There (?:was|were) \d+ [a-z ]+:$)/;
@@ -120,6 +123,7 @@ export class Job {
       job: labelValue(this.labels, "job"),
       errors: this.errors,
       explanation: verdict.result === "failed" ? this.#explain(needsClosing) : undefined,
+      laterFailures: verdict.result === "failed" ? this.#failedSteps.slice(1) : [],
       firstError: this.#firstError,
       firstSuspect: this.#firstSuspect,
       lastException: this.#lastException,
