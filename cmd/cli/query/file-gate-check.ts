@@ -1,4 +1,7 @@
-/** The checks of a gate that found nothing in files or piped input. */
+/**
+ * Extends gate-check.ts for files and pipes, where a query can also miss lines because of colour
+ * codes, JSON escapes, mixed encodings or hidden files.
+ */
 import { COLOUR_STARTS, DOCKER_START } from "../../../core/analysis/logfile/unwrap.ts";
 import { printMatchers } from "../../../core/lib/labels/matcher.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -11,7 +14,7 @@ import type { InputFiles } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
 import { adaptToWrappedLogs, STRIP_COLOURS_TEMPLATE } from "./wrapped-query.ts";
 
-/** Takes the query before it is adapted to wrapped logs. */
+/** `userQuery` must not have been rewritten by `adaptToWrappedLogs` yet. */
 export async function findFileBlindSpot(
   userQuery: UserQuery,
   files: InputFiles,

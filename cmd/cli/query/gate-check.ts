@@ -1,6 +1,8 @@
 /**
- * Checks whether a query that found nothing could have matched. It sends follow-up queries to the
- * same source instead of inspecting a sample, so a label that a single line has counts as present.
+ * A gate is a query with --fail-on-match. It passes when nothing matches, so a misspelt field
+ * would pass unnoticed. This file checks whether the query could have matched. It sends follow-up
+ * queries to the same source instead of inspecting a sample, so even a label on a single line is
+ * found.
  */
 import { levelByName } from "../../../core/analysis/logfile/message-level.ts";
 import { labelValue } from "../../../core/lib/labels/labels.ts";
@@ -50,7 +52,7 @@ export async function findBlindSpot(
     if (spot?.kind === "filter") return spot;
     if (spot !== undefined) empty.push(spot);
   }
-  // One side of a ratio may well have no lines.
+  // Report only if every selector is empty: in errors / requests, having no errors is normal.
   return empty.length === scans.length ? empty[0] : undefined;
 }
 
@@ -205,7 +207,10 @@ async function checkFilter(
     .join(", ")}`;
 }
 
-/** A server keeps level names that it does not know, so there only other spellings are ruled out. */
+/**
+ * Returns why a matcher on detected_level cannot match. A server stores unknown level names
+ * unchanged, so for a server only alternative spellings of known levels are reported.
+ */
 function checkLevel(matcher: Matcher, isText: boolean): string | undefined {
   const { name, test } = compileMatcher(matcher);
   if (name !== DETECTED_LEVEL || ["", ...LEVELS].some(test)) return undefined;

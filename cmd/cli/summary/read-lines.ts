@@ -55,7 +55,7 @@ export async function* readFileLines(
   }
 }
 
-/** `number` is that of the preceding line. */
+/** `number` is the line number of the last line before this batch. */
 function toLines(
   source: string,
   lineAt: (row: number) => string,

@@ -96,7 +96,10 @@ function formatTitle({ title, rows, total = 0 }: ReportSection): string {
   return total > rows.length ? `${title} (${rows.length} of ${total})` : title;
 }
 
-/** A CI runner obeys `##[…]` anywhere in a line. It obeys `::…` at the start, where no row has log text. */
+/**
+ * Disables CI commands such as `##[error]`, which runners execute anywhere in a line. Commands
+ * such as `::error::` count only at the start of a line, and no row starts with log text.
+ */
 function removeCommands(row: string): string {
   return row.replace(/#{2,}(?=[\w#]*\[)/g, "");
 }

@@ -1,3 +1,4 @@
+/** Feeds a log and its optional baseline to the summarizer, for `summary` and `mcp`. */
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
 import type { Batches } from "./read-lines.ts";
 

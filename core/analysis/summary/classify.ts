@@ -1,5 +1,6 @@
 /**
- * Classifies the role of a line in a failure. The rules follow conventions that many tools share.
+ * Assigns each log line a role, such as compiler diagnostic, failed test or CI exit status. The
+ * rules are regular expressions for conventions that many tools share.
  */
 import { declaredLevel, messageLevel } from "../logfile/message-level.ts";
 import { parseStructured } from "../logfile/structured-line.ts";
@@ -197,7 +198,10 @@ const SUSPECT =
   /\b(?:failed|failure|cannot|could not|unable to|denied|refused|timed out|killed|no such file|out of memory|not found|missing|invalid|crashed|mismatch|does not (?:exist|match))\b/i;
 const NONE_FAILED =
   /\b(?:0|no) (?:\w+ )?(?:fail|error|warning)|(?:failed|failures?|errors?)[:=] *(?:0|null|nil|<nil>|false)\b/i;
-/** Every rule and every level above info needs one of these, so most lines need no more than this test. */
+/**
+ * A prefilter that lets most lines skip RULES. It must match every line that a failure rule or a
+ * level above info matches, so extend it when adding a rule.
+ */
 const NOTABLE =
   /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|^(?:___|---- |rspec |\*\* |! |Can't|\s+\[-\])|[✗✖✕×✘●]|\.[a-z]\w*:\d+[: ]|^E |^\s*\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
 const ERROR_FIELD =
@@ -242,7 +246,7 @@ export function isBoilerplate(text: string): boolean {
 
 /** `storedLevel` is the level from the line's labels, or "". */
 export function classify(message: string, storedLevel: string): Classified {
-  // The level of a JSON line is found sooner than a notable word is ruled out.
+  // For JSON, reading the level field is faster than testing NOTABLE.
   const isJson = message.charCodeAt(0) === 0x7b;
   let declared = isJson ? declaredLevel(message) : "";
   if (declared === "") {
@@ -271,7 +275,7 @@ function roleByRules(text: string): Role | undefined {
   if (role !== undefined && role !== "exception") return role;
   const inner = text.replace(TOOL_PREFIX, "");
   const innerRole = inner === text ? undefined : findRole(RULES, inner);
-  // A nested job or tool does not speak for the whole log.
+  // The exit status of a nested job or tool must not decide the whole log's verdict.
   return innerRole === "cause" || innerRole === "failure" || innerRole === "exception"
     ? innerRole
     : role;

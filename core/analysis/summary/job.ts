@@ -1,4 +1,8 @@
-/** One CI job, file or container: its verdict, and the step that is to blame. */
+/**
+ * Decides whether a job passed or failed, and which step caused the failure. A plain file or a
+ * container also counts as a job. The decision rests on a closing line: the final status that a CI
+ * system or build tool prints, such as `Job succeeded`.
+ */
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import { copyLine, type Excerpt, type TextLine } from "./excerpt.ts";
@@ -6,7 +10,7 @@ import { type ClassifiedLine, ENDING_SCORE, type Explanation, Section } from "./
 
 export interface Verdict {
   readonly result: "failed" | "passed" | "unknown";
-  /** Whose closing line says so. */
+  /** Where the result comes from: the CI system, a build or test tool, or neither. */
   readonly basis: "ci" | "tool" | "guess";
 }
 
@@ -31,9 +35,9 @@ export interface JobReport extends Verdict {
 }
 
 const FAILED_STEPS_MAX = 3;
-/** A tool's report of success closes a log only among its last lines. */
+/** A tool's success message counts only within this many lines of the end. */
 const CLOSING_LINES = 10;
-/** A runner may list the processes that it ends after its closing line. */
+/** The same limit for a CI system, which may still list the processes that it terminates. */
 const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
 const CLEANUP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
@@ -98,7 +102,7 @@ export class Job {
     if (role !== "exit" || !JOB_EXIT.test(text)) this.#section.add(line);
   }
 
-  /** Like `add`, for a line that cannot bear on the verdict. */
+  /** A faster `add` for a line that cannot affect the verdict. */
   addRoutine(line: ClassifiedLine): void {
     this.#linesSinceSuccess++;
     this.#linesSinceClosing++;
@@ -140,7 +144,7 @@ export class Job {
       this.#linesSinceSuccess = Number.POSITIVE_INFINITY;
     if (role === "error") this.#closing = undefined;
     if (role !== "exit" && role !== "verdict" && role !== "cause" && role !== "failure") return;
-    // A closing line that a failure follows was not the end.
+    // A failure after a closing line shows that the job had not ended.
     this.#closing = undefined;
     this.#hasEvidence = true;
     if (role === "verdict") this.#hasToolFailed = true;

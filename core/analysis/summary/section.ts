@@ -1,4 +1,8 @@
-/** The lines of one step, container or file, and the ranked evidence of a failure among them. */
+/**
+ * Ranks the possible causes of a failure in one section of a log: a CI step, a container or a
+ * file. A candidate's score is the strength of its role, minus a penalty for its distance from the
+ * end. If no candidate scores high enough, the section's last line is reported as the cause.
+ */
 import type { Labels } from "../../model/labels.ts";
 import { isBoilerplate, isRecap, type Role } from "./classify.ts";
 import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
@@ -24,7 +28,10 @@ export interface Explanation {
   readonly failedTests: readonly FailedTest[];
 }
 
-/** A run of nearby lines of one role. The first represents it, since later ones tend to follow from it. */
+/**
+ * A run is a group of nearby lines with the same role. Its first line is shown, since later errors
+ * are often consequences of the first.
+ */
 interface Candidate {
   line: TextLine;
   readonly excerpt: Excerpt | undefined;
@@ -49,7 +56,10 @@ const DISTANCE_UNIT_LINES = 8;
 const REPORT_DISTANCE_UNIT_LINES = 500;
 /** The strength of an exception in the report of a failed test. */
 const REPORTED_STRENGTH = 96;
-/** The strength of a recap, and of an exception that a failure follows. A passed test excuses only weaker evidence. */
+/**
+ * The strength of a build tool's final recap, and of an exception just before a failure. A passed
+ * test demotes only candidates that are weaker than this.
+ */
 const INDIRECT_STRENGTH = 80;
 /** The strength of evidence after which the work went on successfully. */
 const TOLERATED_STRENGTH = 40;
@@ -61,7 +71,7 @@ const CONTEXT_LINES = 3;
 const ENDING_LINES = 12;
 /** Lines that state a result and give no reason. */
 const REPORTS: readonly Role[] = ["verdict", "passed", "success"];
-/** In the CI system's report, these words are the reason itself. */
+/** If the CI system reports a timeout, that line is the cause. */
 const TIMEOUT = /no output|exceeded the maximum|timed out|(?:took|ran) longer/i;
 
 export class Section {
@@ -186,7 +196,7 @@ export class Section {
     return excerpt;
   }
 
-  /** A passed test excuses the errors logged before it. A tool's success also excuses diagnostics. */
+  /** Demotes earlier errors after a passed test, and also diagnostics after a tool's success. */
   #tolerate(by: "passed" | "success"): void {
     this.#open = [];
     this.#passedPosition = this.#position;
@@ -197,7 +207,10 @@ export class Section {
         if (excusesAll || run.strength < INDIRECT_STRENGTH) run.strength = TOLERATED_STRENGTH;
   }
 
-  /** The latest run of a role, if it reaches to within `lines` and no test has passed since. */
+  /**
+   * Returns the latest run of a role, if it ended at most `lines` ago and no test has passed
+   * since.
+   */
   #nearby(role: Role, lines: number): Candidate | undefined {
     const run = this.#candidates.get(role)?.at(-1);
     const start = Math.max(this.#passedPosition, this.#position - lines);

@@ -1,4 +1,4 @@
-/** Follows the steps of a CI job through the lines of one source. */
+/** Tracks which CI step each line belongs to, using the markers that CI systems print. */
 import { stepsAfter } from "../logfile/line-labels.ts";
 import { copyText } from "./excerpt.ts";
 

@@ -1,4 +1,8 @@
-/** Condenses a log to what went wrong, in one pass and in bounded memory. */
+/**
+ * Summarizes a log in one pass and in bounded memory. Each line gets a role (classify.ts) and goes
+ * to its job (job.ts), which decides whether it passed or failed. Each step of a job ranks its
+ * possible causes (section.ts). This file routes the lines and counts patterns and durations.
+ */
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import { withStep } from "../logfile/line-labels.ts";
@@ -17,7 +21,7 @@ import { StepTracker } from "./steps.ts";
 import { Timeline, type TimelineCounts } from "./timeline.ts";
 
 export interface SummaryLine {
-  /** Its file or stream. */
+  /** The name of the file or stream that the line came from. */
   readonly source: string;
   readonly line: string;
   readonly number?: number;
@@ -27,7 +31,9 @@ export interface SummaryLine {
 }
 
 export interface Summary {
-  /** `failed` needs a failed test, a diagnostic, a crash or a verdict; logged errors alone are `errors`. */
+  /**
+   * `failed` means that a job failed. `errors` means that errors were logged, but no job failed.
+   */
   readonly status: "failed" | "errors" | "clean" | "empty";
   readonly verdict: Verdict;
   /** One for each file, stream or CI job; those that failed come first. */
@@ -89,7 +95,7 @@ const ROLE_LEVELS: Readonly<Record<Role, string>> = {
   passed: "other",
   other: "other",
 };
-/** The names of days and months would make each day's lines a pattern of their own. */
+/** Removed before grouping, or day and month names would split one pattern into many. */
 const LEADING_TIME =
   /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[T ]|(?:[A-Z][a-z]{2} +){1,2}\d\d? )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: \d{4}\b)?\]? +/;
 
@@ -286,7 +292,7 @@ export class Summarizer {
     if (!isSameJob && jobName !== "" && last?.steps === tracker.open) tracker.open = [];
     const all = withStep(line, tracker.open).labels;
     const step = stepName(all);
-    // Containers are read apart, unless their output is part of a CI step.
+    // Each container is treated as a separate job, unless its output is part of a CI step.
     const labels =
       step === undefined ? all : all.filter(([name]) => name === "job" || name === "step");
     const job = this.#job(source, labels);
