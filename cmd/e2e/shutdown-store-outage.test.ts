@@ -73,7 +73,7 @@ test("a hanging flush on shutdown times out, is logged and exits with 1", async 
     const { code, log } = await stop();
     assert.match(
       log,
-      /level=error .*msg="lokits stopped, but the shutdown was incomplete .*the store did not respond/,
+      /level=error .*msg="lokits stopped, but the shutdown was incomplete" .*the store did not respond/,
     );
     assert.equal(code, 1);
     assert.equal(await linesAfterwards(), "kept\n");

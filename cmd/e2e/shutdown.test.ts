@@ -80,7 +80,7 @@ test("a failed flush on shutdown is logged and loses nothing", async () => {
     assert.equal(await server.stop(), 1);
     assert.match(
       server.log(),
-      /level=error .*msg="lokits stopped, but the shutdown was incomplete .*ENOTDIR/,
+      /level=error .*msg="lokits stopped, but the shutdown was incomplete" .*ENOTDIR/,
     );
     await rm(chunks);
     const second = await startServer([], { cwd });
