@@ -90,3 +90,19 @@ test("sharded queries return the same results as unsharded ones", async () => {
   }
   assert.ok(shards > SEEDS, `${shards} questions were about shards`);
 });
+
+test("groups that differ only in an empty label stay apart when sharding is on", async () => {
+  const { frontend, querier } = createTestFrontend(0, { shardBytes: 2_000 });
+  // Only the lines of one app keep the empty label.
+  const lines = `{app=~"auth|checkout"} | label_format x="{{if ne .app \\"auth\\"}}1{{end}}" | drop x="1" | keep x, app | label_format n="1"`;
+  for (const query of [
+    `sum without (app) (count_over_time(${lines} [5m]))`,
+    `count(sum without (app) (bytes_rate(${lines} [5m])))`,
+    `sum by (x) (count_over_time(${lines} [5m]))`,
+    `max without (app) (max_over_time(${lines} | unwrap n [5m]))`,
+    `max_over_time(${lines} | unwrap n [5m]) without (app)`,
+  ]) {
+    const expected = roundValues(await queryResult(querier, range(query)));
+    assert.deepEqual(roundValues(await queryResult(frontend, range(query))), expected, query);
+  }
+});

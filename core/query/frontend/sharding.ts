@@ -104,10 +104,22 @@ async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal)
   // Do not shard over a boltdb-shipper index, where Loki's queriers miss streams unless the shard
   // count equals `row_shards`.
   if (!canSplitPlan(plan, "stream") || readsBolt(plan, query.schema)) return 1;
+  if (plan.kind !== "log" && losesEmptyLabels(plan)) return 1;
   // If the whole query fits in one shard, skip the estimate for this time split.
   if ((await query.totalBytes()) <= shardBytes) return 1;
   const bytes = await query.estimate(plan, signal);
   return Math.min(SHARDS_MAX, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
+}
+
+/**
+ * Whether a shard's query would be a `sum without`. That drops empty labels from its output but not
+ * from its group keys, so the frontend could not tell which series of two shards belong together.
+ */
+function losesEmptyLabels({ leaves, scans }: MetricPlan): boolean {
+  return scans
+    .flatMap((scan) => scan.reads)
+    .filter((read) => read.aggregation.grouping?.without === true)
+    .some((read) => read.leaves.some((leaf) => shardCombiner(leaves[leaf]!.op) === ADD));
 }
 
 export function readsBolt(plan: Plan, schema: Schema): boolean {
