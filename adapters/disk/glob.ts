@@ -7,7 +7,7 @@ import { tryStat } from "./file-identity.ts";
 
 const GLOB_CHARS = /[*?[{]/;
 /** The maximum depth of `**`. */
-const DEPTH_MAX = 64;
+const MAX_DEPTH = 64;
 
 /** One scan of the file system. Listings are cached, so a new scan is needed to see changes. */
 export class GlobScan {
@@ -44,7 +44,7 @@ export class GlobScan {
     const isLast = rest.length === 0;
     if (part === "**") {
       this.#walk(folder, isLast ? ["*"] : rest, found, depth);
-      if (depth >= DEPTH_MAX) return;
+      if (depth >= MAX_DEPTH) return;
       for (const item of this.#list(folder)) {
         // Symbolic links are not followed, because they may form cycles.
         if (item.isDirectory()) this.#walk(joinPath(folder, item.name), parts, found, depth + 1);
@@ -130,7 +130,7 @@ function expandBraces(pattern: string): string[] {
 }
 
 const REGEX_CACHE = new Map<string, RegExp>();
-const REGEX_CACHE_MAX = 10_000;
+const MAX_REGEX_CACHE = 10_000;
 
 function compileSegment(part: string): RegExp {
   let test = REGEX_CACHE.get(part);
@@ -139,7 +139,7 @@ function compileSegment(part: string): RegExp {
     const source = part.replace(/\*+/g, "*").replace(/\\?[\s\S]/g, translateChar);
     const classes = source.replace(/\\\[(!|\\\^)?((?:[^\\\]]|\\[^\]])+)\\\]/g, formatCharClass);
     test = new RegExp(`^${classes}$`, "su");
-    if (REGEX_CACHE.size >= REGEX_CACHE_MAX) REGEX_CACHE.clear();
+    if (REGEX_CACHE.size >= MAX_REGEX_CACHE) REGEX_CACHE.clear();
     REGEX_CACHE.set(part, test);
   }
   return test;

@@ -14,7 +14,7 @@ export const TRAIL_BYTES = 64;
 /** The number of bytes at the start of a file whose checksum is used to recognise a copy. */
 export const HEAD_BYTES = 256;
 /** Longer lines are split. */
-const LINE_BYTES_MAX = 4 << 20;
+const MAX_LINE_BYTES = 4 << 20;
 /**
  * The size of the parts into which an overlong line is split. It is below the server's default line
  * limit.
@@ -24,7 +24,7 @@ const CUT_BYTES = 250_000;
  * The maximum number of trailing zeros to scan when looking for the end of the data in a
  * preallocated file.
  */
-const PADDING_BYTES_MAX = 1 << 30;
+const MAX_PADDING_BYTES = 1 << 30;
 
 /** The read buffer, which all tailed files share. */
 const BUFFER = new Uint8Array(1 << 18);
@@ -140,7 +140,7 @@ export class TailedFile implements FileFingerprint {
       let end =
         isLast && !isMore ? text.length : (this.lineEnd?.(text) ?? text.lastIndexOf(10) + 1);
       const isCut = end === 0 && isMore;
-      if (isCut && !this.#isInLongLine && buffer.length < LINE_BYTES_MAX) continue;
+      if (isCut && !this.#isInLongLine && buffer.length < MAX_LINE_BYTES) continue;
       if (isCut) end = this.lineEnd === undefined ? runeStart(text, CUT_BYTES) : CUT_BYTES;
       // Keep reading a preallocated file on every poll, because writes through mmap may change
       // neither its size nor its mtime.
@@ -165,7 +165,7 @@ export class TailedFile implements FileFingerprint {
     const zeros = new Uint8Array(BUFFER.length);
     for (
       let end = size;
-      dataEnd === 0 && end > Math.max(0, size - PADDING_BYTES_MAX);
+      dataEnd === 0 && end > Math.max(0, size - MAX_PADDING_BYTES);
       end -= BUFFER.length
     ) {
       const start = Math.max(0, end - BUFFER.length);

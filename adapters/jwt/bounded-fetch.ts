@@ -4,7 +4,7 @@ import type { Fetch } from "../../core/lib/net/transport.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 
 /** The response size limit. It is generous, since a signing key takes about 500 bytes. */
-const BYTES_MAX = 1 << 20;
+const MAX_BYTES = 1 << 20;
 
 /**
  * Like fetch, but buffers the body. If the request fails or the body exceeds 1 MiB, it rejects with
@@ -29,7 +29,7 @@ async function bufferResponse({ body, status, headers }: Response): Promise<Resp
   // Leaving the loop cancels the rest of the body.
   for await (const chunk of body ?? []) {
     size += chunk.length;
-    if (size > BYTES_MAX) throw new Error(`more than ${BYTES_MAX} bytes`);
+    if (size > MAX_BYTES) throw new Error(`more than ${MAX_BYTES} bytes`);
     chunks.push(chunk);
   }
   const type = headers.get("content-type");

@@ -56,7 +56,7 @@ export function otelTracer({ url, serviceName, version, ratio }: OtelOptions): O
     },
     close: async () => {
       const { promise: timeout, resolve } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, CLOSE_MS_MAX);
+      const timer = setTimeout(resolve, MAX_CLOSE_MS);
       await Promise.race([provider.shutdown().catch(() => {}), timeout]);
       clearTimeout(timer);
     },
@@ -64,7 +64,7 @@ export function otelTracer({ url, serviceName, version, ratio }: OtelOptions): O
 }
 
 /** How long shutdown waits for the collector. */
-const CLOSE_MS_MAX = 3_000;
+const MAX_CLOSE_MS = 3_000;
 
 /** The W3C traceparent header: version, trace, parent and flags. A malformed one is ignored. */
 const TRACEPARENT = /^[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(-|$)/;

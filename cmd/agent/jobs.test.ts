@@ -81,7 +81,7 @@ test("the docker stage joins partial lines per stream, unless disabled", () =>
     );
   }));
 
-test("replace extracts the first match, kb is 1,024 bytes, and a time must fit 64 bits", () =>
+test("the replace stage extracts its first match, drop reads 1kb as 1,024 bytes, and timestamp ignores a value that overflows 64 bits", () =>
   withHarness(async ({ log, once, expectLines, server }) => {
     const kept = ["1700000000000000000 id=a id=b", "9223372036854775808", "x".repeat(1024)];
     writeFileSync(log, [...kept, "x".repeat(1025)].join("\n"));

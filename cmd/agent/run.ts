@@ -22,7 +22,7 @@ import { stderrLogger } from "../platform/logger.ts";
 import { INTERRUPTED, onStop } from "../platform/stop-signals.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { VERSION } from "../platform/version.ts";
-import { gaugeProcess } from "../server/telemetry/metrics.ts";
+import { reportProcessMetrics } from "../server/telemetry/metrics.ts";
 import { pluralize } from "../terminal/pluralize.ts";
 import { Progress } from "../terminal/progress.ts";
 import { Agent, type AgentOptions } from "./agent.ts";
@@ -146,7 +146,7 @@ function resolveModes(
 function createMetrics(): Metrics {
   const meter = new Metrics(AGENT_FAMILIES);
   meter.gauge("promtail_build_info", 1, { version: VERSION });
-  meter.onPrint(gaugeProcess);
+  meter.onPrint(reportProcessMetrics);
   return meter;
 }
 

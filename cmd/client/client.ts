@@ -17,10 +17,10 @@ import { describeConnectionError, readResponseJson } from "./response.ts";
 
 const DEFAULT_ADDR = "http://localhost:3100";
 /** Maximum characters of an error response to show. */
-const ERROR_BODY_MAX = 4096;
+const MAX_ERROR_BODY = 4096;
 
 /** nginx limits the request line to 8 KiB. */
-const URL_LENGTH_MAX = 7000;
+const MAX_URL_LENGTH = 7000;
 
 /** The prefix of logcli's final error message, which depends on the command. */
 export type FailurePrefix = "Query failed" | "Error doing request";
@@ -116,7 +116,7 @@ export class Client {
       const response = await fetchWithTransport(this.base + target, request);
       if (response.ok) return response;
       const { status } = response;
-      const body = (await response.text()).trim().slice(0, ERROR_BODY_MAX);
+      const body = (await response.text()).trim().slice(0, MAX_ERROR_BODY);
       // Only transient failures are retried.
       const final = status < 500 && status !== 429;
       const message = `Error response from server: ${body} (${status})`;
@@ -149,7 +149,7 @@ export function authHint(status: number, body: string): string {
 /** Turns a long GET into a form POST, because most proxies and servers reject long URLs. */
 function toFormIfLong(path: string, { method = "GET" }: RequestInit) {
   const queryStart = path.indexOf("?");
-  if (method !== "GET" || path.length <= URL_LENGTH_MAX || queryStart < 0)
+  if (method !== "GET" || path.length <= MAX_URL_LENGTH || queryStart < 0)
     return [path, undefined] as const;
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };
   return [

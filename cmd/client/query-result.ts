@@ -24,7 +24,7 @@ interface WireSeries {
  * Timestamps below this value are read as seconds, and others as milliseconds. It is the year 5138
  * in seconds and 1973 in milliseconds.
  */
-const SECONDS_MAX = 1e11;
+const MAX_SECONDS = 1e11;
 
 /** Throws if the body is not a Loki query response. */
 export function parseQueryResult(body: unknown): QueryResult {
@@ -69,7 +69,7 @@ export function parseQueryResult(body: unknown): QueryResult {
     case "scalar": {
       const [time, value] = result as [number, string];
       // Loki sends milliseconds for scalars only. Seconds are accepted too.
-      const timeMs = time < SECONDS_MAX ? time * 1000 : time;
+      const timeMs = time < MAX_SECONDS ? time * 1000 : time;
       return { kind: "scalar", timeMs, value: parseSampleValue(value) };
     }
     default:

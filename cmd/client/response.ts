@@ -3,7 +3,7 @@
  */
 
 /** Maximum characters of an unexpected response to show. */
-const EXCERPT_MAX = 200;
+const MAX_EXCERPT = 200;
 
 /** Parses the body. Throws with an excerpt if it is not JSON. */
 export async function readResponseJson(response: Response): Promise<unknown> {
@@ -43,7 +43,7 @@ export function unexpectedResponse(expected: string, body: unknown): Error {
 /** Collapses whitespace and truncates the text for use in an error message. */
 export function excerpt(text: string): string {
   const line = text.replaceAll(/\s+/g, " ").trim();
-  return line.length <= EXCERPT_MAX ? line : `${line.slice(0, EXCERPT_MAX)}…`;
+  return line.length <= MAX_EXCERPT ? line : `${line.slice(0, MAX_EXCERPT)}…`;
 }
 
 function getField(body: unknown, name: string): unknown {

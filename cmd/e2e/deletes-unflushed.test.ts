@@ -11,8 +11,11 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-request-store.ts";
 import { runtime } from "../platform/runtime.ts";
-import { commandBarrier } from "../server/compactor/flush-barrier.ts";
-import { cacheGeneration, openRemoteDeletes } from "../server/compactor/remote-deletes.ts";
+import { createCliFlushBarrier } from "../server/compactor/flush-barrier.ts";
+import {
+  openCacheGenerationLookup,
+  openRemoteDeletes,
+} from "../server/compactor/remote-deletes.ts";
 import { type AppSettings, loadSettings } from "../server/config.ts";
 import { inFolder, pushLines, startServer } from "../testing/process.ts";
 
@@ -88,7 +91,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
     await push(first.url, "wal").finally(() => first.stop("SIGKILL"));
     await request("00000001", "wal");
     await request("00000002", "other");
-    const ready = await commandBarrier(settings, NOOP_LOGGER)(await requests.list());
+    const ready = await createCliFlushBarrier(settings, NOOP_LOGGER)(await requests.list());
     assert.deepEqual(
       ready.map(({ id }) => id),
       ["00000002"],
@@ -147,7 +150,9 @@ test("without a compactor address, frontend and querier compute the same cache g
     };
     const seen = new Set<string>();
     for (const id of ["00000001", "00000002", "00000003"]) {
-      const frontend = await (await cacheGeneration(settings, telemetry))!([SINGLE_TENANT]);
+      const frontend = await (await openCacheGenerationLookup(settings, telemetry))!([
+        SINGLE_TENANT,
+      ]);
       assert.equal(
         await (await openRemoteDeletes(settings, telemetry)).generation?.([SINGLE_TENANT]),
         frontend,

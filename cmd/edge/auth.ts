@@ -57,7 +57,7 @@ export async function createEdgeAuth(
     );
   }
   const read = createBindingReader(bindings);
-  const settings = await new CredentialLoader(config, { clock, logger }).settings(read);
+  const settings = await new CredentialLoader(config, { clock, logger }).loadSettings(read);
   if (settings.users.some(({ passwordHash }) => passwordHash.startsWith("$argon2")))
     throw new BadRequest(ARGON2_MESSAGE);
   const adminTokens = token === undefined ? [] : [await createAdminToken(token)];

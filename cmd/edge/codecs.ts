@@ -11,12 +11,12 @@ const hasZstd = typeof zlib.zstdDecompressSync === "function";
 const baseCodecs = hasZstd ? bunCodecs : portableCodecs;
 
 /** Cloudflare's zlib rejects an output limit above 128 MiB, which is a worker's total memory. */
-const DECOMPRESSED_BYTES_MAX = 128 << 20;
+const MAX_DECOMPRESSED_BYTES = 128 << 20;
 
 export const codecs: Codecs = {
   ...baseCodecs,
   decompress: (encoding, bytes, options) => {
-    const sizeMax = Math.min(options.sizeMax, DECOMPRESSED_BYTES_MAX);
+    const sizeMax = Math.min(options.sizeMax, MAX_DECOMPRESSED_BYTES);
     return baseCodecs.decompress(encoding, bytes, { ...options, sizeMax });
   },
 };

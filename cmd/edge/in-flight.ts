@@ -18,7 +18,7 @@ export interface Context {
  */
 const LINGER_MS = 250;
 /** The longest that Cloudflare keeps a request alive after its response. */
-const WAIT_UNTIL_MS_MAX = 30_000;
+const MAX_WAIT_UNTIL_MS = 30_000;
 
 const contexts = new AsyncLocalStorage<Context | undefined>();
 
@@ -42,7 +42,7 @@ export class InFlight {
    */
   get mayBeDropped(): boolean {
     const [oldestMs] = this.#startTimes.values();
-    return oldestMs !== undefined && this.#clock.nowMs() - oldestMs > WAIT_UNTIL_MS_MAX;
+    return oldestMs !== undefined && this.#clock.nowMs() - oldestMs > MAX_WAIT_UNTIL_MS;
   }
 
   /**

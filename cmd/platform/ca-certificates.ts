@@ -15,7 +15,7 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
-const FILE_BYTES_MAX = 16 << 20;
+const MAX_FILE_BYTES = 16 << 20;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 let installed: Promise<string | undefined> | undefined;
@@ -77,7 +77,7 @@ function listFolder(folder: string): string[] {
 function readCertificates(path: string): string[] {
   try {
     const info = statSync(path);
-    if (!info.isFile() || info.size > FILE_BYTES_MAX) return [];
+    if (!info.isFile() || info.size > MAX_FILE_BYTES) return [];
     return readFileSync(path, "latin1").match(CERTIFICATE) ?? [];
   } catch {
     return [];

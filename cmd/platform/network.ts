@@ -15,7 +15,7 @@ import { resolveProxy } from "./proxy.ts";
  * unlimited. The margin below 256 is for other threads and for responses whose body is still being
  * read.
  */
-const NATIVE_REQUESTS_MAX = 160;
+const MAX_NATIVE_REQUESTS = 160;
 /** The number of native `fetch` calls on this thread that are waiting for response headers. */
 let nativeRequests = 0;
 
@@ -69,7 +69,7 @@ async function fetchNativeOrFallback(
   native: () => Promise<Response>,
   fallback: () => Promise<Response>,
 ): Promise<Response> {
-  if (nativeRequests >= NATIVE_REQUESTS_MAX) return await fallback();
+  if (nativeRequests >= MAX_NATIVE_REQUESTS) return await fallback();
   nativeRequests++;
   try {
     return await native();

@@ -13,7 +13,7 @@ import { threadStartBytes } from "./thread-start.ts";
 import { canStartThreads } from "./thread-support.ts";
 
 /** Scanning fewer bytes than this is faster than sending them to a thread. */
-const INLINE_BYTES_MAX = 1 << 20;
+const MAX_INLINE_BYTES = 1 << 20;
 
 /**
  * Returns the buffers to transfer to the thread without copying. A task that scans file text owns
@@ -58,7 +58,7 @@ export function startOnDemand(
   return {
     width: threads.width,
     run: (task, signal = NEVER_ABORTED) => {
-      if (task.lineBytes < INLINE_BYTES_MAX) return runInline(task, signal);
+      if (task.lineBytes < MAX_INLINE_BYTES) return runInline(task, signal);
       const bytes = (bytesByQuery.get(signal) ?? 0) + task.lineBytes;
       bytesByQuery.set(signal, bytes);
       // "text" tasks come from file scans, which have already decided that threads are worthwhile.

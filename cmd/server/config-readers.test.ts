@@ -31,7 +31,10 @@ function underBlocks(
   return Object.fromEntries(blocks.map((block) => [block + suffix, list]));
 }
 
-/** For each file, the keys or whole blocks that it reads, grouped by parent block. */
+/**
+ * Lists the keys that each source file reads, as `{ file: { parentBlock: "key1 key2" } }`. The
+ * parent block "" is the top level. A listed name may also be a whole block.
+ */
 const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "cmd/cli/serve/serve.ts": {
     "": "legacy_read_target",
@@ -356,7 +359,7 @@ function mentionsKey(file: string, path: string): boolean {
 }
 
 /** Maps each key path in `READERS` to its file. */
-function readers(): Map<string, string> {
+function buildReaderIndex(): Map<string, string> {
   const out = new Map<string, string>();
   for (const [file, blocks] of Object.entries(READERS)) {
     for (const [block, list] of Object.entries(blocks)) {
@@ -391,7 +394,7 @@ function warnsWhenSet(key: Key): boolean {
 }
 
 test("every key has a reader or a warning", () => {
-  const readerByPath = readers();
+  const readerByPath = buildReaderIndex();
   const unhandledKeys = [...KEYS.values()].filter((key) => {
     const { path } = key;
     if (warnsWhenSet(key) || RING_MEMBER_KEYS.test(path)) return false;
@@ -410,14 +413,16 @@ test("every key has a reader or a warning", () => {
 });
 
 test("every file in READERS mentions the keys listed for it", () => {
-  const staleEntries = [...readers()].flatMap(([path, file]) =>
+  const staleEntries = [...buildReaderIndex()].flatMap(([path, file]) =>
     keysBelow(path).length === 0 || !mentionsKey(file, path) ? [`${file}: ${path}`] : [],
   );
   assert.deepEqual(staleEntries, []);
 });
 
 test("no key that is read warns that it has no effect", () => {
-  const paths = [...readers().keys()].flatMap(keysBelow).filter(({ note }) => !note.deprecated);
+  const paths = [...buildReaderIndex().keys()]
+    .flatMap(keysBelow)
+    .filter(({ note }) => !note.deprecated);
   assert.deepEqual(
     paths.filter(warnsWhenSet).map(({ path }) => path),
     [],

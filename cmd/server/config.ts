@@ -11,7 +11,7 @@ import type { Schema } from "../../core/model/schema.ts";
 import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
 import type { Level } from "../../core/ports/logger.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
-import { storeProblem } from "../../core/server/settings/ring-settings.ts";
+import { findRingStoreProblem } from "../../core/server/settings/ring-settings.ts";
 import {
   findUnreadablePeriods,
   readSchemaConfig,
@@ -29,7 +29,7 @@ import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { openPortWarnings } from "./auth/open-ports.ts";
 import { sharesRings } from "./cluster/rings.ts";
-import { isNewFolder } from "./data-folder.ts";
+import { usesCurrentDefaults } from "./data-folder.ts";
 import { abandonedChunkWarnings, locateData } from "./data-location.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 
@@ -44,8 +44,8 @@ export interface CheckedSettings {
   /** True when the built-in configuration applies: there is no file, or it has no schema. */
   readonly zeroConfig: boolean;
   /**
-   * True if a zero-config start creates the data directory, or it was created with the newer
-   * defaults.
+   * Whether a zero-config server uses the Loki 3 defaults. It does if its data directory is empty
+   * or was created with those defaults.
    */
   readonly isNewFolder: boolean;
   /** The data directory (`common.path_prefix`), or "" if none is configured. */
@@ -92,13 +92,13 @@ export async function loadSettings(
     nowMs: Date.now(),
     folder: ".",
     isNew: async (folder) => {
-      isNew = await isNewFolder(folder);
+      isNew = await usesCurrentDefaults(folder);
       return isNew;
     },
     locate: locateData,
-    check: (config) => [...limitProblems(config), ...unsupportedProblems(config)],
+    check: (config) => [...findLimitProblems(config), ...unsupportedProblems(config)],
   });
-  const checked = checkedSettings(loaded);
+  const checked = buildCheckedSettings(loaded);
   const warnings = [
     ...checked.warnings,
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
@@ -121,7 +121,7 @@ export async function readOverrides({ limits, loaded }: CheckedSettings): Promis
   await withKeysInError(key, () => limits.reload());
 }
 
-/** Opens the store. */
+/** Opens the configured object stores and adds them to the settings. */
 async function withOpenedStores(settings: CheckedSettings): Promise<AppSettings> {
   return { ...settings, verifyOnly: false, storage: await openConfigured(settings.loaded.config) };
 }
@@ -134,7 +134,7 @@ function listS3CompatibleStores(config: Config): readonly string[] {
   return ["bos", "cos", "alibabacloud"].filter((name) => names.includes(name));
 }
 
-export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
+export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
   const { config } = loaded;
   const id = config.text("ingester.lifecycler.id");
   // An unreadable period without an end would be written to, so it is an error rather than a
@@ -142,7 +142,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
   const endedPeriods = findUnreadablePeriods(config).filter(({ endMs }) => Number.isFinite(endMs));
   const advice = suggestTsdbMigration(config, runtime.clock.nowMs());
   const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");
-  const ringStoreWarning = isStoreSet ? storeProblem(config) : undefined;
+  const ringStoreWarning = isStoreSet ? findRingStoreProblem(config) : undefined;
   const target = loaded.target.split(",").map((name) => name.trim());
   return {
     loaded,
@@ -189,7 +189,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
 /**
  * Validates selectors and times in limits here, because core/config cannot import their parsers.
  */
-function limitProblems(config: Config): readonly string[] {
+function findLimitProblems(config: Config): readonly string[] {
   try {
     limitsFrom(config);
     return [];
@@ -256,8 +256,8 @@ function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
 }
 
 /**
- * The time allowed for other processes to read a new index file once it appears in their listing.
- * They may use a cached listing for up to twice its lifetime before that.
+ * The time allowed for other processes to read a new index file after they have seen it in a bucket
+ * listing. Listings are cached, so seeing the file can take another `2 * LISTING_MS`.
  */
 const INDEX_READ_MS = 10_000;
 

@@ -6,15 +6,15 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder } from "../testing/process.ts";
-import { initDataFolder, isNewFolder } from "./data-folder.ts";
+import { initDataFolder, usesCurrentDefaults } from "./data-folder.ts";
 
 test("a data directory keeps the defaults it was created with", async () => {
   await inFolder(async (root) => {
     const folder = join(root, "data");
-    assert.equal(await isNewFolder(folder), true);
+    assert.equal(await usesCurrentDefaults(folder), true);
     await initDataFolder(folder);
     await mkdir(join(folder, "wal"));
-    assert.equal(await isNewFolder(folder), true);
+    assert.equal(await usesCurrentDefaults(folder), true);
     assert.match(
       await readFile(join(folder, "begun.json"), "utf8"),
       /^\{"version":1,"defaults":"3",/,
@@ -24,23 +24,23 @@ test("a data directory keeps the defaults it was created with", async () => {
 
 test("data directories of all earlier releases are recognized", async () => {
   const first = join(import.meta.dirname, "../../fixtures/stored/format-1/folder");
-  assert.equal(await isNewFolder(first), false);
+  assert.equal(await usesCurrentDefaults(first), false);
   await inFolder(async (folder) => {
     // The file as written by the release that introduced it.
     await writeFile(
       join(folder, "begun.json"),
       '{"version":1,"defaults":"3","crc32c":"41d0d379"}\n',
     );
-    assert.equal(await isNewFolder(folder), true);
+    assert.equal(await usesCurrentDefaults(folder), true);
   });
 });
 
 test("an empty volume counts as new, and an older release's directory does not", async () => {
   await inFolder(async (folder) => {
     await mkdir(join(folder, "lost+found"));
-    assert.equal(await isNewFolder(folder), true);
+    assert.equal(await usesCurrentDefaults(folder), true);
     await mkdir(join(folder, "wal"));
-    assert.equal(await isNewFolder(folder), false);
+    assert.equal(await usesCurrentDefaults(folder), false);
   });
 });
 
@@ -48,7 +48,10 @@ for (const text of ['{"version":2}', '{"version":1,"defaults":"4"}', "{", "null"
   test(`a begun.json containing ${text || "nothing"} is rejected with its path`, async () => {
     await inFolder(async (folder) => {
       await writeFile(join(folder, "begun.json"), text);
-      await assert.rejects(isNewFolder(folder), /^Error: common\.path_prefix .*begun\.json/);
+      await assert.rejects(
+        usesCurrentDefaults(folder),
+        /^Error: common\.path_prefix .*begun\.json/,
+      );
       assert.equal(await readFile(join(folder, "begun.json"), "utf8"), text);
     });
   });

@@ -1,10 +1,11 @@
 /**
- * Records which defaults a data directory was created with. A server without a configuration file
- * uses the defaults that Logs Drilldown needs, except in an older release's directory, where they
- * would change stream labels.
+ * Records in a marker file which default settings a data directory was created with. A server
+ * without a configuration file normally uses the Loki 3 defaults that Grafana's Logs Drilldown app
+ * needs. Those defaults change stream labels, so a directory created by an older lokits release
+ * keeps the defaults of Loki 2.9.1.
  *
- * `begun.json` holds `{"version":1,"defaults":"3","crc32c":"…"}`. A directory without it has the
- * defaults of format 1, which are Loki 2.9.1's.
+ * The marker, `begun.json`, holds `{"version":1,"defaults":"3","crc32c":"…"}`. A non-empty
+ * directory without it comes from an older release.
  */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -22,7 +23,7 @@ const CURRENT_DEFAULTS = "3";
  * Whether the directory is empty or has the newer defaults. Throws if the marker is corrupt or from
  * a later release.
  */
-export async function isNewFolder(folder: string): Promise<boolean> {
+export async function usesCurrentDefaults(folder: string): Promise<boolean> {
   return await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const names = await undefinedOn(["ENOENT"], readdir(folder));
     // A freshly formatted volume contains lost+found.

@@ -21,7 +21,7 @@ import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.t
 import { sharesRings } from "./cluster/rings.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
-import { ingesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
+import { createIngesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
 
@@ -85,7 +85,7 @@ export async function openServer(
     ...(tracer === undefined ? {} : { tracer }),
     ...(distributor && { distributor }),
     ...(query && { query }),
-    ...(ingester && { ingester: ingesterAdmin(ingester, deps.requestStop) }),
+    ...(ingester && { ingester: createIngesterAdmin(ingester, deps.requestStop) }),
     rings,
     limitsPage: createLimitsPage(loaded, limits),
     profiler: bunProfiler(clock),

@@ -17,10 +17,10 @@ import { withKeysInError } from "../platform/error-keys.ts";
 import { runtime } from "../platform/runtime.ts";
 import { openNamed } from "../stores/named-store.ts";
 import { openConfigured } from "../stores/store-config.ts";
-import { clusterAuth } from "./auth/cluster-auth.ts";
+import { getClusterAuth } from "./auth/cluster-auth.ts";
 import { CredentialLoader } from "./auth/credentials.ts";
 import { describeTlsSettings, isTlsEnabled, readTls } from "./auth/listener-tls.ts";
-import { clientTls, serverTls } from "./cluster/grpc.ts";
+import { readGrpcClientTls, readGrpcServerTls } from "./cluster/grpc.ts";
 import { readMemberTls } from "./cluster/member-tls.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { resolveRoles } from "./cluster/roles.ts";
@@ -52,7 +52,7 @@ export async function findStartProblems(settings: CheckedSettings): Promise<Star
     () => readOverrides(settings),
     ...enabledListeners(config).map((block) => () => checkTls(config, block)),
     () => checkCredentials(config),
-    () => clusterAuth(config),
+    () => getClusterAuth(config),
   ]) {
     await check().catch((error) => {
       (error.cause?.code === "ENOENT" ? missing : errors).push(error.message);
@@ -73,11 +73,11 @@ async function checkDeleteStore(config: Config): Promise<void> {
 async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<void> {
   if (roles.length === 0 || !sharesRings(config)) return;
   const client = "ingester_client.grpc_client_config";
-  await withKeysInError(client, () => clientTls(config, client));
+  await withKeysInError(client, () => readGrpcClientTls(config, client));
   if (findRingBackend(config, "ingester")?.store === "memberlist")
     await withKeysInError("memberlist", () => readMemberTls(config));
   if (roles.every((role) => role === "distributor")) return;
-  await withKeysInError("server.grpc_tls_config", () => serverTls(config));
+  await withKeysInError("server.grpc_tls_config", () => readGrpcServerTls(config));
 }
 
 async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
@@ -90,7 +90,7 @@ async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
 async function checkCredentials(config: Config): Promise<void> {
   if (!hasAuthentication(config)) return;
   const loader = new CredentialLoader(config, { clock: runtime.clock, logger: NOOP_LOGGER });
-  await withKeysInError("auth", () => loader.settings(readText));
+  await withKeysInError("auth", () => loader.loadSettings(readText));
 }
 
 const readText = (path: string) => readFile(path, "utf8");

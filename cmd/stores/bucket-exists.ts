@@ -46,7 +46,7 @@ export async function assertCanBeWritten(stores: readonly PeriodStore[]): Promis
 }
 
 /** A store with this many objects is accepted even if no chunk was among them. */
-const LISTED_MAX = 20_000;
+const MAX_LISTED_OBJECTS = 20_000;
 const NO_FOLDER = "no such folder";
 
 async function folderProblem({ folder }: PeriodStore): Promise<string | undefined> {
@@ -69,7 +69,7 @@ async function contentProblem(store: PeriodStore): Promise<string | undefined> {
   for await (const { key } of objects.list("")) {
     // The compactor's own objects remain after retention has removed all chunks.
     const isKnown = key.startsWith(STATE_PREFIX) || readChunkName(key) !== undefined;
-    if (isKnown || ++listed === LISTED_MAX) return undefined;
+    if (isKnown || ++listed === MAX_LISTED_OBJECTS) return undefined;
   }
   return "holds no index and no chunks";
 }

@@ -1,6 +1,8 @@
 /**
- * Opens buckets from an address or a configuration. The schema is configured, or discovered from
- * the contents.
+ * Opens buckets from a --store address or a configuration file. A store is raw object storage, and
+ * a `Bucket` reads and writes Loki's chunks and index in one store. A configuration may use
+ * different stores for different schema periods; `Buckets` combines them. Without a configuration,
+ * the schema is discovered from the contents.
  */
 
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";

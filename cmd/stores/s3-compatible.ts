@@ -20,7 +20,7 @@ function readKeys(read: ReadKey): S3Options {
   };
 }
 
-/** `bj.bcebos.com` has its S3 API at `s3.bj.bcebos.com`. */
+/** Options for Baidu Object Storage, whose S3 endpoint is the native one prefixed with `s3.`. */
 export const bosOptions: Translate = (read) => {
   const host = parseHost(textReader(read)("endpoint") || "bj.bcebos.com");
   return {
@@ -32,7 +32,10 @@ export const bosOptions: Translate = (read) => {
   };
 };
 
-/** `oss-cn-hangzhou.aliyuncs.com` serves both APIs, and requires virtual-hosted style. */
+/**
+ * Options for Alibaba Cloud OSS, whose native endpoint also serves S3, in virtual-hosted style
+ * only.
+ */
 export const ossOptions: Translate = (read) => {
   const host = parseHost(textReader(read)("endpoint"));
   return {
@@ -43,7 +46,7 @@ export const ossOptions: Translate = (read) => {
   };
 };
 
-/** IBM COS differs from S3 only in authentication. */
+/** Options for IBM Cloud Object Storage, whose settings mostly have the same names as S3's. */
 export const cosOptions: Translate = (read) => ({
   ...readS3Options(read),
   s3forcepathstyle: read("forcepathstyle") === true,

@@ -7,7 +7,7 @@ import type { SegmentSettings } from "../../core/storage/store/bucket.ts";
 import { startSegmentBuild } from "../platform/background.ts";
 import { memoryLimit } from "../platform/memory.ts";
 
-const DEFAULT_CACHE_BYTES_MAX = 64 << 20;
+const MAX_DEFAULT_CACHE_BYTES = 64 << 20;
 
 export function commandSegments(enabled = true): SegmentSettings {
   return { enabled, startBuild: startSegmentBuild };
@@ -20,7 +20,7 @@ export function commandSegments(enabled = true): SegmentSettings {
 export function serverSegments(config: Config, storeCount: number): SegmentSettings {
   const cacheBytes =
     config.bytes("storage_config.index_segment_cache_bytes") ||
-    Math.min(DEFAULT_CACHE_BYTES_MAX, memoryLimit() / 12);
+    Math.min(MAX_DEFAULT_CACHE_BYTES, memoryLimit() / 12);
   return {
     enabled: config.bool("storage_config.index_segments"),
     cacheBytes: cacheBytes / storeCount,

@@ -1,4 +1,8 @@
-/** Opens the object stores that a configuration's schema periods refer to. */
+/**
+ * Opens the object stores that a configuration refers to. Loki's schema is a list of periods, each
+ * with a start date, an object store and an index prefix. Periods with the same store and prefix
+ * share one `PeriodStore`.
+ */
 import type { Config } from "../../core/config/config.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import type { Item } from "../../core/config/value.ts";
@@ -42,7 +46,7 @@ export interface ConfiguredStore {
   readonly setTelemetry: (telemetry: { readonly meter: Meter; readonly logger: Logger }) => void;
 }
 
-/** Wraps every object store with `calls.through`, for example to cancel its calls at shutdown. */
+/** Wraps every object store with `calls.wrap`, for example to cancel its calls at shutdown. */
 export function wrapStores(
   storage: ConfiguredStore,
   calls: Pick<StoreCallTracker, "wrap">,

@@ -6,7 +6,7 @@ import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { OutputEntry } from "./output.ts";
 
 /** Lines with more characters than this are printed without highlighting. */
-const LINE_MAX = 10_000;
+const MAX_LINE = 10_000;
 
 const RED = 31;
 const YELLOW = 33;
@@ -31,7 +31,7 @@ export class Highlighter {
 
   /** Adds ANSI colours to the line, unless it already contains escape sequences. */
   paint({ line, labels, match }: OutputEntry): string {
-    if (line.length > LINE_MAX || line.includes("\x1b")) return line;
+    if (line.length > MAX_LINE || line.includes("\x1b")) return line;
     const marked = match === false ? line : this.#highlightMatches(line);
     const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
     const colour = COLOURS.get(level.toLowerCase());

@@ -31,7 +31,7 @@ export function* formatMetricTable(result: MetricResult, options: TableOptions):
 }
 
 /** More columns would be unreadable. */
-const STEPS_MAX = 12;
+const MAX_STEPS = 12;
 
 /**
  * Formats a table with one column per timestamp. Returns undefined if it would have too many
@@ -42,7 +42,7 @@ function formatStepTable(
   { zone, width }: TableOptions,
 ): string[] | undefined {
   const times = collectTimestamps(series);
-  if (times.length > STEPS_MAX) return undefined;
+  if (times.length > MAX_STEPS) return undefined;
   const rows = series.map(({ labels, times: seriesTimes, values }) => {
     const byTime = new Map(seriesTimes.map((time, index) => [time, values[index]!]));
     const cells = times.map((time) =>

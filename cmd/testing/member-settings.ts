@@ -17,7 +17,7 @@ interface ClusterLayout {
   readonly getAddress: (name: string) => MemberAddress;
 }
 
-const GRPC_MESSAGE_BYTES_MAX = 8_938_360;
+const MAX_GRPC_MESSAGE_BYTES = 8_938_360;
 const PERIOD = {
   from: "2020-01-01",
   store: "tsdb",
@@ -46,8 +46,8 @@ export function memberSettings(
       http_listen_port: port,
       grpc_listen_address: host,
       grpc_listen_port: port + 1,
-      grpc_server_max_recv_msg_size: GRPC_MESSAGE_BYTES_MAX,
-      grpc_server_max_send_msg_size: GRPC_MESSAGE_BYTES_MAX,
+      grpc_server_max_recv_msg_size: MAX_GRPC_MESSAGE_BYTES,
+      grpc_server_max_send_msg_size: MAX_GRPC_MESSAGE_BYTES,
     },
     common: {
       path_prefix: dataDir,

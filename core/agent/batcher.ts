@@ -1,6 +1,7 @@
 /**
- * Collects entries into size-bounded push requests, one per tenant. Entries are encoded on arrival,
- * so a batch is held only once, as the bytes to be sent.
+ * Collects log entries into size-bounded push requests. Each entry is encoded as protobuf on
+ * arrival and appended to one shared buffer, and each stream remembers which byte ranges of that
+ * buffer are its own. Closing a batch gathers those ranges into one compressed request per tenant.
  */
 
 import { rawBytes } from "../lib/bytes/raw-text.ts";
@@ -28,8 +29,8 @@ export interface Batch {
  * Limits on entries and streams per batch. They are needed because `batchsize` counts only line
  * bytes, not labels or per-entry overhead.
  */
-const ENTRIES_MAX = 50_000;
-const STREAMS_MAX = 4000;
+const MAX_ENTRIES = 50_000;
+const MAX_STREAMS = 4000;
 
 interface Stream {
   readonly labels: LabelSet;
@@ -43,7 +44,7 @@ interface Stream {
 }
 
 export class Batcher {
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #writer = new EntryWriter();
   readonly #line = new ByteWriter(1024);
   readonly #request = new ByteWriter(1024);
@@ -53,17 +54,17 @@ export class Batcher {
   /** The total size of the lines in the open batch. */
   bytes = 0;
 
-  /** A batch holds at most `bytesMax` bytes of lines, or a single larger line. */
-  constructor(bytesMax = 1 << 20) {
-    this.#bytesMax = bytesMax;
+  /** A batch holds at most this many bytes of lines, or a single larger line. */
+  constructor(maxBytes = 1 << 20) {
+    this.#maxBytes = maxBytes;
   }
 
-  get hasFull(): boolean {
+  get hasClosedBatches(): boolean {
     return this.#closedBatches.length > 0;
   }
 
   /** Returns how many streams the open batch would have if this one were added. */
-  streamsWith(labels: LabelSet): number {
+  countStreamsWith(labels: LabelSet): number {
     return this.#streams.size + (this.#streams.has(labels.text) ? 0 : 1);
   }
 
@@ -111,7 +112,7 @@ export class Batcher {
    */
   #fits(entries: number, bytes: number): boolean {
     const before = this.#entries + entries;
-    return before === 0 || (this.bytes + bytes <= this.#bytesMax && before < ENTRIES_MAX);
+    return before === 0 || (this.bytes + bytes <= this.#maxBytes && before < MAX_ENTRIES);
   }
 
   #recordEntries(labels: LabelSet, start: number, entries: number, bytes: number): void {
@@ -129,7 +130,7 @@ export class Batcher {
     stream.lineBytes += bytes;
     this.#entries += entries;
     this.bytes += bytes;
-    if (this.#streams.size >= STREAMS_MAX) this.#closeBatch();
+    if (this.#streams.size >= MAX_STREAMS) this.#closeBatch();
   }
 
   #closeBatch(): void {

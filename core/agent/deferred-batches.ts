@@ -47,6 +47,7 @@ export class DeferredBatches {
   #hasWarned = false;
   /** The stored files by file number, oldest first. */
   readonly files = new Map<number, DeferredFile>();
+  /** The streams that have deferred lines, by a key that identifies the stream. */
   readonly streams = new Map<string, DeferredStream>();
   readonly added = new ChangeNotifier();
   size = 0;
@@ -98,6 +99,7 @@ export class DeferredBatches {
     return undefined;
   }
 
+  /** Atomically writes a batch to the file with this number, which may be new. */
   async replace(fileNumber: number, batch: Batch): Promise<void> {
     const { disk } = this.#options;
     const out = new ByteWriter();

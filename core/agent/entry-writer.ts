@@ -21,9 +21,9 @@ export interface Lines {
 const SECOND_NS = 1_000_000_000n;
 const INITIAL_BYTES = 1 << 16;
 /** A buffer that has grown beyond this size is released on reset. */
-const RETAINED_BYTES_MAX = 4 << 20;
+const MAX_RETAINED_BYTES = 4 << 20;
 /** The maximum overhead of an entry, excluding its line and metadata. */
-const HEADER_BYTES_MAX = 32;
+const MAX_HEADER_BYTES = 32;
 const NO_BYTES = new Uint8Array(0);
 
 export class EntryWriter {
@@ -38,55 +38,59 @@ export class EntryWriter {
 
   add(time: bigint, line: Uint8Array, metadata: Labels | undefined): void {
     const encodedMetadata = metadata === undefined ? NO_BYTES : encodeMetadata(metadata);
-    this.#reserve(HEADER_BYTES_MAX + line.length + encodedMetadata.length);
-    const at = this.#writeHeader(
+    this.#reserve(MAX_HEADER_BYTES + line.length + encodedMetadata.length);
+    const offset = this.#writeHeader(
       this.size,
       this.#splitTimestamp(time),
       line.length,
       encodedMetadata.length,
     );
-    this.bytes.set(line, at);
-    if (encodedMetadata.length > 0) this.bytes.set(encodedMetadata, at + line.length);
-    this.size = at + line.length + encodedMetadata.length;
+    this.bytes.set(line, offset);
+    if (encodedMetadata.length > 0) this.bytes.set(encodedMetadata, offset + line.length);
+    this.size = offset + line.length + encodedMetadata.length;
   }
 
   /** Adds rows [first, end), with timestamps one nanosecond apart from `time`. */
   addLines({ text, starts, ends }: Lines, first: number, end: number, time: bigint): void {
-    this.#reserve(HEADER_BYTES_MAX * (end - first) + ends[end - 1]! - starts[first]!);
+    this.#reserve(MAX_HEADER_BYTES * (end - first) + ends[end - 1]! - starts[first]!);
     const source = toDataView(text);
     const target = toDataView(this.bytes);
-    let at = this.size;
+    let offset = this.size;
     let nanos = this.#splitTimestamp(time);
     for (let row = first; row < end; row++, nanos++) {
       if (nanos === 1e9) nanos = this.#splitTimestamp(this.#second + SECOND_NS);
       const size = ends[row]! - starts[row]!;
-      at = this.#writeHeader(at, nanos, size, 0);
-      copyBytes(source, starts[row]!, ends[row]!, target, at);
-      at += size;
+      offset = this.#writeHeader(offset, nanos, size, 0);
+      copyBytes(source, starts[row]!, ends[row]!, target, offset);
+      offset += size;
     }
-    this.size = at;
+    this.size = offset;
   }
 
   reset(): void {
     this.size = 0;
-    if (this.bytes.length > RETAINED_BYTES_MAX) this.bytes = new Uint8Array(INITIAL_BYTES);
+    if (this.bytes.length > MAX_RETAINED_BYTES) this.bytes = new Uint8Array(INITIAL_BYTES);
   }
 
   /** Writes an entry's tags, lengths and timestamp. Returns the offset at which the line goes. */
-  #writeHeader(at: number, nanos: number, lineSize: number, metadataSize: number): number {
+  #writeHeader(offset: number, nanos: number, lineSize: number, metadataSize: number): number {
     const { bytes } = this;
     const seconds = this.#encodedSecond;
     const timeSize = 2 + seconds.length + uvarintSize(nanos);
-    bytes[at++] = 0x12;
-    at = writeUvarint(bytes, at, 3 + timeSize + uvarintSize(lineSize) + lineSize + metadataSize);
-    bytes[at++] = 0x0a;
-    bytes[at++] = timeSize;
-    bytes[at++] = 0x08;
-    for (let index = 0; index < seconds.length; index++) bytes[at++] = seconds[index]!;
-    bytes[at++] = 0x10;
-    at = writeUvarint(bytes, at, nanos);
-    bytes[at++] = 0x12;
-    return writeUvarint(bytes, at, lineSize);
+    bytes[offset++] = 0x12;
+    offset = writeUvarint(
+      bytes,
+      offset,
+      3 + timeSize + uvarintSize(lineSize) + lineSize + metadataSize,
+    );
+    bytes[offset++] = 0x0a;
+    bytes[offset++] = timeSize;
+    bytes[offset++] = 0x08;
+    for (let index = 0; index < seconds.length; index++) bytes[offset++] = seconds[index]!;
+    bytes[offset++] = 0x10;
+    offset = writeUvarint(bytes, offset, nanos);
+    bytes[offset++] = 0x12;
+    return writeUvarint(bytes, offset, lineSize);
   }
 
   /** Updates the cached second for `time`, and returns the nanoseconds within that second. */

@@ -11,10 +11,14 @@ import type { Labels } from "../model/labels.ts";
 /**
  * The agent built the request itself, so this limit only has to exceed a batch or a very long line.
  */
-const REQUEST_BYTES_MAX = 1 << 30;
+const MAX_REQUEST_BYTES = 1 << 30;
 
+/**
+ * Takes and returns a snappy-compressed `logproto.PushRequest`. Field 1 of the request is a stream,
+ * and field 1 of a stream is its labels.
+ */
 export function withExternalLabels(body: Uint8Array, external: Labels): Uint8Array {
-  const request = new ProtoReader(snappyDecodeBlock(body, REQUEST_BYTES_MAX));
+  const request = new ProtoReader(snappyDecodeBlock(body, MAX_REQUEST_BYTES));
   const out = new ProtoWriter();
   while (request.next()) {
     const stream = request.message();

@@ -9,7 +9,7 @@ import type { Label, Labels } from "../model/labels.ts";
  * The maximum number of derived sets cached per label name. A label may have unboundedly many
  * values.
  */
-const DERIVED_MAX = 1000;
+const MAX_DERIVED_SETS = 1000;
 
 export class LabelSet {
   /** Sorted by name. Values may be empty, as in promtail. */
@@ -52,7 +52,7 @@ export class LabelSet {
     const set = new LabelSet(labels.sort(byName));
     this.#derived ??= new Map();
     let values = this.#derived.get(name);
-    if (values === undefined || values.size >= DERIVED_MAX)
+    if (values === undefined || values.size >= MAX_DERIVED_SETS)
       this.#derived.set(name, (values = new Map()));
     values.set(value, set);
     return set;

@@ -18,8 +18,8 @@ export class Limits {
   readonly #bucket: TokenBucket | undefined;
   readonly #pausesWhenRateLimited: boolean;
   /** The limits on streams per batch and bytes per line; 0 is unlimited. */
-  readonly #streamsMax: number;
-  readonly #lineBytesMax: number;
+  readonly #maxStreams: number;
+  readonly #maxLineBytes: number;
   readonly #truncatesLongLines: boolean;
   /** The rate limit pauses reading until this time. */
   pausedUntilMs = 0;
@@ -37,13 +37,13 @@ export class Limits {
         )
       : undefined;
     this.#pausesWhenRateLimited = !isOn("readline_rate_drop");
-    this.#streamsMax = getNumber("max_streams");
-    this.#lineBytesMax = getNumber("max_line_size");
+    this.#maxStreams = getNumber("max_streams");
+    this.#maxLineBytes = getNumber("max_line_size");
     this.#truncatesLongLines = isOn("max_line_size_truncate");
   }
 
   get areDisabled(): boolean {
-    return this.#bucket === undefined && this.#lineBytesMax === 0 && this.#streamsMax === 0;
+    return this.#bucket === undefined && this.#maxLineBytes === 0 && this.#maxStreams === 0;
   }
 
   /**
@@ -52,7 +52,7 @@ export class Limits {
    */
   admit(entry: Entry, batcher: Batcher): boolean {
     if (!this.#isWithinRate() || !this.#isWithinSize(entry)) return false;
-    if (this.#streamsMax === 0 || batcher.streamsWith(entry.labels) <= this.#streamsMax)
+    if (this.#maxStreams === 0 || batcher.countStreamsWith(entry.labels) <= this.#maxStreams)
       return true;
     this.#recordMetrics("dropped", "stream_limited", entry, byteSize(entry.line));
     return false;
@@ -68,7 +68,7 @@ export class Limits {
   }
 
   #isWithinSize(entry: Entry): boolean {
-    const limit = this.#lineBytesMax;
+    const limit = this.#maxLineBytes;
     if (limit === 0 || entry.line.length * 3 <= limit) return true;
     const size = byteSize(entry.line);
     if (size <= limit) return true;

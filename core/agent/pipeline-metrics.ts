@@ -16,6 +16,10 @@ export interface PipelineMetric {
   readonly buckets: readonly number[];
 }
 
+/**
+ * For a histogram, `value` is the sum of the observations, `count` is their number, and `counts` is
+ * their number per bucket. `seenMs` is the time of the last update.
+ */
 interface Series {
   value: number;
   seenMs: number;
@@ -24,7 +28,7 @@ interface Series {
 }
 
 /** The limit on series per metric, so that a high-cardinality label cannot exhaust memory. */
-const SERIES_MAX = 100_000;
+const MAX_SERIES = 100_000;
 const WARNING_INTERVAL_MS = 60_000;
 
 export const VALID_NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
@@ -56,9 +60,9 @@ export class PipelineMetrics {
     const series = this.#getOrCreateSeries(name, labels);
     if (series === undefined) return;
     const { buckets } = this.#metrics.get(name)!.metric;
-    let at = 0;
-    while (at < buckets.length && value > buckets[at]!) at++;
-    series.counts[at]! += 1;
+    let bucketIndex = 0;
+    while (bucketIndex < buckets.length && value > buckets[bucketIndex]!) bucketIndex++;
+    series.counts[bucketIndex]! += 1;
     series.count += 1;
     series.value += value;
   }
@@ -94,7 +98,7 @@ export class PipelineMetrics {
     const key = formatLabels(labels);
     let found = series.get(key);
     if (found === undefined) {
-      if (series.size >= SERIES_MAX) {
+      if (series.size >= MAX_SERIES) {
         this.#warnAtLimit(name, key);
         return undefined;
       }
@@ -112,7 +116,7 @@ export class PipelineMetrics {
     this.#logger.log(
       "warn",
       "dropping new series of a metrics stage; use fewer labels or lower max_idle_duration",
-      { metric, limit: SERIES_MAX, labels },
+      { metric, limit: MAX_SERIES, labels },
     );
   }
 }

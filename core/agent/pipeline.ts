@@ -1,4 +1,9 @@
-/** Compiles and runs the `pipeline_stages` of a scrape config. */
+/**
+ * Compiles and runs the `pipeline_stages` of a scrape config. Most stages are functions that modify
+ * an entry in place and return false to drop it. A buffering stage, such as `multiline`, is an
+ * object that may hold entries back and pass them to a `next` callback later. A stage's "shape" is
+ * the schema of its settings.
+ */
 import { GoError } from "../lib/go/go-error.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Entry } from "./entry.ts";

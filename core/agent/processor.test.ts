@@ -18,6 +18,10 @@ import { MultilineStage } from "./stages/multiline.ts";
 
 const SECOND = 1_000_000_000n;
 
+/**
+ * Creates a processor with an empty pipeline. `client` and `limits` are YAML for the client block
+ * and for `limits_config`.
+ */
 function createProcessor(client = "", limits = "") {
   const config = readAgentConfig(
     `clients: [{url: "http://server/push", ${client}}]\nlimits_config: {${limits}}`,

@@ -1,6 +1,10 @@
 /**
- * Receives lines from all sources, runs their job's pipeline, applies limits and batches them.
- * Batches go to the sink together with the positions of their sources.
+ * Receives lines from all of the agent's sources, runs their job's pipeline, applies limits and
+ * batches them.
+ *
+ * A source submits lines and then records its read position. A flush hands the batches and the
+ * positions to the sink in one call, a "put", so that a position is never saved without the lines
+ * before it. Only a few puts may be in flight, so a slow sink blocks the sources.
  */
 
 import { rawText } from "../lib/bytes/raw-text.ts";
@@ -52,11 +56,14 @@ export interface Destination {
 /** How much a source reads at a time. */
 export const READ_BLOCK_BYTES = 1 << 18;
 /** The limit on puts in flight while reading continues. */
-const PUTS_MAX = 4;
-/** After the sink has blocked them for this long, sources get as long to resume reading. */
+const MAX_PENDING_PUTS = 4;
+/**
+ * If the sink blocks a flush for at least this long, stage timeouts are suspended for this long
+ * afterwards, so that sources can read the rest of a buffered entry.
+ */
 const STALL_MS = 500;
 /** If the clock is set back by less than this, timestamps keep increasing. */
-const CLOCK_STEP_MAX_NS = 60_000_000_000n;
+const MAX_CLOCK_STEP_NS = 60_000_000_000n;
 
 export class EntryProcessor {
   readonly #options: ProcessorOptions;
@@ -70,7 +77,7 @@ export class EntryProcessor {
   #positions = new Map<string, Position>();
   #oldestUnflushedMs: number | undefined;
   #nextTime = 0n;
-  #resumedByMs = 0;
+  #timeoutsPausedUntilMs = 0;
   /** Whether the sink has rejected a put. */
   isRejected = false;
 
@@ -101,7 +108,7 @@ export class EntryProcessor {
   nextTimestamp(lines = 1): bigint {
     const now = this.#options.clock.now();
     const next = this.#nextTime;
-    const time = now < next && next - now < CLOCK_STEP_MAX_NS ? next : now;
+    const time = now < next && next - now < MAX_CLOCK_STEP_NS ? next : now;
     this.#nextTime = time + BigInt(lines);
     return time;
   }
@@ -160,7 +167,7 @@ export class EntryProcessor {
 
   /** Whether enough is buffered that the caller should flush. */
   get isFull(): boolean {
-    return this.#batcher.hasFull || this.#batcher.bytes >= this.#flushBytes;
+    return this.#batcher.hasClosedBatches || this.#batcher.bytes >= this.#flushBytes;
   }
 
   /** Resolves when the job may submit more lines. */
@@ -175,7 +182,7 @@ export class EntryProcessor {
   async tick(): Promise<void> {
     const now = this.#options.clock.ticksMs();
     // While the sink blocks the sources, the rest of a buffered entry may be waiting to be read.
-    if (this.#pendingPuts.size < PUTS_MAX && now >= this.#resumedByMs)
+    if (this.#pendingPuts.size < MAX_PENDING_PUTS && now >= this.#timeoutsPausedUntilMs)
       for (const { pipeline } of this.#jobs) pipeline.tick(this.#deliver);
     const isDue =
       this.#oldestUnflushedMs !== undefined && now - this.#oldestUnflushedMs >= this.#batchWaitMs;
@@ -188,8 +195,9 @@ export class EntryProcessor {
   async flush(): Promise<void> {
     const { clock, random } = this.#options;
     const startMs = clock.ticksMs();
-    while (this.#pendingPuts.size >= PUTS_MAX) await Promise.race(this.#pendingPuts);
-    if (clock.ticksMs() - startMs >= STALL_MS) this.#resumedByMs = clock.ticksMs() + STALL_MS;
+    while (this.#pendingPuts.size >= MAX_PENDING_PUTS) await Promise.race(this.#pendingPuts);
+    if (clock.ticksMs() - startMs >= STALL_MS)
+      this.#timeoutsPausedUntilMs = clock.ticksMs() + STALL_MS;
     const positions = this.#takePositions();
     const batches = this.#batcher
       .take()

@@ -40,7 +40,7 @@ test("records and their positions survive a power loss", async () => {
   assert.deepEqual(recovered.at(-1)!.positions.get("a.log"), { offset: "19", mark: "1:2:3" });
   const read: (string | undefined)[] = [];
   for (let seq = 0; seq < reopened.seq; ) {
-    const record = await reopened.after(seq, NEVER_ABORTED);
+    const record = await reopened.waitForRecordAfter(seq, NEVER_ABORTED);
     read.push(decodeLine(record));
     seq = record!.seq;
   }
@@ -94,7 +94,7 @@ test("on a full disk, a put completes once its record is sent from memory", asyn
   const { queue, clock } = await openQueue(disk);
   const put = queue.put([batch("from memory")], new Map());
   await clock.advance(10);
-  assert.equal(decodeLine(await queue.after(0, NEVER_ABORTED)), "from memory");
+  assert.equal(decodeLine(await queue.waitForRecordAfter(0, NEVER_ABORTED)), "from memory");
   queue.markSent(1);
   await clock.advance(2000);
   assert.equal(await put, true);

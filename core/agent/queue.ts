@@ -126,10 +126,10 @@ export class Queue {
   }
 
   /** Waits for the record after `seq`. Returns undefined if the signal aborts. */
-  async after(seq: number, signal: AbortSignal): Promise<QueueRecord | undefined> {
+  async waitForRecordAfter(seq: number, signal: AbortSignal): Promise<QueueRecord | undefined> {
     while (!signal.aborted) {
       const open = this.#openRecords;
-      const found = await this.#segments.after(seq);
+      const found = await this.#segments.findRecordAfter(seq);
       if (found !== undefined) return found;
       // The open segment may have been closed meanwhile.
       if (open !== this.#openRecords) continue;
@@ -282,7 +282,7 @@ class QueueSegments {
   }
 
   /** Returns the first record after `seq`. */
-  async after(seq: number): Promise<QueueRecord | undefined> {
+  async findRecordAfter(seq: number): Promise<QueueRecord | undefined> {
     for (const segment of [...this.#segments]) {
       if (segment.lastSeq <= seq) continue;
       if (segment.records === undefined) {

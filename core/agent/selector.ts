@@ -7,7 +7,7 @@ import { compileLineFilter, type LineFilter } from "../logql/stages/line-filter.
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";
 import type { LineFilterStage } from "../logql/syntax/ast-stages.ts";
-import { parseLineTest } from "../logql/syntax/parse.ts";
+import { parseMatchAllLogQuery } from "../logql/syntax/parse.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Entry } from "./entry.ts";
 import type { LabelSet } from "./label-set.ts";
@@ -16,25 +16,30 @@ export type EntryPredicate = (entry: Entry) => boolean;
 
 /** Throws BadRequest if the text is not a log query. */
 export function compileSelector(text: string, search: ByteSearch): EntryPredicate {
-  const query = parseLineTest(text);
+  const query = parseMatchAllLogQuery(text);
   const matchers = query.matchers.map(compileMatcher);
-  const matchesLabels = compileLabelTest(matchers);
+  const matchesLabels = compileLabelPredicate(matchers);
   const filters = query.stages.filter((stage) => stage.kind === "line-filter");
   if (filters.length < query.stages.length) {
-    const passes = compilePipelineTest(query, search);
+    const passes = compilePipelinePredicate(query, search);
     return (entry) => matchesLabels(entry.labels) && passes(entry);
   }
   if (filters.length === 0) return (entry) => matchesLabels(entry.labels);
-  const tests = (filters as LineFilterStage[]).map((stage) => compileLineFilter(stage, search));
-  return (entry) => matchesLabels(entry.labels) && passesAll(tests, rawBytes(entry.line));
+  const lineFilters = (filters as LineFilterStage[]).map((stage) =>
+    compileLineFilter(stage, search),
+  );
+  return (entry) => matchesLabels(entry.labels) && passesAll(lineFilters, rawBytes(entry.line));
 }
 
+/** Whether a line passes every filter. `wanted` is false for a negated filter, such as `!=`. */
 function passesAll(filters: readonly LineFilter[], text: Uint8Array): boolean {
   return filters.every(({ test, wanted }) => test.test(text, 0, text.length) === wanted);
 }
 
 /** Caches the result per label set, since there are far fewer sets than lines. */
-function compileLabelTest(matchers: readonly CompiledMatcher[]): (labels: LabelSet) => boolean {
+function compileLabelPredicate(
+  matchers: readonly CompiledMatcher[],
+): (labels: LabelSet) => boolean {
   const cache = new WeakMap<LabelSet, boolean>();
   return (labels) => {
     let matches = cache.get(labels);
@@ -46,8 +51,11 @@ function compileLabelTest(matchers: readonly CompiledMatcher[]): (labels: LabelS
   };
 }
 
-/** Handles queries with parsers or label filters. */
-function compilePipelineTest(query: LogExpr, search: ByteSearch): EntryPredicate {
+/**
+ * Compiles a query that has stages other than line filters, by running the full LogQL pipeline on a
+ * block of one line.
+ */
+function compilePipelinePredicate(query: LogExpr, search: ByteSearch): EntryPredicate {
   const pipeline = compilePipeline(query, { search });
   const streams = new WeakMap<LabelSet, ReturnType<typeof pipeline.forStream>>();
   return ({ labels, line, time }) => {

@@ -95,6 +95,10 @@ test("a forbidden tenant does not block others, and invalid credentials cause no
   }
 });
 
+/**
+ * Queues the batches "l1,l2" and "l3", and responds to successive pushes with `statuses`. Returns
+ * the lines of each push and the printed metrics.
+ */
 async function runSender(statuses: readonly number[], dropsRateLimited: boolean) {
   const clock = new SimClock();
   const config = readAgentConfig(`clients:

@@ -119,7 +119,7 @@ export class Sender {
     }: { done: number; sent: (record: QueueRecord) => void; signal: AbortSignal },
   ): Promise<void> {
     for (;;) {
-      const record = await queue.after(done, signal);
+      const record = await queue.waitForRecordAfter(done, signal);
       if (record === undefined) return;
       const attempt = { signal, from: { queue, seq: record.seq } };
       for (const batch of record.batches)
@@ -304,7 +304,7 @@ export class Sender {
     );
     this.#scanProgress = { key: limitedKey, through };
     for (;;) {
-      const record = await queue.after(this.#scanProgress.through, signal);
+      const record = await queue.waitForRecordAfter(this.#scanProgress.through, signal);
       if (record === undefined) return false;
       if (record.batches.flatMap(keys).some((key) => key !== limitedKey)) return true;
       this.#scanProgress.through = record.seq;
@@ -321,7 +321,7 @@ export class Sender {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { config, post } = this.#options;
-    const newest = await queue?.after(queue.seq - 1, signal);
+    const newest = await queue?.waitForRecordAfter(queue.seq - 1, signal);
     const waiting = newest?.batches.map(({ tenant }) => tenant || config.tenant) ?? [];
     const otherTenants = [...new Set([this.#lastTenant ?? denied, ...waiting])].filter(
       (tenant) => tenant !== denied,

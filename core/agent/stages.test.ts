@@ -1,4 +1,8 @@
-/** Compares pipelines and relabelling with results recorded from promtail 2.9.1. */
+/**
+ * Compares the agent's pipeline stages and relabelling with results recorded from promtail 2.9.1.
+ * Each recorded case has a piece of a scrape config and some input lines, with either the streams
+ * and metrics that promtail produced or the error with which it rejected the config.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

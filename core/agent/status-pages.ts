@@ -19,7 +19,7 @@ export interface TargetStatus {
 }
 
 /** The limit on targets shown per job, and on files per target. */
-const SHOWN_MAX = 1000;
+const MAX_SHOWN = 1000;
 
 export function renderTargetsPage(targets: readonly TargetStatus[]): string {
   const active = targets.filter(({ dropped }) => dropped === undefined);
@@ -70,7 +70,7 @@ function renderPage(
     `<tr>${texts.map((text) => `<${tag}>${text}</${tag}>`).join("")}</tr>\n`;
   const jobs = [...new Set(targets.map(({ job }) => job))].map((name) => {
     const jobTargets = targets.filter(({ job }) => job === name);
-    const rows = jobTargets.slice(0, SHOWN_MAX).map((target) => row("td", cells(target)));
+    const rows = jobTargets.slice(0, MAX_SHOWN).map((target) => row("td", cells(target)));
     return `<h2>${escapeHtml(name)} (${summary(jobTargets)})</h2>\n<table>${row("th", headings)}${rows.join("")}</table>${renderOverflow(jobTargets)}`;
   });
   return `<!doctype html>
@@ -88,10 +88,10 @@ function renderLabels(labels: Iterable<Label>): string {
 }
 
 function renderList(texts: readonly string[]): string {
-  const items = texts.slice(0, SHOWN_MAX).map((text) => `<li>${escapeHtml(text)}</li>`);
+  const items = texts.slice(0, MAX_SHOWN).map((text) => `<li>${escapeHtml(text)}</li>`);
   return `<ul>${items.join("")}</ul>${renderOverflow(texts)}`;
 }
 
 function renderOverflow({ length }: readonly unknown[]): string {
-  return length > SHOWN_MAX ? `<p>and ${length - SHOWN_MAX} more</p>` : "";
+  return length > MAX_SHOWN ? `<p>and ${length - MAX_SHOWN} more</p>` : "";
 }

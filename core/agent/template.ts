@@ -24,10 +24,10 @@ export function compileStageTemplate(
   const regex = createRegexCache();
   const now = () => clock.now();
   return (data) => {
-    const effort = new TemplateBudget();
+    const budget = new TemplateBudget();
     const row = { line: "", timeNs: 0n };
     try {
-      return runTemplate(source, data, { row, now, regex, budget: effort, find: functions.find });
+      return runTemplate(source, data, { row, now, regex, budget, find: functions.find });
     } catch (error) {
       if (error instanceof BadRequest) return undefined;
       throw error;

@@ -25,6 +25,10 @@ const STORES: readonly Store[] = [
 
 const FILESYSTEM = "common.storage.filesystem";
 
+/**
+ * Copies the one backend configured in `common.storage` to `storage_config` and `ruler.storage`.
+ * `set` records a derived value; errors are appended to `problems`.
+ */
 export function applyCommonStorage(
   config: Config,
   set: (path: string, value: Value) => void,
@@ -51,7 +55,7 @@ export function applyCommonStorage(
       [`common.storage.${common}`, `ruler.storage.${common}`],
       ["common.storage.hedging", "storage_config.hedging"],
     ] as const;
-    for (const [source, target] of copies) copyBelow(config, set, { source, target });
+    for (const [source, target] of copies) copyBlock(config, set, { source, target });
   }
 }
 
@@ -65,7 +69,7 @@ function isConfigured(config: Config, { common, identifyingKeys }: Store): boole
   return identifyingKeys.some((key) => (textAt(key) ?? "") !== "");
 }
 
-function copyBelow(
+function copyBlock(
   config: Config,
   set: (path: string, value: Value) => void,
   { source, target }: { source: string; target: string },

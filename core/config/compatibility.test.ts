@@ -85,8 +85,11 @@ test("the default server enables Drilldown features only in a new data directory
   assert.match(missingFeatures(older), /service names/);
 });
 
-/** The features that are on, and whether the release is reported as ambiguous. */
-function features({ config, warnings }: LoadedConfig): string {
+/**
+ * Returns the enabled features as space-separated words, plus "warning" if loading warned that the
+ * Loki release is ambiguous.
+ */
+function listEnabledFeatures({ config, warnings }: LoadedConfig): string {
   const states = {
     metadata: config.bool("limits_config.allow_structured_metadata"),
     volumes: config.bool("limits_config.volume_enabled"),
@@ -100,27 +103,27 @@ function features({ config, warnings }: LoadedConfig): string {
 }
 
 const ALL_FEATURES = "metadata volumes services levels";
-const LOKI_3 = "pattern_ingester: {enabled: false}\n";
-const LOKI_2 = "compactor: {shared_store: filesystem}\n";
+const LOKI_3_ONLY_YAML = "pattern_ingester: {enabled: false}\n";
+const LOKI_2_ONLY_YAML = "compactor: {shared_store: filesystem}\n";
 
 for (const [text, version, expected] of [
   ["", "v13", "metadata volumes warning"],
   ["", "v12", ""],
   ["limits_config: {allow_structured_metadata: false}", "v12", "warning"],
   ["limits_config: {allow_structured_metadata: false, volume_enabled: false}", "v13", "warning"],
-  [LOKI_3, "v13", ALL_FEATURES],
+  [LOKI_3_ONLY_YAML, "v13", ALL_FEATURES],
   ["bloom_compactor: {enabled: false}", "v13", ALL_FEATURES],
   ["query_range: {series_results_cache: {cache: {default_validity: 1h}}}", "v13", ALL_FEATURES],
-  [`${LOKI_3}ruler: {remote_write: {client: {url: "http://a"}}}`, "v13", ALL_FEATURES],
+  [`${LOKI_3_ONLY_YAML}ruler: {remote_write: {client: {url: "http://a"}}}`, "v13", ALL_FEATURES],
   ["limits_config: {discover_service_name: []}", "v13", "metadata volumes levels"],
-  [LOKI_3, "v12", "volumes services levels"],
-  [LOKI_2, "v13", "metadata volumes"],
-  [LOKI_2 + LOKI_3, "v13", "metadata volumes warning"],
-  [`${LOKI_3}compatibility: 2`, "v13", ""],
+  [LOKI_3_ONLY_YAML, "v12", "volumes services levels"],
+  [LOKI_2_ONLY_YAML, "v13", "metadata volumes"],
+  [LOKI_2_ONLY_YAML + LOKI_3_ONLY_YAML, "v13", "metadata volumes warning"],
+  [`${LOKI_3_ONLY_YAML}compatibility: 2`, "v13", ""],
 ] as const) {
   test(`${JSON.stringify(text)} with schema ${version} gives: ${expected}`, async () => {
     const loaded = await load(text, version);
-    assert.equal(features(loaded), expected);
+    assert.equal(listEnabledFeatures(loaded), expected);
     assert.equal(loaded.config.bool("legacy_read_target"), true);
     assert.equal(loaded.config.bytes("limits_config.max_line_size"), 0);
   });
@@ -128,22 +131,22 @@ for (const [text, version, expected] of [
 
 test("metadata is accepted only once the v13 period has begun", async () => {
   const text = `${schema("v12")}    - {from: 2024-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}`;
-  const at = (day: string) =>
+  const loadOnDay = (day: string) =>
     loadConfig({
       args: ["-config.file=x"],
       readFile: async () => text,
       env: {},
       nowMs: Date.parse(day),
     });
-  assert.equal(features(await at("2023-12-31")), "volumes warning");
-  assert.equal(features(await at("2024-01-01")), "metadata volumes warning");
+  assert.equal(listEnabledFeatures(await loadOnDay("2023-12-31")), "volumes warning");
+  assert.equal(listEnabledFeatures(await loadOnDay("2024-01-01")), "metadata volumes warning");
 });
 
 test("a Loki 3 key does not enable label discovery in an existing default data directory", async () => {
   const loaded = await loadConfig({
     args: ["-config.file=x"],
-    readFile: async () => LOKI_3,
+    readFile: async () => LOKI_3_ONLY_YAML,
     env: {},
   });
-  assert.equal(features(loaded), "metadata volumes");
+  assert.equal(listEnabledFeatures(loaded), "metadata volumes");
 });

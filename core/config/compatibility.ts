@@ -10,21 +10,24 @@ import { KEYS } from "./keys.ts";
 import { activePeriod } from "./validate.ts";
 import type { Layer, Value } from "./value.ts";
 
-const PATTERNS = "pattern_ingester.enabled";
-const METADATA = "limits_config.allow_structured_metadata";
-const VOLUMES = "limits_config.volume_enabled";
-const DISCOVERY = ["limits_config.discover_service_name", "limits_config.discover_log_levels"];
+const PATTERNS_KEY = "pattern_ingester.enabled";
+const METADATA_KEY = "limits_config.allow_structured_metadata";
+const VOLUMES_KEY = "limits_config.volume_enabled";
+const DISCOVERY_KEYS = ["limits_config.discover_service_name", "limits_config.discover_log_levels"];
 
 /** The Drilldown feature that each key enables. */
 const DRILLDOWN: Readonly<Record<string, string>> = {
   "limits_config.discover_service_name": "service names",
   "limits_config.discover_log_levels": "levels",
-  [VOLUMES]: "volumes",
-  [METADATA]: "structured metadata",
-  [PATTERNS]: "patterns",
+  [VOLUMES_KEY]: "volumes",
+  [METADATA_KEY]: "structured metadata",
+  [PATTERNS_KEY]: "patterns",
 };
 
-/** The Loki 3 values of the keys that Drilldown needs. Loki's sample files also enable patterns. */
+/**
+ * The settings that Drilldown needs, each at its Loki 3 default (`newer` in the key definition).
+ * Patterns have no such default, but Loki's sample files enable them.
+ */
 export const DRILLDOWN_LAYER: Layer = new Map(
   Object.keys(DRILLDOWN).map((path) => [path, KEYS.get(path)?.newer ?? true]),
 );
@@ -41,10 +44,10 @@ export function applyCompatibility(
     problems.push(`compatibility is ${quote(configured)}, want "2" or "3"`);
   if (release !== "3") return;
   for (const { path, newer } of KEYS.values()) if (newer !== undefined) set(path, newer);
-  set(PATTERNS, true);
+  set(PATTERNS_KEY, true);
   // Older chunk formats cannot store metadata, and Loki 3 would not start with it.
   const schema = config.items("schema_config.configs").at(-1)?.["schema"];
-  if (schema !== "v13") set(METADATA, false);
+  if (schema !== "v13") set(METADATA_KEY, false);
 }
 
 export interface InferredDefaults {
@@ -72,24 +75,24 @@ export function inferDefaults(
   const schemas = periods
     .slice(Math.max(0, activePeriod(periods, nowMs)))
     .map(({ schema }) => schema);
-  const newerKey = [...file.keys()].find(isOnlyInLoki3);
-  const olderKey = [...file.keys()].find(isOnlyInLoki2);
-  const isLoki3 = newerKey !== undefined && olderKey === undefined;
+  const loki3Key = [...file.keys()].find(isOnlyInLoki3);
+  const loki2Key = [...file.keys()].find(isOnlyInLoki2);
+  const isLoki3 = loki3Key !== undefined && loki2Key === undefined;
 
-  const enabled = isLoki3 ? [...DISCOVERY] : [];
-  if (isLoki3 || schemas.includes("v13")) enabled.push(VOLUMES);
+  const enabled = isLoki3 ? [...DISCOVERY_KEYS] : [];
+  if (isLoki3 || schemas.includes("v13")) enabled.push(VOLUMES_KEY);
   // Chunks of an older schema would drop the metadata.
-  if (schemas.every((schema) => schema === "v13")) enabled.push(METADATA);
+  if (schemas.every((schema) => schema === "v13")) enabled.push(METADATA_KEY);
   const layer = new Map(enabled.map((path) => [path, KEYS.get(path)!.newer!]));
 
   // Loki 3 starts on an older schema only if metadata is turned off.
-  const suitsLoki3 = schemas.includes("v13") || isSet(METADATA);
-  const isAmbiguous = olderKey === undefined ? !isLoki3 && suitsLoki3 : newerKey !== undefined;
-  if (!isAmbiguous || DISCOVERY.every(isSet)) return { layer, warnings: [] };
+  const suitsLoki3 = schemas.includes("v13") || isSet(METADATA_KEY);
+  const isAmbiguous = loki2Key === undefined ? !isLoki3 && suitsLoki3 : loki3Key !== undefined;
+  if (!isAmbiguous || DISCOVERY_KEYS.every(isSet)) return { layer, warnings: [] };
   const reason =
-    olderKey === undefined
+    loki2Key === undefined
       ? "the file suits both Loki 2 and Loki 3"
-      : `the file has keys of both Loki 2 (${olderKey}) and Loki 3 (${newerKey})`;
+      : `the file has keys of both Loki 2 (${loki2Key}) and Loki 3 (${loki3Key})`;
   const warning = `${reason}, so service_name and detected_level are not added by default; set compatibility (LOKITS_COMPATIBILITY) to "3" for the defaults of Loki 3, or to "2" for those of Loki 2, which reject structured metadata`;
   return { layer, warnings: [warning] };
 }

@@ -1,6 +1,7 @@
 /**
- * Typed access to settings by path. The first layer that sets a key wins; otherwise its default
- * applies.
+ * Typed access to settings by dotted path, such as `server.http_listen_port`. A layer holds the
+ * values from one source, such as the flags or the file. The first layer that sets a key wins;
+ * otherwise the key's default applies.
  */
 import { assert, Bug } from "../model/errors.ts";
 import { KEYS, keysBelow } from "./keys.ts";

@@ -1,13 +1,14 @@
 /**
- * Derives values from other settings, mainly from `common`. They override defaults, but an
- * explicitly set key always wins.
+ * Derives values from other settings, mainly from `common`; for example, `common.path_prefix` gives
+ * the WAL directory. Each rule reads the explicit settings from `config` and records its results
+ * with `set`. Derived values override defaults, but an explicitly set key always wins.
  */
 
 import { applyCommonStorage } from "./common-storage.ts";
 import { applyCompatibility } from "./compatibility.ts";
 import type { Config } from "./config.ts";
 import { keysBelow } from "./keys.ts";
-import { applyRings, TOKEN_FILES } from "./ring-defaults.ts";
+import { deriveRingSettings, TOKEN_FILES } from "./ring-defaults.ts";
 import type { Layer, Value } from "./value.ts";
 
 /** The derived values, and any problems that prevent deriving them. */
@@ -25,21 +26,21 @@ export function deriveValues(config: Config, folder = ""): DerivedValues {
   };
   // This runs first, so that the later rules override its defaults.
   applyCompatibility(config, set, problems);
-  applySchedulerRing(config, set);
-  applyRings(config, set);
-  applyPathPrefix(config, set);
-  applyReplication(config, set);
-  applyTokens(config, set, problems);
+  enableSchedulerRingIfNoAddress(config, set);
+  deriveRingSettings(config, set);
+  deriveDirectories(config, set);
+  deriveReplicationFactors(config, set);
+  deriveTokenFilePaths(config, set, problems);
   applyCommonStorage(config, set, problems);
-  applyChunkFolder(config, folder, set);
-  applyDeleteStore(config, set);
-  applyCaches(config, set);
+  deriveChunkDirectory(config, folder, set);
+  deriveDeleteRequestStore(config, set);
+  deriveCacheSettings(config, set);
   return { layer, problems };
 }
 
 export type SetValue = (path: string, value: Value) => void;
 
-function applySchedulerRing(config: Config, set: SetValue): void {
+function enableSchedulerRingIfNoAddress(config: Config, set: SetValue): void {
   const addresses = [
     "frontend_worker.frontend_address",
     "frontend_worker.scheduler_address",
@@ -51,7 +52,7 @@ function applySchedulerRing(config: Config, set: SetValue): void {
   }
 }
 
-function applyPathPrefix(config: Config, set: SetValue): void {
+function deriveDirectories(config: Config, set: SetValue): void {
   const prefix = config.text("common.path_prefix").replace(/\/$/, "");
   if (prefix === "") return;
   set("ruler.rule_path", `${prefix}/rules-temp`);
@@ -70,14 +71,14 @@ function applyPathPrefix(config: Config, set: SetValue): void {
   }
 }
 
-function applyReplication(config: Config, set: SetValue): void {
+function deriveReplicationFactors(config: Config, set: SetValue): void {
   const factor = config.number("common.replication_factor");
   set("ingester.lifecycler.ring.replication_factor", factor);
   if (!config.isDefault("common.replication_factor"))
     set("index_gateway.ring.replication_factor", factor);
 }
 
-function applyTokens(config: Config, set: SetValue, problems: string[]): void {
+function deriveTokenFilePaths(config: Config, set: SetValue, problems: string[]): void {
   if (!config.bool("common.persist_tokens")) return;
   const prefix = config.text("common.path_prefix").replace(/\/$/, "");
   if (prefix === "") problems.push("if persist_tokens is true, path_prefix MUST be defined");
@@ -85,7 +86,7 @@ function applyTokens(config: Config, set: SetValue, problems: string[]): void {
 }
 
 /** Defaults the chunk directory to one beside the WAL. Loki would fail to start without it. */
-function applyChunkFolder(config: Config, folder: string, set: SetValue): void {
+function deriveChunkDirectory(config: Config, folder: string, set: SetValue): void {
   const periods = config.items("schema_config.configs");
   if (periods.every(({ object_store: store }) => store !== "filesystem")) return;
   const keys = ["common.storage.filesystem.chunks_directory", CHUNK_DIRECTORY_KEY];
@@ -97,7 +98,7 @@ function applyChunkFolder(config: Config, folder: string, set: SetValue): void {
 const CHUNK_DIRECTORY_KEY = "storage_config.filesystem.directory";
 
 /** By default, delete requests are kept in the object store of the newest index period. */
-function applyDeleteStore(config: Config, set: SetValue): void {
+function deriveDeleteRequestStore(config: Config, set: SetValue): void {
   const periods = config.items("schema_config.configs");
   const newest =
     periods.findLast(({ store }) => store === "tsdb") ??
@@ -111,7 +112,7 @@ const RESULTS_CACHE = "query_range.results_cache.cache";
 const STATS_CACHE = "query_range.index_stats_results_cache.cache";
 const INDEX_CACHE = "storage_config.index_queries_cache_config";
 
-function applyCaches(config: Config, set: SetValue): void {
+function deriveCacheSettings(config: Config, set: SetValue): void {
   for (const cache of [CHUNK_CACHE, RESULTS_CACHE]) {
     if (!hasBackend(config, cache)) set(`${cache}.embedded_cache.enabled`, true);
   }

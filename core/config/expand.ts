@@ -20,7 +20,7 @@ export function expandEnvironment(
   environment: Environment,
   onWarning: (warning: string) => void = () => {},
 ): string {
-  return new Expander(text, environment, onWarning).all();
+  return new Expander(text, environment, onWarning).expandAll();
 }
 
 /**
@@ -52,7 +52,7 @@ const OPERATORS = [
 ];
 
 /** A number from this size on is read as a default value rather than as a substring offset. */
-const SUBSTRING_OFFSET_MAX = 1000;
+const MAX_SUBSTRING_OFFSET = 1000;
 
 /** Thrown for invalid syntax, and caught where the expansion began. */
 const INVALID_SYNTAX = Symbol("no form");
@@ -69,7 +69,7 @@ class Expander {
     this.#environment = environment;
   }
 
-  all(): string {
+  expandAll(): string {
     let out = "";
     while (this.#offset < this.#text.length) {
       const next = this.#text.indexOf("$", this.#offset);
@@ -202,7 +202,7 @@ class Expander {
     const [, start = 0, size] = range.split(":").map(Number);
     const chars = [...(rawValue ?? "")];
     if (size !== undefined) return chars.slice(start, start + size).join("");
-    if (rawValue === undefined || start >= SUBSTRING_OFFSET_MAX) return rawValue ?? range.slice(1);
+    if (rawValue === undefined || start >= MAX_SUBSTRING_OFFSET) return rawValue ?? range.slice(1);
     if (start > 0 && start >= chars.length) {
       this.#warn(
         `\${${name}${range}} is a part of the value, and empty; a default is \${${name}:-${start}}`,

@@ -11,8 +11,8 @@ import type { Item, Layer, Value } from "./value.ts";
 import {
   findDuplicateKeys,
   ODD_SPACE,
+  ODD_SPACE_MESSAGE,
   readYaml,
-  SPECIAL_SPACE,
   type YamlEntry,
   type YamlNode,
 } from "./yaml.ts";
@@ -37,13 +37,13 @@ export interface FileLayer {
  * Parsing stops after this many problems. So many suggest that it is the wrong file, and computing
  * spelling suggestions is slow.
  */
-const PROBLEMS_MAX = 100;
+const MAX_PROBLEMS = 100;
 
 export function readFileLayer(text: string, tree: BlockKeys = TREE): FileLayer {
   const { root, problems, rest } = readYaml(text);
   const broken = problems.length > 0;
   const parser = new BlockParser(problems);
-  if (root !== undefined) parser.block(root, tree);
+  if (root !== undefined) parser.parseBlock(root, tree);
   return {
     layer: parser.layer,
     problems: parser.problems,
@@ -59,7 +59,7 @@ export function readBlock(
   tree: BlockKeys,
 ): { layer: Layer; problems: readonly Problem[] } {
   const parser = new BlockParser([]);
-  parser.block(node, tree);
+  parser.parseBlock(node, tree);
   return { layer: parser.layer, problems: parser.problems };
 }
 
@@ -72,7 +72,7 @@ class BlockParser {
     this.problems = problems;
   }
 
-  block(node: YamlNode, block: BlockKeys): void {
+  parseBlock(node: YamlNode, block: BlockKeys): void {
     // `ingester:` with nothing below it sets nothing.
     if (node.kind === "scalar" && node.tag === "null") return;
     if (node.kind !== "map") {
@@ -81,12 +81,12 @@ class BlockParser {
     }
     const seen = new Set<string>();
     for (const { key, place, value } of node.entries) {
-      if (this.problems.length > PROBLEMS_MAX) return;
+      if (this.problems.length > MAX_PROBLEMS) return;
       const child = block.children.get(key);
-      if (child === undefined) this.#addProblem(place, unknownField(key, block));
+      if (child === undefined) this.#addProblem(place, unknownFieldMessage(key, block));
       else if (seen.has(key))
         this.#addProblem(place, `field ${key} already set in type ${goTypeName(block)}`);
-      else if (child.kind === "block") this.block(value, child);
+      else if (child.kind === "block") this.parseBlock(value, child);
       else this.#parseKey(value, child, place);
       seen.add(key);
     }
@@ -103,7 +103,7 @@ class BlockParser {
   #parseValue(node: YamlNode, key: Key): Value | undefined {
     const { type } = key;
     if (type === "free") {
-      this.#checkDuplicates(node);
+      this.#rejectNestedDuplicates(node);
       return freeValue(node);
     }
     if (key.note.commas && node.kind === "scalar")
@@ -135,11 +135,11 @@ class BlockParser {
   }
 
   /** Checks a free-form block for duplicate keys at any depth. */
-  #checkDuplicates(node: YamlNode): void {
-    if (node.kind === "list") for (const item of node.items) this.#checkDuplicates(item);
+  #rejectNestedDuplicates(node: YamlNode): void {
+    if (node.kind === "list") for (const item of node.items) this.#rejectNestedDuplicates(item);
     if (node.kind !== "map") return;
     this.#rejectDuplicates(node.entries);
-    for (const { value } of node.entries) this.#checkDuplicates(value);
+    for (const { value } of node.entries) this.#rejectNestedDuplicates(value);
   }
 
   #rejectDuplicates(entries: readonly YamlEntry[]): void {
@@ -165,7 +165,7 @@ class BlockParser {
    */
   #parseItem(node: YamlNode, tree: BlockKeys): Item {
     const parser = new BlockParser(this.problems);
-    parser.block(node, tree);
+    parser.parseBlock(node, tree);
     const prefix = tree.path.length + 1;
     const item: Record<string, Value> = {};
     for (const key of keysIn(tree)) {
@@ -177,8 +177,8 @@ class BlockParser {
 
   #addProblem({ line, column }: SourcePosition, text: string): undefined {
     const count = this.problems.length;
-    if (count > PROBLEMS_MAX) return;
-    const last = count === PROBLEMS_MAX;
+    if (count > MAX_PROBLEMS) return;
+    const last = count === MAX_PROBLEMS;
     this.problems.push({
       line,
       column,
@@ -187,8 +187,8 @@ class BlockParser {
   }
 }
 
-function unknownField(name: string, block: BlockKeys): string {
-  if (ODD_SPACE.test(name)) return SPECIAL_SPACE;
+function unknownFieldMessage(name: string, block: BlockKeys): string {
+  if (ODD_SPACE.test(name)) return ODD_SPACE_MESSAGE;
   const text = `field ${name} not found in type ${goTypeName(block)}`;
   const suggestion = nearest(name, block.children.keys());
   if (suggestion !== undefined) return `${text}, did you mean \`${suggestion}\`?`;
@@ -208,6 +208,7 @@ function typeMismatchMessage(node: YamlNode, goType: string): string {
   return `cannot unmarshal ${node.kind === "list" ? "!!seq" : "!!map"} into ${goType}`;
 }
 
+/** Converts free-form YAML, which has no key definitions, to plain values. */
 export function freeValue(node: YamlNode): Value {
   if (node.kind === "scalar") return freeScalar(node);
   if (node.kind === "list") return node.items.map(freeValue);

@@ -55,6 +55,10 @@ const SERVER_FLAGS: KnownFlags<ProcessFlag> = {
   texts: TEXT_FLAGS,
 };
 
+/**
+ * `layer` holds the configuration values by key path, and `process` the raw text of the other
+ * flags.
+ */
 export interface ParsedFlags<Name extends string = ProcessFlag> {
   readonly layer: Layer;
   readonly process: Readonly<Partial<Record<Name, string>>>;
@@ -63,7 +67,10 @@ export interface ParsedFlags<Name extends string = ProcessFlag> {
 /** The legacy prefix of the compactor's flags, which is accepted in place of `compactor.`. */
 const OLD_COMPACTOR = /^boltdb\.shipper\.compactor\./;
 
-/** Throws a ConfigError of kind "flag", with the messages of Go's flag package. */
+/**
+ * Parses the server's command line. Throws a ConfigError of kind "flag", with the messages of Go's
+ * flag package.
+ */
 export function readFlags(args: readonly string[]): ParsedFlags {
   return readProgramFlags(SERVER_FLAGS, args);
 }
@@ -79,14 +86,14 @@ export function readProgramFlags<Name extends string>(
   for (let index = 0; index < args.length; index++) {
     const arg = args[index]!;
     const [, name, inlineValue] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
-    if (name === undefined) throw flagProblem(badSyntax(arg));
+    if (name === undefined) throw createFlagError(badSyntax(arg));
     const key = keys.get(name) ?? keys.get(name.replace(OLD_COMPACTOR, "compactor."));
     if (key === undefined && !Object.hasOwn(flagSet.process, name))
-      throw flagProblem(unknownFlagMessage(name, flagSet));
+      throw createFlagError(unknownFlagMessage(name, flagSet));
     const isBoolean = key === undefined ? !flagSet.texts.has(name) : key.type === "bool";
     const text = inlineValue ?? (isBoolean ? "true" : args[++index]);
-    if (text === undefined) throw flagProblem(`flag needs an argument: -${name}`);
-    if (key !== undefined) layer.set(key.path, flagValue(key, text, layer.get(key.path)));
+    if (text === undefined) throw createFlagError(`flag needs an argument: -${name}`);
+    if (key !== undefined) layer.set(key.path, parseFlagValue(key, text, layer.get(key.path)));
     else {
       if (isBoolean) checkBoolean(name, text);
       process[name as Name] = text;
@@ -103,12 +110,12 @@ export function isOn(value: string | undefined): boolean {
  * Parses a flag's value. A list flag may be repeated or comma-separated; its items are appended to
  * those in `before`.
  */
-function flagValue({ flag, type }: Key, text: string, before: Value | undefined): Value {
+function parseFlagValue({ flag, type }: Key, text: string, before: Value | undefined): Value {
   if (!isScalar(type)) return [...((before ?? []) as readonly string[]), ...splitList(text)];
   try {
     return SCALARS[type].flag(text);
   } catch (error) {
-    throw flagProblem(flagError(flag, type, text, error));
+    throw createFlagError(flagError(flag, type, text, error));
   }
 }
 
@@ -120,7 +127,7 @@ function checkBoolean(name: string, text: string): void {
   try {
     SCALARS.bool.flag(text);
   } catch (error) {
-    throw flagProblem(flagError(name, "bool", text, error));
+    throw createFlagError(flagError(name, "bool", text, error));
   }
 }
 
@@ -134,7 +141,7 @@ function unknownFlagMessage(name: string, { keys, process }: KnownFlags<string>)
   return `flag provided but not defined: -${name}${hint}`;
 }
 
-function flagProblem(text: string): ConfigError {
+function createFlagError(text: string): ConfigError {
   return new ConfigError("flag", `${text}\nRun with -help to get list of available parameters`, [
     { text },
   ]);

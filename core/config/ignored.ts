@@ -7,7 +7,10 @@ import { Config } from "./config.ts";
 import { KEYS, type Key } from "./keys.ts";
 import { type Layer, sameValue, type Value } from "./value.ts";
 
-/** Ignoring these would break every request or lift a restriction. The values say what to do instead. */
+/**
+ * The settings that cannot be ignored, because that would break every request or lift a
+ * restriction. Each maps to advice on what to do instead.
+ */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
   "server.proxy_protocol_enabled":
     "turn off the PROXY protocol at the load balancer, and use X-Forwarded-For with server.trusted_proxies",
@@ -70,12 +73,12 @@ function requestsFeature(key: Key, value: Value, config: Config): boolean {
   return key.type === "bool" || !sameValue(value, key.newer);
 }
 
-const NAMES_MAX = 5;
+const MAX_NAMES = 5;
 
 /** Names only the first few keys, because a configuration printed by Loki may set hundreds. */
 function formatNoEffectWarning(paths: readonly string[], reason: string): string {
-  const omittedCount = paths.length - NAMES_MAX;
-  const names = `${paths.slice(0, NAMES_MAX).join(", ")}${omittedCount > 0 ? ` and ${omittedCount} more` : ""}`;
+  const omittedCount = paths.length - MAX_NAMES;
+  const names = `${paths.slice(0, MAX_NAMES).join(", ")}${omittedCount > 0 ? ` and ${omittedCount} more` : ""}`;
   return `${names} ${paths.length === 1 ? "has" : "have"} no effect: ${reason}`;
 }
 

@@ -14,6 +14,10 @@ const SPEC = gunzipSync(
   readFileSync(new URL("../../fixtures/config/key-tables.md.gz", import.meta.url)),
 ).toString();
 
+/**
+ * One row of a table. `initial` is the default in Loki 2.9.1, or "absent" if that release lacks the
+ * key. `newer` is the default in Loki 3, "=" if unchanged, or "removed".
+ */
 interface SpecRow {
   readonly key: string;
   readonly type: string;
@@ -153,7 +157,7 @@ const DIFFERENT_DEFAULTS: ReadonlySet<string> = new Set([
 ]);
 
 /** Describes how the key definition differs from the row, or returns "". */
-function difference(row: SpecRow, { path, flags = "" }: BlockLocation): string {
+function describeMismatch(row: SpecRow, { path, flags = "" }: BlockLocation): string {
   const [list, name] = path.split("[]");
   const full = `${path}.${row.key}`;
   const key =
@@ -236,7 +240,7 @@ for (const [section, tableLocations] of Object.entries(LOCATIONS)) {
   test(`keys of ${section} have the specification's types, defaults and flags`, () => {
     const mismatches = tableLocations.flatMap((locations, index) =>
       ((tables.get(section)?.[index] ?? []) as SpecRow[]).flatMap((row) =>
-        locations.map((location) => difference(row, location)).filter((text) => text !== ""),
+        locations.map((location) => describeMismatch(row, location)).filter((text) => text !== ""),
       ),
     );
     assert.deepEqual(mismatches, []);

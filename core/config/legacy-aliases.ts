@@ -6,9 +6,9 @@ import { KEYS } from "./keys.ts";
 import { objectStoreLayer } from "./thanos-objstore.ts";
 import type { Layer, Value } from "./value.ts";
 
-const TIMEOUT = "limits_config.query_timeout";
-const ENGINE_TIMEOUT = "querier.engine.timeout";
-const LOOK_BACK = "chunk_store_config.max_look_back_period";
+const TIMEOUT_KEY = "limits_config.query_timeout";
+const ENGINE_TIMEOUT_KEY = "querier.engine.timeout";
+const LOOK_BACK_KEY = "chunk_store_config.max_look_back_period";
 
 const RENAMED_KEYS = [
   { current: "storage_config.index_segments", former: "storage_config.skip_files" },
@@ -33,6 +33,11 @@ export function unifyRenamedKeys(layer: Layer): Layer {
   return unified;
 }
 
+/**
+ * Returns the values that alternative spellings of settings imply, by key path. Thanos-style
+ * storage blocks set the per-provider blocks, the engine timeout replaces a default query timeout,
+ * and the chunk store's look-back period sets `max_query_lookback`.
+ */
 export function resolveLegacyAliases(config: Config): {
   layer: Layer;
   warnings: readonly string[];
@@ -41,18 +46,18 @@ export function resolveLegacyAliases(config: Config): {
   const warnings: string[] = [];
   // Loki 3.x has no engine timeout.
   const ignoresEngineTimeout =
-    readCompatibilityRelease(config) === "3" && config.isDefault(ENGINE_TIMEOUT);
-  if (config.isDefault(TIMEOUT) && !ignoresEngineTimeout) {
-    const timeout = config.value(ENGINE_TIMEOUT) as bigint;
-    layer.set(TIMEOUT, timeout);
-    if (config.isDefault(ENGINE_TIMEOUT)) {
+    readCompatibilityRelease(config) === "3" && config.isDefault(ENGINE_TIMEOUT_KEY);
+  if (config.isDefault(TIMEOUT_KEY) && !ignoresEngineTimeout) {
+    const timeout = config.value(ENGINE_TIMEOUT_KEY) as bigint;
+    layer.set(TIMEOUT_KEY, timeout);
+    if (config.isDefault(ENGINE_TIMEOUT_KEY)) {
       warnings.push(
-        `global timeout not configured: ${TIMEOUT} has its default, so queries may run ${printGoDuration(timeout)}, as ${ENGINE_TIMEOUT} says; set another value to have it otherwise`,
+        `global timeout not configured: ${TIMEOUT_KEY} has its default, so queries may run ${printGoDuration(timeout)}, as ${ENGINE_TIMEOUT_KEY} says; set another value to have it otherwise`,
       );
     }
   }
-  if (config.ms(LOOK_BACK) > 0) {
-    layer.set("limits_config.max_query_lookback", config.value(LOOK_BACK)!);
+  if (config.ms(LOOK_BACK_KEY) > 0) {
+    layer.set("limits_config.max_query_lookback", config.value(LOOK_BACK_KEY)!);
   }
   return { layer, warnings };
 }

@@ -20,6 +20,10 @@ async function load(text: string, ...args: string[]): Promise<LoadedConfig> {
   });
 }
 
+/**
+ * Registers a test that, given the YAML `text` and the flags `args`, the setting at `path` has the
+ * expected value. `name` describes where that value comes from.
+ */
 function testValue(
   name: string,
   text: string,
@@ -51,15 +55,15 @@ function testRejects(
   });
 }
 
-const IDLE = "ingester.chunk_idle_period";
+const IDLE_PERIOD_KEY = "ingester.chunk_idle_period";
 const HOUR = 3_600_000_000_000n;
-testValue("by default", "", IDLE, HOUR / 2n);
-testValue("the file sets it", "ingester: {chunk_idle_period: 1h}", IDLE, HOUR);
-testValue("a flag sets it", "", IDLE, 2n * HOUR, "-ingester.chunks-idle-period=2h");
+testValue("by default", "", IDLE_PERIOD_KEY, HOUR / 2n);
+testValue("the file sets it", "ingester: {chunk_idle_period: 1h}", IDLE_PERIOD_KEY, HOUR);
+testValue("a flag sets it", "", IDLE_PERIOD_KEY, 2n * HOUR, "-ingester.chunks-idle-period=2h");
 testValue(
   "a flag overrides the file",
   "ingester: {chunk_idle_period: 1h}",
-  IDLE,
+  IDLE_PERIOD_KEY,
   2n * HOUR,
   "-ingester.chunks-idle-period=2h",
 );
@@ -122,10 +126,20 @@ testValue(
   1,
 );
 
-const KV = "ring: {kvstore: {store: inmemory}}";
-testValue("common.ring", `common: {${KV}}`, "ingester.lifecycler.ring.kvstore.store", "inmemory");
-testValue("common.ring", `common: {${KV}}`, "compactor.compactor_ring.kvstore.store", "inmemory");
-testValue("common.ring", `common: {${KV}}`, "ruler.ring.kvstore.prefix", "rulers/");
+const IN_MEMORY_RING = "ring: {kvstore: {store: inmemory}}";
+testValue(
+  "common.ring",
+  `common: {${IN_MEMORY_RING}}`,
+  "ingester.lifecycler.ring.kvstore.store",
+  "inmemory",
+);
+testValue(
+  "common.ring",
+  `common: {${IN_MEMORY_RING}}`,
+  "compactor.compactor_ring.kvstore.store",
+  "inmemory",
+);
+testValue("common.ring", `common: {${IN_MEMORY_RING}}`, "ruler.ring.kvstore.prefix", "rulers/");
 testValue(
   "common.ring",
   "common: {ring: {heartbeat_timeout: 5m}}",
@@ -135,7 +149,7 @@ testValue(
 testValue("common.ring", "common: {ring: {instance_port: 9}}", "ingester.lifecycler.port", 9);
 testValue(
   "a component's ring overrides common.ring",
-  `common: {${KV}}\ndistributor: {ring: {kvstore: {store: etcd}}}`,
+  `common: {${IN_MEMORY_RING}}\ndistributor: {ring: {kvstore: {store: etcd}}}`,
   "distributor.ring.kvstore.store",
   "etcd",
 );
@@ -147,19 +161,19 @@ testValue(
 );
 testValue(
   "common.ring overrides join_members",
-  `common: {${KV}}\nmemberlist: {join_members: [a]}`,
+  `common: {${IN_MEMORY_RING}}\nmemberlist: {join_members: [a]}`,
   "ruler.ring.kvstore.store",
   "inmemory",
 );
 testValue(
   "the ingester's ring",
-  `ingester: {lifecycler: {${KV}}}`,
+  `ingester: {lifecycler: {${IN_MEMORY_RING}}}`,
   "query_scheduler.scheduler_ring.kvstore.store",
   "inmemory",
 );
 testValue(
   "the ingester's ring is not copied to a configured ring",
-  `ingester: {lifecycler: {${KV}}}\ndistributor: {ring: {heartbeat_period: 1s}}`,
+  `ingester: {lifecycler: {${IN_MEMORY_RING}}}\ndistributor: {ring: {heartbeat_period: 1s}}`,
   "distributor.ring.kvstore.store",
   "consul",
 );

@@ -1,6 +1,9 @@
 /**
- * Loads a configuration. In rising precedence, the layers are defaults, derived values, the file,
- * environment variables and flags. All errors of a kind are reported together.
+ * Loads a configuration by stacking layers, each a map from key paths to the values of one source.
+ * In rising precedence, they are defaults, derived values, the file, environment variables and
+ * flags. Without a file, or if the file has no `schema_config`, a built-in single-process
+ * configuration (the "default server") is added below the file. All errors of a kind are reported
+ * together.
  */
 
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
@@ -89,7 +92,8 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const { process, layer: flags } = readFlags(options.args);
   const environment = readEnvironment(options.env);
   const processFlags = { ...environment.process, ...process };
-  const { name, text } = (await readFirst(processFlags["config.file"], options.readFile)) ?? {};
+  const { name, text } =
+    (await readFirstExistingFile(processFlags["config.file"], options.readFile)) ?? {};
   const verify = isOn(processFlags["verify-config"]);
   const expand = isOn(processFlags["config.expand-env"]);
   const file =
@@ -98,14 +102,15 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     withShortcuts(flags, process),
     withShortcuts(environment.layer, environment.process),
   ];
-  const isDefaultServer = !file.layer.has(PERIODS) && !/^schema_config\s*:/m.test(text ?? "");
+  const isDefaultServer = !file.layer.has(PERIODS_KEY) && !/^schema_config\s*:/m.test(text ?? "");
   if (!isDefaultServer && processFlags.store !== undefined) {
     const message = `--store cannot be combined with ${name}: its schema_config chooses the store`;
     throw new ConfigError("flag", message, [{ text: message }]);
   }
   const explicitLayers = [...overrideLayers, file.layer];
-  // Only a file or `--store` can switch the built-in configuration to an object store. Storage
-  // flags alone never have, so honouring them now would hide existing local data.
+  // Only a file or `--store` can switch the built-in configuration to an object store. Earlier
+  // releases kept data on the local disk despite other storage flags, so honouring those flags now
+  // would hide that data.
   const mayUseObjectStore =
     isDefaultServer && file.problems.length === 0 && (text ?? processFlags.store) !== undefined;
   const store = mayUseObjectStore ? configuredStore(new Config(explicitLayers)) : undefined;
@@ -225,7 +230,7 @@ const NO_FILE: ParsedFile = {
   places: new Map(),
   warnings: [],
 };
-const PERIODS = "schema_config.configs";
+const PERIODS_KEY = "schema_config.configs";
 
 async function buildDefaultServerLayer(
   set: readonly Layer[],
@@ -249,14 +254,16 @@ async function buildDefaultServerLayer(
   }
   if (store !== undefined)
     layer.set(
-      PERIODS,
-      new Config([layer]).items(PERIODS).map((period) => ({ ...period, object_store: store.name })),
+      PERIODS_KEY,
+      new Config([layer])
+        .items(PERIODS_KEY)
+        .map((period) => ({ ...period, object_store: store.name })),
     );
   return { ...NO_FILE, layer, warnings };
 }
 
 /** The first file of `-config.file` that exists; undefined when the flag is not given. */
-async function readFirst(
+async function readFirstExistingFile(
   list: string | undefined,
   readFile: LoadOptions["readFile"],
 ): Promise<{ name: string; text: string } | undefined> {
@@ -339,7 +346,7 @@ function createParseError(name: string | undefined, file: FileLayer, expand: boo
 // Searching by trial means that checks need not declare which keys they read.
 
 /** Bounds the number of keys tried. Real files have fewer. */
-const KEYS_TRIED_MAX = 2_000;
+const MAX_KEYS_TRIED = 2_000;
 
 /**
  * Adds a source position to each problem where possible. `check` validates a variant of the file
@@ -352,7 +359,7 @@ function locateProblems(
 ): readonly ConfigProblem[] {
   const unlocated = new Set(problems);
   const found = new Map<string, { readonly line: number; readonly column: number }>();
-  for (const path of [...layer.keys()].slice(0, KEYS_TRIED_MAX)) {
+  for (const path of [...layer.keys()].slice(0, MAX_KEYS_TRIED)) {
     if (unlocated.size === 0) break;
     const position = places.get(path);
     if (position === undefined) continue;

@@ -6,7 +6,7 @@ import { gunzipSync } from "node:zlib";
 import { loadConfig } from "./load.ts";
 
 /** The start-up log must stay readable. */
-const WARNINGS_MAX = 20;
+const MAX_WARNINGS = 20;
 
 for (const version of ["2.9.1", "3.7.6"]) {
   test(`the configuration that Loki ${version} prints is read, with few warnings`, async () => {
@@ -16,7 +16,7 @@ for (const version of ["2.9.1", "3.7.6"]) {
       readFile: async () => gunzipSync(readFileSync(file)).toString(),
       env: {},
     });
-    assert.ok(warnings.length <= WARNINGS_MAX, warnings.join("\n"));
+    assert.ok(warnings.length <= MAX_WARNINGS, warnings.join("\n"));
     for (const warning of warnings) assert.ok(warning.length < 600, warning);
   });
 }

@@ -12,9 +12,9 @@ export function maskSecret(text: string): string {
 }
 
 /**
- * Masks credentials in URLs. The password extends to the last `@`, because users forget to escape
- * it; this can also hide a port before a path with `@`. A user name without a password may be a
- * token, and so may a parameter.
+ * Masks passwords and secret query parameters in URLs. A user name without a password is masked
+ * too, since it may be a token. A password is taken to extend to the last `@`, because users forget
+ * to escape that character. As a side effect, the port in `http://host:80/a@b` is masked.
  */
 export function maskUrls(text: string): string {
   const masked = text
@@ -39,9 +39,12 @@ export const HEADERS = /(^|[._])(headers|proxy_connect_header)$/;
 /** The location of a secret is not itself secret. */
 const LOCATION_SUFFIX = /_(file|path|url|dir)$/i;
 
-/** Masks secrets in free-form YAML. */
-export function maskFree(value: Value, hidden = false): Value {
-  if (Array.isArray(value)) return value.map((item) => maskFree(item, hidden));
+/**
+ * Masks secrets in free-form YAML, where they can be recognised only by their key names. `isSecret`
+ * is true below such a key, and masks every value.
+ */
+export function maskFree(value: Value, isSecret = false): Value {
+  if (Array.isArray(value)) return value.map((item) => maskFree(item, isSecret));
   if (typeof value === "object") {
     const entries = Object.entries(value as { readonly [key: string]: Value });
     return Object.fromEntries(
@@ -49,11 +52,11 @@ export function maskFree(value: Value, hidden = false): Value {
         name,
         maskFree(
           item,
-          hidden || HEADERS.test(name) || (SECRET_NAME.test(name) && !LOCATION_SUFFIX.test(name)),
+          isSecret || HEADERS.test(name) || (SECRET_NAME.test(name) && !LOCATION_SUFFIX.test(name)),
         ),
       ]),
     );
   }
-  if (hidden) return maskSecret(String(value));
+  if (isSecret) return maskSecret(String(value));
   return typeof value === "string" ? maskUrls(value) : value;
 }

@@ -45,7 +45,7 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
   let defaultSwitches = DEFAULT_PUSH_LOG_OPTIONS;
   for (const { name, text } of files) {
     const reader = new OverridesParser(merged, warnings);
-    reader.file(text);
+    reader.parseFile(text);
     defaultSwitches = reader.defaultSwitches ?? defaultSwitches;
     if (reader.problems.length === 0) continue;
     const problems = reader.problems.map(({ line, column, text }) => {
@@ -83,12 +83,12 @@ function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
   );
 }
 
-const NAMES_MAX = 5;
+const MAX_NAMES = 5;
 
 function formatTenants(tenants: readonly string[]): string {
-  const omittedCount = tenants.length - NAMES_MAX;
+  const omittedCount = tenants.length - MAX_NAMES;
   return (
-    tenants.slice(0, NAMES_MAX).join(", ") + (omittedCount > 0 ? ` and ${omittedCount} more` : "")
+    tenants.slice(0, MAX_NAMES).join(", ") + (omittedCount > 0 ? ` and ${omittedCount} more` : "")
   );
 }
 
@@ -110,7 +110,7 @@ class OverridesParser {
     this.#warnings = warnings;
   }
 
-  file(text: string): void {
+  parseFile(text: string): void {
     const { root, problems } = readYaml(text);
     this.problems.push(...problems);
     if (root === undefined) return;

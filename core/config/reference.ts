@@ -69,7 +69,7 @@ export function allSettings(keys: Iterable<Key> = KEYS.values()): Key[] {
   });
 }
 
-/** Empty if the setting has no description. */
+/** Returns a setting's description as a sentence, or "" if it has none. */
 export function describe({ note }: Key): string {
   return note.description === undefined ? "" : `${note.description}.`;
 }
@@ -84,11 +84,16 @@ export function referencePage(): string {
     ({ path }) => /^\w+(?=\.)/.exec(path)?.[0] ?? "",
   )) {
     out += `\n## ${block === "" ? "Top level" : `\`${block}\``}\n\n`;
-    for (const key of keys) out += `- \`${key.path}\`: ${describe(key)}\\\n  ${details(key)}\n`;
+    for (const key of keys)
+      out += `- \`${key.path}\`: ${describe(key)}\\\n  ${formatDetails(key)}\n`;
   }
   return out;
 }
 
+/**
+ * Renders the Markdown table of ignored settings, with one row per reason. A block whose keys all
+ * share a reason is shortened to `block.*`, and sibling keys to `block.{a, b}`.
+ */
 export function ignoredPage(): string {
   const settings = allSettings().map((key) => ({ path: key.path, reason: key.note.ignored }));
   const blocksAbove = (path: string) =>
@@ -127,7 +132,7 @@ export function flagsPage(): string {
   let ignored = "";
   for (const key of keys.sort((left, right) => (left.flag < right.flag ? -1 : 1))) {
     const usage = `  -${key.flag} ${typeName(key.type).replace(/ \(.*/, "")}\n`;
-    const initial = initialText(key);
+    const initial = formatDefault(key);
     if (key.note.ignored !== undefined) ignored += usage;
     else
       out += usage + explain(`${describe(key)} (${key.path}${initial && `, default ${initial}`})`);
@@ -142,9 +147,9 @@ function wrap(text: string, indent: string): string {
   return text.replaceAll(/(.{1,72}|\S+)(?: |$)/g, `${indent}$1\n`);
 }
 
-function details(key: Key): string {
+function formatDetails(key: Key): string {
   const { newer, lokitsOnly, added, removed, only, hidden, deprecated } = key.note;
-  const initial = initialText(key);
+  const initial = formatDefault(key);
   const variable = KEYS.has(key.path) && getKeyVariable(key);
   return [
     typeName(key.type),
@@ -168,7 +173,7 @@ function typeName(type: KeyType): string {
   return "list" in type ? "list of blocks" : "blocks by name";
 }
 
-function initialText({ type, initial }: Key): string {
+function formatDefault({ type, initial }: Key): string {
   if (initial === undefined) return "";
   const value: Value = isScalar(type) ? SCALARS[type].print(initial) : initial;
   return Array.isArray(value) ? value.join(",") : String(value);

@@ -1,12 +1,19 @@
-/** Derives the settings of every ring from `common.ring`, `memberlist` or the ingester's ring. */
+/**
+ * Derives the settings of each component's hash ring, so that users need to configure only one. The
+ * first rule that applies is used:
+ *
+ * 1. If `common.ring` is set, it is copied to every ring.
+ * 2. If `memberlist.join_members` is set, every ring is stored in memberlist.
+ * 3. If the ingester's ring is set, it is copied to the rings that have no settings of their own.
+ */
 import type { Config } from "./config.ts";
 import { KEYS, keysBelow } from "./keys.ts";
 import type { Value } from "./value.ts";
 
 /** Maps the keys of `common.ring` to a ring's own key names. A ring may lack some of them. */
-type Names = Readonly<Record<string, string>>;
+type RingKeyNames = Readonly<Record<string, string>>;
 
-const STANDARD_KEY_NAMES: Names = {
+const STANDARD_KEY_NAMES: RingKeyNames = {
   heartbeat_period: "heartbeat_period",
   heartbeat_timeout: "heartbeat_timeout",
   tokens_file_path: "tokens_file_path",
@@ -20,7 +27,7 @@ const STANDARD_KEY_NAMES: Names = {
 };
 
 /** The ingester's ring has different key names. */
-const INGESTER_KEY_NAMES: Names = {
+const INGESTER_KEY_NAMES: RingKeyNames = {
   heartbeat_period: "heartbeat_period",
   heartbeat_timeout: "ring.heartbeat_timeout",
   tokens_file_path: "tokens_file_path",
@@ -33,14 +40,18 @@ const INGESTER_KEY_NAMES: Names = {
   instance_enable_ipv6: "enable_inet6",
 };
 
-interface Ring {
+/**
+ * Where a ring's settings are: the path of its block, the path of its KV store block, and its key
+ * names.
+ */
+interface RingConfigPaths {
   readonly path: string;
   readonly kvstore: string;
-  readonly names: Names;
+  readonly names: RingKeyNames;
 }
 
 const COMMON_RING = standardRing("common.ring");
-const INGESTER_RING: Ring = {
+const INGESTER_RING: RingConfigPaths = {
   path: "ingester.lifecycler",
   kvstore: "ingester.lifecycler.ring.kvstore",
   names: INGESTER_KEY_NAMES,
@@ -54,41 +65,50 @@ const OTHER_RINGS = [
 ].map(standardRing);
 const RINGS = [INGESTER_RING, ...OTHER_RINGS];
 
-function standardRing(path: string): Ring {
+function standardRing(path: string): RingConfigPaths {
   return { path, kvstore: `${path}.kvstore`, names: STANDARD_KEY_NAMES };
 }
 
-export function applyRings(config: Config, set: (path: string, value: Value) => void): void {
-  const copy = (source: Ring, target: Ring): void => {
+/**
+ * Reads the explicit settings from `config`, and passes each derived value to `set`. Explicit
+ * settings take precedence over derived ones.
+ */
+export function deriveRingSettings(
+  config: Config,
+  set: (path: string, value: Value) => void,
+): void {
+  const copyRing = (source: RingConfigPaths, target: RingConfigPaths): void => {
     for (const { path } of keysBelow(source.kvstore)) {
       // Do not copy the default KV prefix, because each component has its own default.
       const name = path.slice(source.kvstore.length);
-      if (name !== ".prefix" || !config.isDefault(path)) setIfKey(target.kvstore + name, path);
+      if (name !== ".prefix" || !config.isDefault(path))
+        copyValueIfKeysExist(target.kvstore + name, path);
     }
     for (const [name, sourceKey] of Object.entries(source.names)) {
       const path = target.names[name];
-      if (path !== undefined) setIfKey(`${target.path}.${path}`, `${source.path}.${sourceKey}`);
+      if (path !== undefined)
+        copyValueIfKeysExist(`${target.path}.${path}`, `${source.path}.${sourceKey}`);
     }
   };
-  const setIfKey = (path: string, source: string): void => {
+  const copyValueIfKeysExist = (path: string, source: string): void => {
     const value = KEYS.has(path) && KEYS.has(source) ? config.value(source) : undefined;
     if (value !== undefined) set(path, value);
   };
 
   if (!config.isDefaultBelow(COMMON_RING.path)) {
-    for (const ring of RINGS) copy(COMMON_RING, ring);
+    for (const ring of RINGS) copyRing(COMMON_RING, ring);
   } else if (config.list("memberlist.join_members").length > 0) {
     for (const { kvstore } of RINGS) set(`${kvstore}.store`, "memberlist");
   } else {
-    const untouched = OTHER_RINGS.filter(({ path }) => config.isDefaultBelow(path));
+    const unconfiguredRings = OTHER_RINGS.filter(({ path }) => config.isDefaultBelow(path));
     if (!config.isDefaultBelow(INGESTER_RING.path))
-      for (const ring of untouched) copy(INGESTER_RING, ring);
+      for (const ring of unconfiguredRings) copyRing(INGESTER_RING, ring);
   }
-  applyInstance(config, set);
+  deriveInstanceAddresses(config, set);
 }
 
 /** Applies `common.instance_addr` and `common.instance_interface_names` to every ring. */
-function applyInstance(config: Config, set: (path: string, value: Value) => void): void {
+function deriveInstanceAddresses(config: Config, set: (path: string, value: Value) => void): void {
   const address = config.text("common.instance_addr");
   const interfaces = config.list("common.instance_interface_names");
   for (const { path, names } of RINGS) {

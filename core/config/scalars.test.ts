@@ -1,4 +1,7 @@
-/** Tests the parsing, error messages and printing of every scalar type. */
+/**
+ * Tests the parsing, error messages and printing of every type of scalar setting. The type
+ * "duration" has Go's syntax, "span" is a Prometheus duration, and "window" is a gRPC window size.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resolveTag, SCALARS } from "./scalars.ts";

@@ -1,4 +1,9 @@
-/** Parses and prints each scalar type. The error messages match Go's and Loki's. */
+/**
+ * Parses and prints each type of scalar setting, with Go's and Loki's error messages. There are two
+ * duration types, both parsed to nanoseconds: `duration` has Go's syntax (`1h30m`) and `span` has
+ * Prometheus's (`1d12h`). There are also two byte sizes: `size` (`3MB`) and `window`, for gRPC
+ * window sizes (`63KiB1023B`).
+ */
 import {
   parseGoDuration,
   parsePromDuration,

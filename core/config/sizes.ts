@@ -7,7 +7,7 @@ import { quote } from "../lib/go/quote.ts";
 
 const LETTERS = ["", "k", "m", "g", "t", "p", "e"];
 const NAMES = ["byte", "kilobyte", "megabyte", "gigabyte", "terabyte", "petabyte", "exabyte"];
-const SIZE_MAX = 2 ** 64;
+const MAX_SIZE = 2 ** 64;
 
 /** Every unit in lower case, and the power of 1024 it stands for. */
 const POWERS: ReadonlyMap<string, number> = new Map(
@@ -23,7 +23,7 @@ export function parseSize(text: string): number {
   const power = POWERS.get(unit.toLowerCase());
   if (digits === "" || power === undefined) throw sizeError(text, "invalid syntax");
   const bytes = Number(digits) * 1024 ** power;
-  if (bytes >= SIZE_MAX) throw sizeError(text, "value out of range");
+  if (bytes >= MAX_SIZE) throw sizeError(text, "value out of range");
   return bytes;
 }
 

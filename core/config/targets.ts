@@ -1,6 +1,13 @@
-/** The names of `-target`, the roles that each starts, and the output of `-list-targets`. */
+/**
+ * Defines the values of the `-target` flag, which selects what a process runs. A target is one role
+ * (a component such as the ingester) or a group of roles, such as `write`.
+ */
 
-const TARGETS: Readonly<Record<string, readonly string[]>> = {
+/**
+ * The targets that `-list-targets` prints, each with the Loki modules that it includes. `ROLES`
+ * defines what lokits starts.
+ */
+const LISTED_TARGETS: Readonly<Record<string, readonly string[]>> = {
   all: [
     ...["distributor", "ingester", "querier", "query-frontend", "query-scheduler", "ruler"],
     ...["compactor", "ingester-querier", "cache-generation-loader"],
@@ -30,7 +37,7 @@ const LOKI_3_TARGETS = /^(bloom-|ingest-limits|query-engine|dataobj-|ui$|partiti
 /** Returns Loki's error for a target that no release has, or undefined. */
 function unknownTarget(targets: readonly string[]): string | undefined {
   const unrecognized = targets.find(
-    (name) => !Object.hasOwn(TARGETS, name) && !LOKI_3_TARGETS.test(name),
+    (name) => !Object.hasOwn(LISTED_TARGETS, name) && !LOKI_3_TARGETS.test(name),
   );
   return unrecognized && `error running loki: unrecognised module name: ${unrecognized}`;
 }
@@ -80,7 +87,7 @@ const NO_BLOOMS = "index segments take the place of bloom filters";
  * Loki targets that lokits does not need, with the reason. They still start, so that the rollout of
  * a Helm chart completes.
  */
-const UNNEEDED: ReadonlyMap<string, string> = new Map([
+const UNNEEDED_TARGETS: ReadonlyMap<string, string> = new Map([
   ["ui", "the web UI is built in"],
   [
     "table-manager",
@@ -95,11 +102,11 @@ const UNNEEDED: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function targetWarnings(targets: readonly string[]): string[] {
-  const unneeded = targets.filter((target) => UNNEEDED.has(target));
+  const unneeded = targets.filter((target) => UNNEEDED_TARGETS.has(target));
   const effect =
     unneeded.length < targets.length ? "it is skipped" : "this process is idle and can be removed";
   return unneeded.map(
-    (target) => `-target=${target} is not needed: ${UNNEEDED.get(target)}; ${effect}`,
+    (target) => `-target=${target} is not needed: ${UNNEEDED_TARGETS.get(target)}; ${effect}`,
   );
 }
 
@@ -120,7 +127,7 @@ export function targetProblem(targets: readonly string[]): string | undefined {
   const unrecognized = unknownTarget(targets);
   if (unrecognized !== undefined) return unrecognized;
   const missing = targets.filter(
-    (target) => !Object.hasOwn(ROLES, target) && !UNNEEDED.has(target),
+    (target) => !Object.hasOwn(ROLES, target) && !UNNEEDED_TARGETS.has(target),
   );
   if (missing.length === 0) {
     if (!targets.includes("gateway") || targets.length === 1) return undefined;
@@ -134,8 +141,8 @@ export function targetProblem(targets: readonly string[]): string | undefined {
  * components.
  */
 export function targetsPage({ legacy }: { legacy: boolean }): string {
-  const read = legacy ? TARGETS["read"]! : ["querier", "query-frontend"];
-  return Object.entries({ ...TARGETS, read })
+  const read = legacy ? LISTED_TARGETS["read"]! : ["querier", "query-frontend"];
+  return Object.entries({ ...LISTED_TARGETS, read })
     .flatMap(([name, modules]) => [name, ...modules.map((name) => `  ${name}`)])
     .join("\n");
 }

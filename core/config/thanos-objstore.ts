@@ -1,6 +1,8 @@
 /**
- * Translates the `use_thanos_objstore` settings of Loki 3.x to the older per-provider blocks, which
- * they override. Object names are the same in both.
+ * Loki 3.x has a second way to configure storage: the Thanos-style `object_store` block, enabled by
+ * `use_thanos_objstore`. This file translates that block to the older per-provider blocks, such as
+ * `storage_config.aws`, and the translated values override them. Both styles store objects under
+ * the same names.
  */
 import type { Config } from "./config.ts";
 import { keysBelow } from "./keys.ts";
@@ -33,7 +35,10 @@ const S3_KEY_NAMES: Readonly<Record<string, string>> = {
   sts_endpoint: "sts_endpoint",
 };
 
-/** The same mappings for the other providers. */
+/**
+ * The providers other than S3. `kind` names the Thanos block, `block` names the older block, and
+ * `names` maps each older key to its Thanos key.
+ */
 const OTHER_PROVIDERS = [
   {
     kind: "gcs",
@@ -83,7 +88,7 @@ const OTHER_PROVIDERS = [
 }[];
 
 /** Services that use virtual-hosted addressing. Others use path style. */
-const HOSTED = /\.(amazonaws|googleapis|aliyuncs)\.com(\.cn)?(:\d+)?$/;
+const VIRTUAL_HOSTED_ENDPOINT = /\.(amazonaws|googleapis|aliyuncs)\.com(\.cn)?(:\d+)?$/;
 
 /** Returns the translated settings. The result is empty unless `use_thanos_objstore` is on. */
 export function objectStoreLayer(config: Config): Layer {
@@ -173,7 +178,8 @@ function translateS3(read: (name: string) => Value | undefined): Item {
   for (const [key, name] of Object.entries(S3_KEY_NAMES)) bucket[key] = read(name) ?? "";
   const lookup = read("bucket_lookup_type");
   const endpoint = String(read("endpoint"));
-  const defaultsToPathStyle = lookup === "auto" && endpoint !== "" && !HOSTED.test(endpoint);
+  const defaultsToPathStyle =
+    lookup === "auto" && endpoint !== "" && !VIRTUAL_HOSTED_ENDPOINT.test(endpoint);
   return {
     ...bucket,
     s3: "",

@@ -113,7 +113,7 @@ function userProblems(users: readonly Item[]): string[] {
   const names = new Set<unknown>();
   return users.flatMap((user, index) => {
     const path = `users[${index}]`;
-    const problems = itemProblems(user, path, ["password_hash", "password_hash_file"]);
+    const problems = credentialProblems(user, path, ["password_hash", "password_hash_file"]);
     const { name, password_hash: hash } = user;
     if (name === "" || String(name).includes(":")) {
       problems.push(`${path}.name is ${quote(String(name))}, want a text without a colon`);
@@ -134,7 +134,7 @@ export function isPasswordHash(text: string): boolean {
 function tokenProblems(tokens: readonly Item[]): string[] {
   return tokens.flatMap((token, index) => {
     const path = `tokens[${index}]`;
-    const problems = itemProblems(token, path, ["sha256", "token_file"]);
+    const problems = credentialProblems(token, path, ["sha256", "token_file"]);
     if (token["sha256"] !== "" && !SHA256.test(String(token["sha256"]))) {
       problems.push(`${path}.sha256 must have 64 hex digits`);
     }
@@ -145,7 +145,7 @@ function tokenProblems(tokens: readonly Item[]): string[] {
 function certificateProblems(certificates: readonly Item[]): string[] {
   return certificates.flatMap((certificate, index) => {
     const path = `certificates[${index}]`;
-    const problems = itemProblems(certificate, path, CERTIFICATE_FIELDS);
+    const problems = credentialProblems(certificate, path, CERTIFICATE_FIELDS);
     const altName = String(certificate["alt_name"]);
     const digest = String(certificate["sha256"]);
     if (altName !== "" && !ALT_NAME.test(altName)) {
@@ -161,7 +161,7 @@ function certificateProblems(certificates: readonly Item[]): string[] {
 }
 
 /** A credential needs exactly one of the `sources` keys, and at least one permission. */
-function itemProblems(item: Item, path: string, sources: readonly string[]): string[] {
+function credentialProblems(item: Item, path: string, sources: readonly string[]): string[] {
   const problems: string[] = [];
   const configured = sources.filter((source) => item[source] !== "");
   if (configured.length !== 1) {
@@ -210,13 +210,13 @@ function isSafeUrl(url: string): boolean {
   return /^https:\/\/|^http:\/\/(localhost|127\.0\.0\.1|\[::1\])([:/]|$)/.test(url);
 }
 
-const MODES = ["loopback", "signed-in", "open"];
+const ADMIN_ROUTE_MODES = ["loopback", "signed-in", "open"];
 
 function listenerProblems(config: Config): string[] {
   const problems: string[] = [];
   const mode = config.text("server.admin_routes");
-  if (!MODES.includes(mode)) {
-    problems.push(`server.admin_routes is ${quote(mode)}, want ${MODES.join(", ")}`);
+  if (!ADMIN_ROUTE_MODES.includes(mode)) {
+    problems.push(`server.admin_routes is ${quote(mode)}, want ${ADMIN_ROUTE_MODES.join(", ")}`);
   }
   if (mode === "signed-in" && !hasAuthentication(config)) {
     problems.push("server.admin_routes is signed-in, but auth defines no credentials");
@@ -227,15 +227,15 @@ function listenerProblems(config: Config): string[] {
       `server.trusted_proxies has ${quote(text)}, want an address or a network like 10.0.0.0/8`,
     );
   }
-  if (acceptsCertificates(config) && !VERIFYING.includes(config.text(CLIENT_AUTH))) {
+  if (acceptsCertificates(config) && !VERIFYING_AUTH_TYPES.includes(config.text(CLIENT_AUTH))) {
     const key = acceptsAnyCertificate(config) ? "client_certificate" : "certificates";
-    problems.push(`${key} needs ${CLIENT_AUTH}: ${VERIFYING.join(" or ")}`);
+    problems.push(`${key} needs ${CLIENT_AUTH}: ${VERIFYING_AUTH_TYPES.join(" or ")}`);
   }
   return [...problems, ...enabledListeners(config).flatMap((block) => tlsProblems(config, block))];
 }
 
-const VERIFYING = ["RequireAndVerifyClientCert", "VerifyClientCertIfGiven"];
-const CLIENT_AUTH_TYPES = ["", "NoClientCert", ...VERIFYING];
+const VERIFYING_AUTH_TYPES = ["RequireAndVerifyClientCert", "VerifyClientCertIfGiven"];
+const CLIENT_AUTH_TYPES = ["", "NoClientCert", ...VERIFYING_AUTH_TYPES];
 
 function tlsProblems(config: Config, block: ListenerBlock): string[] {
   const text = (key: string) => config.text(`${block}.http_tls_config.${key}`);
@@ -259,19 +259,19 @@ function tlsProblems(config: Config, block: ListenerBlock): string[] {
       `${block}.http_tls_config.client_auth_type is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: unverified certificates are not supported`,
     );
   }
-  if (VERIFYING.includes(type) && (!cert || !hasClientCa)) {
+  if (VERIFYING_AUTH_TYPES.includes(type) && (!cert || !hasClientCa)) {
     problems.push(
       `${block}.http_tls_config.client_auth_type ${type} needs cert_file, key_file and client_ca_file`,
     );
   }
-  return [...problems, ...strengthProblems(config, block)];
+  return [...problems, ...weakTlsProblems(config, block)];
 }
 
 /**
  * Rejects weak TLS versions and cipher suites, which Go would accept. Silently using stronger ones
  * could lock out the client for which they were configured.
  */
-function strengthProblems(config: Config, block: ListenerBlock): string[] {
+function weakTlsProblems(config: Config, block: ListenerBlock): string[] {
   const problems: string[] = [];
   const version = config.text(`${block}.tls_min_version`);
   if (version !== "" && tlsVersionMin(version) === undefined) {

@@ -27,48 +27,51 @@ function testRejects(name: string, text: string, expected: readonly string[]): v
   });
 }
 
-/** Returns a valid schema period with the extra keys appended. */
+/**
+ * Returns a valid `schema_config` whose one period has the extra keys appended. Tests that only
+ * edit the result pass `chunks: {}`, which sets nothing.
+ */
 function period(changes: string): string {
   return `schema_config: {configs: [{from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v12, index: {prefix: i_, period: 24h}, ${changes}}]}`;
 }
-const BLOCK = "invalid schema config: ";
+const SCHEMA_ERROR = "invalid schema config: ";
 testRejects("an old schema", period("chunks: {}").replace("v12", "v8"), [
-  `${BLOCK}invalid schema version`,
+  `${SCHEMA_ERROR}invalid schema version`,
 ]);
 testRejects("schema v14", period("chunks: {}").replace("v12", "v14"), [
-  `${BLOCK}invalid schema version: v14 is not supported, lokits reads and writes v9 to v13`,
+  `${SCHEMA_ERROR}invalid schema version: v14 is not supported, lokits reads and writes v9 to v13`,
 ]);
 testRejects("a future schema", period("chunks: {}").replace("v12", "v15"), [
-  `${BLOCK}invalid schema version`,
+  `${SCHEMA_ERROR}invalid schema version`,
 ]);
 testRejects("a non-numeric schema version", period("chunks: {}").replace("v12", "abc"), [
-  `${BLOCK}invalid schema version: strconv.Atoi: parsing "abc": invalid syntax`,
+  `${SCHEMA_ERROR}invalid schema version: strconv.Atoi: parsing "abc": invalid syntax`,
 ]);
 testRejects("a TSDB index period other than 24h", period("chunks: {}").replace("24h", "7d"), [
-  `${BLOCK}tsdb must always have periodic config for index set to 24h`,
+  `${SCHEMA_ERROR}tsdb must always have periodic config for index set to 24h`,
 ]);
 testRejects("no row shards", period("row_shards: 0"), [
-  `${BLOCK}must have row_shards > 0 (current: 0) for schema (v12)`,
+  `${SCHEMA_ERROR}must have row_shards > 0 (current: 0) for schema (v12)`,
 ]);
 testRejects(
   "an index period that is not a multiple of 24h",
   period("chunks: {}").replace("24h", "30h").replace("tsdb", "boltdb"),
-  [`${BLOCK}the table period must be a multiple of 24h (1h for schema v1)`],
+  [`${SCHEMA_ERROR}the table period must be a multiple of 24h (1h for schema v1)`],
 );
 for (const prefix of ["../i_", "a//i_", "/i_"]) {
   testRejects(`a table prefix ${prefix}`, period("chunks: {}").replace("i_", prefix), [
-    `${BLOCK}index prefix is "${prefix}", want the beginning of a name such as "index_"`,
+    `${SCHEMA_ERROR}index prefix is "${prefix}", want the beginning of a name such as "index_"`,
   ]);
 }
 for (const path of ["index", "../storage/tsdb/", "/index/"]) {
   testRejects(
     `tables in ${path}`,
     period("chunks: {}").replace("i_", `i_, path_prefix: "${path}"`),
-    [`${BLOCK}index path_prefix is "${path}", want a folder such as "index/"`],
+    [`${SCHEMA_ERROR}index path_prefix is "${path}", want a folder such as "index/"`],
   );
 }
 testRejects("periods out of order", SCHEMA + SCHEMA.replace(/\n.*\n.*\n/, "\n"), [
-  `${BLOCK}from time in schemas must be distinct and in increasing order`,
+  `${SCHEMA_ERROR}from time in schemas must be distinct and in increasing order`,
 ]);
 
 function testInvalid(text: string, expected: string): void {
@@ -178,12 +181,12 @@ test("all invalid values are reported together", async () => {
   );
 });
 
-const STORAGE = "invalid storage config: ";
+const STORAGE_ERROR = "invalid storage config: ";
 testRejects(
   "use_thanos_objstore without a store",
   `${SCHEMA}storage_config: {use_thanos_objstore: true}`,
   [
-    `${STORAGE}use_thanos_objstore is on, and storage_config.object_store.filesystem.dir is not set`,
+    `${STORAGE_ERROR}use_thanos_objstore is on, and storage_config.object_store.filesystem.dir is not set`,
   ],
 );
 test("a prefix without a slash and a chunk delimiter are accepted", async () => {

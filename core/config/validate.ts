@@ -1,4 +1,7 @@
-/** Validates values and their combinations, using Loki's messages where they exist. */
+/**
+ * Validates configuration values and their combinations. Each `…Problems` function checks one area
+ * and returns its error messages, which are Loki's where Loki has the same check.
+ */
 
 import { quote } from "../lib/go/quote.ts";
 import { OBJECT_STORES, S3_STORAGE_CLASSES } from "../model/object-stores.ts";
@@ -229,7 +232,7 @@ interface AllowedRange {
 const PORT: AllowedRange = { min: "0", max: "65535" };
 const AT_LEAST_ONE: AllowedRange = { min: "1" };
 /** For the interval of a periodic task. */
-const PERIOD: AllowedRange = { min: "1ms" };
+const POSITIVE_INTERVAL: AllowedRange = { min: "1ms" };
 /** For durations that may be 0. */
 const NOT_NEGATIVE: AllowedRange = { min: "0s" };
 
@@ -243,13 +246,13 @@ const BOUNDS: Readonly<Record<string, AllowedRange>> = {
   "server.http_server_idle_timeout": NOT_NEGATIVE,
   shutdown_delay: NOT_NEGATIVE,
   "ingester.concurrent_flushes": AT_LEAST_ONE,
-  "ingester.flush_check_period": PERIOD,
+  "ingester.flush_check_period": POSITIVE_INTERVAL,
   "ingester.chunk_block_size": AT_LEAST_ONE,
   "ingester.chunk_target_size": { min: "0" },
   "ingester.max_chunk_age": NOT_NEGATIVE,
   "ingester.chunk_idle_period": NOT_NEGATIVE,
   "ingester.chunk_retain_period": NOT_NEGATIVE,
-  "compactor.compaction_interval": PERIOD,
+  "compactor.compaction_interval": POSITIVE_INTERVAL,
   "compactor.retention_delete_delay": NOT_NEGATIVE,
   "compactor.retention_delete_worker_count": AT_LEAST_ONE,
   "compactor.delete_request_cancel_period": NOT_NEGATIVE,
@@ -290,8 +293,8 @@ function checkRange(
 
 // Validates `schema_config`.
 
-const SCHEMA_VERSION_MIN = 9;
-const SCHEMA_VERSION_MAX = 13;
+const MIN_SCHEMA_VERSION = 9;
+const MAX_SCHEMA_VERSION = 13;
 
 /** The index of the last period that has begun, or -1. */
 export function activePeriod(periods: readonly Item[], nowMs: number | undefined): number {
@@ -305,7 +308,7 @@ function schemaProblems(config: Config, nowMs: number | undefined): readonly str
   return periods.flatMap((period, index) => [
     ...versionProblems(period),
     ...tableProblems(period, { active: index === active, upcoming: index > active }),
-    ...nameProblems(period),
+    ...indexPrefixProblems(period),
     ...(index > 0 && fromMs(period) <= fromMs(periods[index - 1]!)
       ? ["from time in schemas must be distinct and in increasing order"]
       : []),
@@ -322,9 +325,9 @@ function versionProblems({ schema, row_shards: rowShards }: Item): string[] {
   const version = Number(digits);
   if (text === "v14")
     return ["invalid schema version: v14 is not supported, lokits reads and writes v9 to v13"];
-  if (!text.startsWith("v") || version < SCHEMA_VERSION_MIN || version > SCHEMA_VERSION_MAX)
+  if (!text.startsWith("v") || version < MIN_SCHEMA_VERSION || version > MAX_SCHEMA_VERSION)
     return ["invalid schema version"];
-  if (version > SCHEMA_VERSION_MIN && rowShards === 0) {
+  if (version > MIN_SCHEMA_VERSION && rowShards === 0) {
     return [`must have row_shards > 0 (current: 0) for schema (${text})`];
   }
   return [];
@@ -358,13 +361,13 @@ function tableProblems(
 }
 
 /** The prefix and the table number together must fit in a directory name. */
-const PREFIX_MAX = 200;
+const MAX_PREFIX_LENGTH = 200;
 
 /**
  * Rejects index prefixes that an object store would normalize, because queries could then not find
  * the flushed data.
  */
-function nameProblems(period: Item): string[] {
+function indexPrefixProblems(period: Item): string[] {
   const path = String(period["index.path_prefix"] ?? "");
   const prefix = String(period["index.prefix"]);
   const isPath = (text: string) => !/^\/|\\|(^|\/)(\.{0,2})\/|\0/.test(text);
@@ -372,7 +375,7 @@ function nameProblems(period: Item): string[] {
     ...(path === "" || (path.endsWith("/") && isPath(path))
       ? []
       : [`index path_prefix is ${quote(path)}, want a folder such as "index/"`]),
-    ...(isPath(prefix) && prefix.length <= PREFIX_MAX
+    ...(isPath(prefix) && prefix.length <= MAX_PREFIX_LENGTH
       ? []
       : [`index prefix is ${quote(prefix)}, want the beginning of a name such as "index_"`]),
   ];
@@ -389,8 +392,10 @@ function storageProblems(config: Config): readonly string[] {
     ...s3Problems(config).map(
       (text) => `invalid AWS Storage config: invalid S3 Storage config: ${text}`,
     ),
-    ...prefixProblems(config, "tsdb_shipper").map((text) => `invalid tsdb config: ${text}`),
-    ...prefixProblems(config, "boltdb_shipper").map(
+    ...sharedStorePrefixProblems(config, "tsdb_shipper").map(
+      (text) => `invalid tsdb config: ${text}`,
+    ),
+    ...sharedStorePrefixProblems(config, "boltdb_shipper").map(
       (text) => `invalid boltdb-shipper config: ${text}`,
     ),
     ...namedStoreProblems(config),
@@ -413,7 +418,7 @@ function s3Problems(config: Config): string[] {
   return problems;
 }
 
-function prefixProblems(config: Config, shipper: string): string[] {
+function sharedStorePrefixProblems(config: Config, shipper: string): string[] {
   const prefix = config.text(`storage_config.${shipper}.shared_store_key_prefix`);
   const problems: string[] = [];
   if (prefix.includes("\\")) problems.push("only have '/' as a path separator");

@@ -46,13 +46,13 @@ export interface YamlLimits {
 const FILE_LIMITS: YamlLimits = { tokensMax: Number.POSITIVE_INFINITY, aliasedTextMax: 16 << 20 };
 
 /** The nesting limit, which no real configuration reaches. */
-const DEPTH_MAX = 64;
-const TOO_DEEP = `blocks are nested more than ${DEPTH_MAX} deep`;
+const MAX_DEPTH = 64;
+const TOO_DEEP = `blocks are nested more than ${MAX_DEPTH} deep`;
 /** The message omits the anchor name, which may be an unquoted password. */
 const UNKNOWN_ANCHOR = "unknown anchor referenced; a text that begins with * needs quotes";
 /** Limits the nodes produced by aliases, since nested aliases grow exponentially. */
-const ALIASED_MAX = 200_000;
-const TOO_MANY = "document contains excessive aliasing";
+const MAX_ALIASED_NODES = 200_000;
+const EXCESSIVE_ALIASING = "document contains excessive aliasing";
 /** Control characters other than tabs and line breaks. */
 const CONTROL = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
@@ -67,7 +67,7 @@ export interface ParsedYaml {
 /** Unicode spaces that come from editors and web pages. YAML does not treat them as whitespace. */
 export const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 
-export const SPECIAL_SPACE = "a special space, such as a no-break one; type a plain one";
+export const ODD_SPACE_MESSAGE = "a special space, such as a no-break one; type a plain one";
 
 export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
   // The parser does not accept a lone CR as a line break.
@@ -86,14 +86,14 @@ export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
   // Later parser errors are consequences of the first.
   const problems = (document?.errors ?? []).slice(0, 1).map(({ message, pos }) => {
     const place = positionAt(lines, pos[0]);
-    const spaceProblem = findSpecialSpace(text, place.line);
+    const spaceProblem = findOddSpace(text, place.line);
     if (spaceProblem !== undefined) return spaceProblem;
     const description = stripSourceText(message.charAt(0).toLowerCase() + message.slice(1));
     return { ...place, text: replaceTokenName(description) };
   });
   const rest = isEmpty(second?.contents) ? undefined : positionAt(lines, second!.range[0]);
   if (document?.contents == null || problems.length > 0) return { root: undefined, problems, rest };
-  const reader = new Reader(lines, limits);
+  const reader = new NodeConverter(lines, limits);
   const root = reader.node(document.contents, 0);
   return { root: reader.aborted ? undefined : root, problems: reader.problems, rest };
 }
@@ -133,19 +133,19 @@ function parseTokens(
     if (++count > tokensMax) return limitProblem(`document has more than ${tokensMax} YAML tokens`);
     tokens.push(...parser.next(lexeme));
     // The stack also holds the document and the current scalar.
-    if (parser.stack.length > DEPTH_MAX + 2) return limitProblem(TOO_DEEP);
+    if (parser.stack.length > MAX_DEPTH + 2) return limitProblem(TOO_DEEP);
   }
   return [...tokens, ...parser.end()];
 }
 
 /** Finds a special space in the line, which is the likely cause of a parser error there. */
-function findSpecialSpace(text: string, line: number): YamlProblem | undefined {
+function findOddSpace(text: string, line: number): YamlProblem | undefined {
   const at = text.split("\n")[line - 1]?.search(ODD_SPACE) ?? -1;
   if (at < 0) return undefined;
   return {
     line,
     column: at + 1,
-    text: SPECIAL_SPACE,
+    text: ODD_SPACE_MESSAGE,
   };
 }
 
@@ -196,7 +196,7 @@ function replaceTokenName(text: string): string {
  * Converts the `yaml` package's tree to `YamlNode`s, resolving aliases and merge keys within the
  * limits.
  */
-class Reader {
+class NodeConverter {
   readonly problems: YamlProblem[] = [];
   /** True when reading had to stop. */
   aborted = false;
@@ -221,16 +221,16 @@ class Reader {
   ): YamlNode {
     const place = node?.range == null ? at : positionAt(this.#lines, node.range[0]);
     if (node == null) return { kind: "scalar", text: "", tag: "null", ...place };
-    if (this.aborted || depth > DEPTH_MAX) return this.#stop(place, TOO_DEEP);
-    if (this.#aliasDepth > 0 && ++this.#aliasedNodeCount > ALIASED_MAX)
-      return this.#stop(place, `${TOO_MANY}: the limit is ${ALIASED_MAX} nodes`);
-    if (isAlias(node)) return this.#alias(node.source, depth, place);
+    if (this.aborted || depth > MAX_DEPTH) return this.#abort(place, TOO_DEEP);
+    if (this.#aliasDepth > 0 && ++this.#aliasedNodeCount > MAX_ALIASED_NODES)
+      return this.#abort(place, `${EXCESSIVE_ALIASING}: the limit is ${MAX_ALIASED_NODES} nodes`);
+    if (isAlias(node)) return this.#resolveAlias(node.source, depth, place);
     if (this.#aliasDepth === 0 && node.anchor !== undefined) this.#anchors.set(node.anchor, node);
     if (isSeq(node) || isMap(node)) {
       this.#ancestors.add(node);
       const read: YamlNode = isSeq(node)
-        ? { kind: "list", items: this.#items(node, depth, place), ...place }
-        : { kind: "map", entries: this.#entries(node, depth, place), ...place };
+        ? { kind: "list", items: this.#convertItems(node, depth, place), ...place }
+        : { kind: "map", entries: this.#convertEntries(node, depth, place), ...place };
       this.#ancestors.delete(node);
       return read;
     }
@@ -239,15 +239,15 @@ class Reader {
     const { aliasedTextMax } = this.#limits;
     if (this.#aliasDepth > 0) this.#aliasedText += text.length;
     if (this.#aliasedText > aliasedTextMax)
-      return this.#stop(place, `${TOO_MANY}: the limit is ${aliasedTextMax} characters`);
+      return this.#abort(place, `${EXCESSIVE_ALIASING}: the limit is ${aliasedTextMax} characters`);
     const plain = node.type === "PLAIN" || node.type == null;
     return { kind: "scalar", text, tag: plain ? resolveTag(text) : "str", ...place };
   }
 
-  #alias(name: string, depth: number, place: SourcePosition): YamlNode {
+  #resolveAlias(name: string, depth: number, place: SourcePosition): YamlNode {
     const target = this.#anchors.get(name);
     if (target === undefined) this.problems.push({ ...place, text: UNKNOWN_ANCHOR });
-    else if (this.#ancestors.has(target)) return this.#stop(place, "anchor value contains itself");
+    else if (this.#ancestors.has(target)) return this.#abort(place, "anchor value contains itself");
     this.#aliasDepth++;
     const node = this.node(target, depth + 1, place);
     this.#aliasDepth--;
@@ -255,18 +255,18 @@ class Reader {
   }
 
   /** Aborts parsing and makes this the only reported problem. */
-  #stop(place: SourcePosition, text: string): YamlNode {
+  #abort(place: SourcePosition, text: string): YamlNode {
     if (!this.aborted)
       this.problems.splice(0, Number.POSITIVE_INFINITY, { ...place, text, isLimit: true });
     this.aborted = true;
     return { kind: "scalar", text: "", tag: "null", ...place };
   }
 
-  #items(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlNode[] {
+  #convertItems(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlNode[] {
     return node.items.map((item) => this.node(item as Node, depth + 1, at));
   }
 
-  #entries(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlEntry[] {
+  #convertEntries(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlEntry[] {
     const explicitEntries: YamlEntry[] = [];
     const merged: YamlEntry[] = [];
     for (const pair of node.items as { key: Node; value: Node | null }[]) {

@@ -1,6 +1,6 @@
 /**
  * Tests that pathological queries either succeed or fail with an error that names the exceeded
- * limit. GUARD_MS only catches runaway work; it is not a benchmark.
+ * limit. Each query also has a generous CPU time limit, which only catches runaway work.
  */
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
@@ -18,7 +18,7 @@ import { MemoryScanner, type TestEntry } from "../query/engine/scan/memory-scann
 import { evaluate } from "../query/engine/testing/evaluate.ts";
 import { parseQuery } from "./syntax/parse.ts";
 
-const GUARD_MS = 10_000;
+const MAX_CPU_MS = 10_000;
 const EPOCH = 1_700_002_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 const YEAR = 365n * 86_400n * SECOND;
@@ -68,7 +68,7 @@ async function runQuery(
   } finally {
     const { user, system } = cpuUsage(start);
     const ms = (user + system) / 1000;
-    assert.ok(ms < GUARD_MS, `${Math.round(ms)} ms for ${query.slice(0, 100)}`);
+    assert.ok(ms < MAX_CPU_MS, `${Math.round(ms)} ms for ${query.slice(0, 100)}`);
   }
 }
 

@@ -46,14 +46,14 @@ export interface ScanStats {
 }
 
 /** Warnings beyond this number are replaced by one summary. */
-const WARNINGS_MAX = 1000;
+const MAX_WARNINGS = 1000;
 
 /** Records a warning about skipped data, deduplicated and bounded in number. */
 export function addWarning(stats: Pick<ScanStats, "warnings"> | undefined, text: string): void {
   if (stats === undefined) return;
   const { warnings } = stats;
-  if (warnings.length > WARNINGS_MAX || warnings.includes(text)) return;
-  warnings.push(warnings.length < WARNINGS_MAX ? text : "more objects could not be read");
+  if (warnings.length > MAX_WARNINGS || warnings.includes(text)) return;
+  warnings.push(warnings.length < MAX_WARNINGS ? text : "more objects could not be read");
 }
 
 export function addTextReason({ textReasons }: ScanStats, reason: string, chunks = 1): void {

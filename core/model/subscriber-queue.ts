@@ -5,9 +5,9 @@
 import type { StreamBlock, StreamId } from "./block.ts";
 import { DroppedEntries } from "./dropped-entries.ts";
 
-const QUEUED_BYTES_MAX = 8 << 20;
+const MAX_QUEUED_BYTES = 8 << 20;
 /** The number of dropped entries that are listed individually. Further ones are only counted. */
-const DROPS_MAX = 50_000;
+const MAX_DROPS = 50_000;
 
 interface Dropped {
   readonly stream: StreamId;
@@ -17,12 +17,12 @@ interface Dropped {
 export class SubscriberQueue {
   #rows: StreamBlock[] = [];
   #bytes = 0;
-  readonly #dropped = new DroppedEntries<Dropped>(DROPS_MAX);
+  readonly #dropped = new DroppedEntries<Dropped>(MAX_DROPS);
   #wake: (() => void) | undefined;
 
   /** `bytes` is the memory that the rows retain. */
   add(rows: StreamBlock, bytes: number): void {
-    if (this.#bytes + bytes > QUEUED_BYTES_MAX) {
+    if (this.#bytes + bytes > MAX_QUEUED_BYTES) {
       for (const time of rows.block.times) this.#dropped.add({ stream: rows.stream, time });
     } else {
       this.#rows.push(rows);

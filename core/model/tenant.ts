@@ -11,7 +11,7 @@ declare const checked: unique symbol;
 export type Tenant = string & { readonly [checked]: true };
 
 /** The maximum length of an ID in Loki, in characters. */
-const TENANT_LENGTH_MAX = 150;
+const MAX_TENANT_LENGTH = 150;
 
 /** The tenant of a server without `auth_enabled`. */
 export const SINGLE_TENANT = "fake" as Tenant;
@@ -25,14 +25,14 @@ export function checkTenant(id: string): Tenant {
     const bad = [...id].find((char) => !ALLOWED.test(char));
     throw new BadRequest(`tenant ID '${id}' contains unsupported character '${bad}'`);
   }
-  if (id.length > TENANT_LENGTH_MAX) {
-    throw new BadRequest(`tenant ID is too long: max ${TENANT_LENGTH_MAX} characters`);
+  if (id.length > MAX_TENANT_LENGTH) {
+    throw new BadRequest(`tenant ID is too long: max ${MAX_TENANT_LENGTH} characters`);
   }
   return id as Tenant;
 }
 
 /** The maximum length of a folder name, and therefore of any stored ID. */
-const FOLDER_NAME_MAX = 255;
+const MAX_FOLDER_NAME = 255;
 
 /** Printable ASCII, which is safe in a header, except for path separators. */
 const LITERAL = /^[ -.0-[\]-~]+$/;
@@ -43,8 +43,8 @@ const LITERAL = /^[ -.0-[\]-~]+$/;
  */
 export function literalTenant(id: string): Tenant {
   if (id === "." || id === ".." || !LITERAL.test(id)) throw new BadRequest("invalid tenant ID");
-  if (id.length > FOLDER_NAME_MAX) {
-    throw new BadRequest(`tenant ID is too long: max ${FOLDER_NAME_MAX} characters`);
+  if (id.length > MAX_FOLDER_NAME) {
+    throw new BadRequest(`tenant ID is too long: max ${MAX_FOLDER_NAME} characters`);
   }
   return id as Tenant;
 }

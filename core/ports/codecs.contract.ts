@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Corrupt } from "../model/errors.ts";
 import { type Codecs, ENCODINGS, type EncodingName } from "./codecs.ts";
 
-const SIZE_MAX = 1 << 20;
+const MAX_SIZE = 1 << 20;
 const NAMES = Object.keys(ENCODINGS) as EncodingName[];
 /** Encodings that compress empty input to no bytes. */
 const EMPTY_OUTPUT_ENCODINGS: readonly EncodingName[] = ["none", "snappy", "zstd"];
@@ -26,7 +26,7 @@ export function codecsContract(
 ): void {
   for (const encoding of writes) {
     const encodingId = ENCODINGS[encoding];
-    const decompress = async (bytes: Uint8Array, sizeMax = SIZE_MAX) =>
+    const decompress = async (bytes: Uint8Array, sizeMax = MAX_SIZE) =>
       new Uint8Array(await codecs.decompress(encodingId, bytes, { sizeMax }));
 
     test(`${name}: ${encoding} round-trips`, async () => {
@@ -35,9 +35,9 @@ export function codecsContract(
         assert.deepEqual(await decompress(compressed), text, title);
         // The size limit is inclusive, and a wrong size hint must not change the result.
         assert.deepEqual(await decompress(compressed, text.length), text, title);
-        for (const sizeHint of [0, 1, SIZE_MAX]) {
+        for (const sizeHint of [0, 1, MAX_SIZE]) {
           const hinted = await codecs.decompress(encodingId, compressed, {
-            sizeMax: SIZE_MAX,
+            sizeMax: MAX_SIZE,
             sizeHint,
           });
           assert.deepEqual(new Uint8Array(hinted), text, title);

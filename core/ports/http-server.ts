@@ -69,13 +69,13 @@ export const GOING_AWAY = 1001;
 export const ABNORMAL_CLOSURE = 1006;
 
 /** The bytes buffered for a client before `send` applies backpressure. */
-export const SEND_BUFFER_BYTES_MAX = 1 << 20;
+export const MAX_SEND_BUFFER_BYTES = 1 << 20;
 
 /** The limit on a request's URL and headers, as in Go and Loki. Grafana sends queries by GET. */
-export const HEAD_BYTES_MAX = 1 << 20;
+export const MAX_HEAD_BYTES = 1 << 20;
 
 /** The limit on incoming WebSocket frames, which are ignored anyway. */
-export const FRAME_BYTES_MAX = 1 << 16;
+export const MAX_FRAME_BYTES = 1 << 16;
 
 /** Formats `host:port` for a URL, replacing the IPv4 wildcard address with loopback. */
 export function formatAuthority(hostname: string, port: number): string {
@@ -100,7 +100,7 @@ function checkHost({ url, headers }: Request): Response | undefined {
 function checkHeadSize({ url, headers }: Request): Response | undefined {
   let bytes = url.length;
   for (const [name, value] of headers) bytes += name.length + value.length + ": \r\n".length;
-  if (bytes <= HEAD_BYTES_MAX) return undefined;
-  const text = `the address and the headers of the request have ${bytes} bytes, want at most ${HEAD_BYTES_MAX}; send a long query as a POST form\n`;
+  if (bytes <= MAX_HEAD_BYTES) return undefined;
+  const text = `the address and the headers of the request have ${bytes} bytes, want at most ${MAX_HEAD_BYTES}; send a long query as a POST form\n`;
   return new Response(text, { status: 431, headers: { "Content-Type": "text/plain" } });
 }

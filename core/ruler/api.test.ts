@@ -7,6 +7,7 @@ import { utf8 } from "../lib/bytes/text.ts";
 const RULES = "/api/prom/rules";
 const WRITABLE = { ruler: { storage: { local: { writable: true } } } };
 
+/** Builds a request whose body is a rule group with `length` rules. */
 function group(name: string, length = 1): { body: string } {
   return {
     body: JSON.stringify({

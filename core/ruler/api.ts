@@ -25,12 +25,13 @@ export interface RuleApiDeps {
  * Loki's error for a missing group, including its empty names. Grafana matches the end of this
  * text.
  */
-const NO_GROUP = 'get rule group user="", namespace="", name="": group does not exist';
+const GROUP_NOT_FOUND_MESSAGE =
+  'get rule group user="", namespace="", name="": group does not exist';
 
-const GROUP_LABELS_MAX = 1 << 20;
+const MAX_GROUP_LABEL_CHARS = 1 << 20;
 
 /** Loki's message for an unparsable group, including its typo. */
-const NOT_DECODED = "unable to decoded rule group";
+const DECODE_ERROR_MESSAGE = "unable to decoded rule group";
 
 export function createRuleApi(deps: RuleApiDeps): RuleApi {
   const { store, status, changed } = deps;
@@ -47,7 +48,7 @@ export function createRuleApi(deps: RuleApiDeps): RuleApi {
     },
     async get(tenant, namespace, name) {
       const group = await store.get(tenant, namespace, name);
-      if (group === undefined) throw new BadRequest(NO_GROUP, { status: 404 });
+      if (group === undefined) throw new BadRequest(GROUP_NOT_FOUND_MESSAGE, { status: 404 });
       return printGroup(group);
     },
     async set(tenant, namespace, body) {
@@ -70,13 +71,13 @@ export function createRuleApi(deps: RuleApiDeps): RuleApi {
 function parsePostedGroup(body: Uint8Array): RuleGroup {
   const { groups, problems } = readPostedGroup(decodeBody(body));
   const limit = problems.find(({ isLimit }) => isLimit);
-  if (limit !== undefined) throw new BadRequest(`${NOT_DECODED}: ${limit.text}`);
-  if (problems.some(({ kind }) => kind !== "rule")) throw new BadRequest(NOT_DECODED);
+  if (limit !== undefined) throw new BadRequest(`${DECODE_ERROR_MESSAGE}: ${limit.text}`);
+  if (problems.some(({ kind }) => kind !== "rule")) throw new BadRequest(DECODE_ERROR_MESSAGE);
   if (problems.length > 0) throw new BadRequest(problems.map(({ text }) => text).join(", "));
   const group = groups[0]!;
-  if (textSize(group.labels) * group.rules.length > GROUP_LABELS_MAX) {
+  if (textSize(group.labels) * group.rules.length > MAX_GROUP_LABEL_CHARS) {
     throw new BadRequest(
-      `the group's labels, copied to each of its rules, exceed the limit of ${GROUP_LABELS_MAX} characters`,
+      `the group's labels, copied to each of its rules, exceed the limit of ${MAX_GROUP_LABEL_CHARS} characters`,
     );
   }
   return group;
@@ -86,7 +87,7 @@ function decodeBody(body: Uint8Array): string {
   try {
     return decodeTextFile("the body", body);
   } catch (cause) {
-    throw new BadRequest(NOT_DECODED, { cause });
+    throw new BadRequest(DECODE_ERROR_MESSAGE, { cause });
   }
 }
 

@@ -1,12 +1,20 @@
-/** Tests firing alerts across rule edits and bucket failures. */
+/**
+ * Tests what happens to firing alerts when rules are edited or the bucket fails. Times are
+ * simulated seconds, and rules are evaluated once a second. `hook.test` is the webhook and
+ * `am.test` is the Alertmanager.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { Unavailable } from "../model/errors.ts";
 
-const ALWAYS = { alert: "A", expr: "vector(1)" };
+const ALWAYS_FIRING_RULE = { alert: "A", expr: "vector(1)" };
 const ruler = { webhook_url: "http://hook.test/", for_outage_tolerance: "5s" };
 
+/**
+ * Lists the notifications that a host received. "start of 1" is the firing, and "end of 1" the
+ * resolution, of an alert that began at second 1.
+ */
 function receivedEvents(harness: RulerHarness, host = "hook.test"): string[] {
   return harness
     .alerts(host)
@@ -25,7 +33,7 @@ const REMOVALS: Record<string, (harness: RulerHarness) => unknown> = {
 
 for (const [name, remove] of Object.entries(REMOVALS)) {
   test(`only the webhook is sent the resolution of an alert whose ${name}`, async () => {
-    const harness = new RulerHarness().setRules(ALWAYS);
+    const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
     await harness.start({ ruler });
     await harness.advanceTo(1.5);
     remove(harness);
@@ -38,9 +46,9 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
 test("the webhook is sent the resolution of alerts that a restart does not restore", async () => {
   for (const [second, rules, later] of [
     [2.5, [], []],
-    [9.5, [ALWAYS], ["start of 10"]],
+    [9.5, [ALWAYS_FIRING_RULE], ["start of 10"]],
   ] as const) {
-    const harness = new RulerHarness().setRules(ALWAYS);
+    const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
     const { stop } = await harness.start({ ruler });
     await harness.advanceTo(1.5);
     await stop();
@@ -52,15 +60,15 @@ test("the webhook is sent the resolution of alerts that a restart does not resto
 });
 
 test("a rule keeps its alert when a rule with the same name and labels is inserted before it", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   await harness.start({ ruler });
   await harness.advanceTo(1.5);
-  await harness.setRules({ alert: "A", expr: "vector(1) > 2" }, ALWAYS).advanceTo(4);
+  await harness.setRules({ alert: "A", expr: "vector(1) > 2" }, ALWAYS_FIRING_RULE).advanceTo(4);
   assert.deepEqual(receivedEvents(harness), ["start of 1"]);
 });
 
 test("loading saved alerts is retried if the bucket fails at startup", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   const { stop } = await harness.start({ ruler });
   await harness.advanceTo(2.1);
   await stop();
@@ -74,7 +82,7 @@ test("loading saved alerts is retried if the bucket fails at startup", async () 
 });
 
 test("editor backup and swap files are not namespaces", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   for (const name of ["r.yaml~", "#r.yaml#"])
     harness.files.set(`t/${name}`, harness.files.get("t/r.yaml")!);
   for (const name of [".r.yaml.swp", ".DS_Store", "._r.yaml", ".gitkeep"])

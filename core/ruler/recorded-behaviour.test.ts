@@ -1,6 +1,9 @@
 /**
- * Compares notifications and writes with recordings of Loki when receivers fail, rules change and
- * the process restarts. docs/ruler-differences.md lists the differences.
+ * Compares notifications and remote writes with recordings of Loki when receivers fail, rules
+ * change and the process restarts. Each scenario was recorded under its own tenant. In scenario
+ * names, `am-500` means that Alertmanager responds with 500, and `rw-500` that the remote write
+ * receiver does. Times are seconds into the recording. docs/ruler-differences.md lists the
+ * differences.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +11,7 @@ import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { decodeAlerts, decodeSamples } from "../../fixtures/ruler/receivers.ts";
 import { isNear, loadRecording } from "../../fixtures/ruler/recorded.ts";
 
-interface Tenant {
+interface RecordedScenario {
   readonly posts: {
     at: number;
     status: number;
@@ -19,7 +22,7 @@ interface Tenant {
   readonly writes: { at: number; first: number; stale: number }[];
 }
 
-const { tenants } = loadRecording<{ tenants: Record<string, Tenant> }>("behaviour");
+const { tenants } = loadRecording<{ tenants: Record<string, RecordedScenario> }>("behaviour");
 /** The seconds into the recording at which the rules changed, Loki stopped, and Loki restarted. */
 const CHANGED_AT = 12.4;
 const STOPPED_AT = 26.04;

@@ -1,6 +1,8 @@
 /**
- * Evaluates recorded rule files over the same lines and timestamps as Loki.
- * docs/ruler-differences.md lists the differences.
+ * Evaluates rule files over the same lines and at the same timestamps as a recorded run of Loki,
+ * and compares the API responses, notifications and written series. Times are seconds from the
+ * recording's time 0. In recorded text, `{{…}}` is a placeholder for a value that varies, such as a
+ * timestamp. docs/ruler-differences.md lists the differences.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,14 +22,17 @@ import { createLabels } from "../lib/labels/labels.ts";
 interface Recorded {
   readonly name: string;
   readonly files: Record<string, string>;
+  /** The POSTs that Loki sent. `body_as` is the index of another POST with the same body. */
   readonly alertmanager: { at: string; path: string; body?: string; body_as?: number }[];
   readonly remote_write_series: number;
+  /** The series that Loki wrote. Each item of `values` is a value and how often it repeats. */
   readonly remote_write: {
     labels: Record<string, string>;
     from: string;
     to: string;
     values: [string, number][];
   }[];
+  /** The responses of the status API, keyed by the second at which they were requested. */
   readonly api: Record<string, { rules: string; alerts: string }>;
   readonly loki_api: RecordedResponse;
   readonly log?: string[];

@@ -1,14 +1,15 @@
 /**
  * Tests the scheduling and evaluation of rule groups, including slow queries, failed queries and
- * broken files.
+ * broken files. Times are simulated seconds, and rules are evaluated once a second. Rule files are
+ * named `<tenant>/<namespace>`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { Unavailable } from "../model/errors.ts";
 
-const ALWAYS = { alert: "A", expr: "vector(1)" };
-const COUNT = 'sum(count_over_time({app="x"}[1h]))';
+const ALWAYS_FIRING_RULE = { alert: "A", expr: "vector(1)" };
+const COUNT_QUERY = 'sum(count_over_time({app="x"}[1h]))';
 
 test("a group slower than its interval skips and counts evaluations, and blocks no other", async () => {
   const harness = new RulerHarness().setRules({ record: "slow", expr: "vector(2)" });
@@ -31,7 +32,7 @@ test("a group slower than its interval skips and counts evaluations, and blocks 
 });
 
 test("a broken file keeps its old rules running, is logged once with its position, and affects no other tenant", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   await harness.start();
   harness.files.set(
     "t/r.yaml",
@@ -51,7 +52,7 @@ test("a broken file keeps its old rules running, is logged once with its positio
 });
 
 test("a query that fails neither resolves an alert nor ends a series", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   const { runQuery } = harness;
   await harness.start();
   await harness.advanceTo(1.5);
@@ -97,8 +98,8 @@ test("a group's evaluation offset survives a restart and is shared by groups ove
 
 test("a tenant's delay shifts the query time, and ruler.sample_lines applies unless a rule opts out", async () => {
   const harness = new RulerHarness().setRules(
-    { alert: "A", expr: COUNT },
-    { alert: "B", expr: COUNT, annotations: { lokits_sample_lines: 0 } },
+    { alert: "A", expr: COUNT_QUERY },
+    { alert: "B", expr: COUNT_QUERY, annotations: { lokits_sample_lines: 0 } },
   );
   harness.setLines([
     lineAt(0.4, { app: "x" }, "old"),
@@ -122,7 +123,7 @@ test("a tenant's delay shifts the query time, and ruler.sample_lines applies unl
 test("a new rule waits its full `for` duration regardless of earlier data", async () => {
   const harness = new RulerHarness();
   await harness.start({ ruler: { for_grace_period: "1s" } });
-  harness.setRules({ ...ALWAYS, for: "4s" });
+  harness.setRules({ ...ALWAYS_FIRING_RULE, for: "4s" });
   await harness.advanceTo(7);
   assert.deepEqual(
     harness.alerts().map(({ startsAt }) => startsAt),
@@ -136,7 +137,7 @@ test("the rules of disabled tenants are not evaluated", async () => {
     [{ enabled_tenants: "u" }, 0],
     [{ disabled_tenants: "t" }, 0],
   ] as const) {
-    const harness = new RulerHarness().setRules(ALWAYS);
+    const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
     await harness.start({ ruler });
     await harness.advanceTo(2);
     assert.equal(harness.alerts().length, count);

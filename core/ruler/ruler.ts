@@ -1,4 +1,9 @@
-/** The ruler polls the rule store and schedules the groups that the ring assigns to it. */
+/**
+ * The ruler evaluates alerting and recording rules. It polls the rule store and divides the rules
+ * into shards, which are whole groups or, if so configured, single rules. A hash ring assigns each
+ * shard to one ruler, which runs it as a `ScheduledGroup`. When a shard moves to another ruler, its
+ * alerts are saved to the object store for the new owner to restore.
+ */
 
 import { Semaphore } from "../lib/concurrency/semaphore.ts";
 import { withTimeout } from "../lib/concurrency/timeout.ts";
@@ -30,7 +35,7 @@ export interface RulerDeps extends SendersDeps, Pick<ScheduleDeps, "offsetOf" | 
 /** A missed heartbeat raises no ring event, so the ring is polled. */
 const RING_CHECK_MS = 1000;
 /** The minimum interval between reloads triggered by the API. */
-const RELOAD_INTERVAL_MIN_MS = 1000;
+const MIN_RELOAD_INTERVAL_MS = 1000;
 const OBJECT_CONCURRENCY = 16;
 
 export class Ruler {
@@ -127,14 +132,14 @@ export class Ruler {
       const wasWoken = this.#wakeup.signal.aborted;
       this.#wakeup = new AbortController();
       await this.#reload();
-      if (wasWoken) await clock.sleep(RELOAD_INTERVAL_MIN_MS, signal);
+      if (wasWoken) await clock.sleep(MIN_RELOAD_INTERVAL_MS, signal);
     }
   }
 
   async #watchRing({ ring }: Sharding): Promise<void> {
     for (let before = ""; !this.#controller.signal.aborted; ) {
       const now = `${ring.instances().length} ${ring.healthy("write").map(({ id, tokens }) => `${id} ${tokens[0]}`)}`;
-      if (now !== before && this.#knownIds !== undefined) this.#assign();
+      if (now !== before && this.#knownIds !== undefined) this.#assignShards();
       before = now;
       await this.#deps.clock.sleep(RING_CHECK_MS, this.#controller.signal);
     }
@@ -148,10 +153,10 @@ export class Ruler {
       for (const { expr } of rules) tryParseExpression(expr);
       await this.#deps.clock.sleep(0);
     }
-    if (!this.#controller.signal.aborted) this.#assign();
+    if (!this.#controller.signal.aborted) this.#assignShards();
   }
 
-  #assign(): void {
+  #assignShards(): void {
     const { settings, sharding, meter, logger } = this.#deps;
     const shards = this.#ruleCache.groups
       .filter(({ tenant }) => settings.isEnabled(tenant))

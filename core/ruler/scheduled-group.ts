@@ -1,4 +1,9 @@
-/** Runs one group on its schedule: evaluates it, saves its alerts and dispatches the results. */
+/**
+ * Runs one rule group on its schedule. The group is due at every multiple of its interval plus a
+ * fixed offset. If the loop falls behind, it skips to the latest due time and counts the skipped
+ * evaluations as missed. After each evaluation, it saves the alerts to the object store and then
+ * dispatches the notifications and samples. Edits to the group take effect between evaluations.
+ */
 
 import { withTimeout } from "../lib/concurrency/timeout.ts";
 import type { Tenant } from "../model/tenant.ts";
@@ -20,6 +25,7 @@ export interface ScheduleDeps extends EvaluationDeps {
    * evaluation, because the previous owner may still have been writing them.
    */
   readonly isShared: boolean;
+  /** Overrides the group's offset within its interval, in milliseconds. */
   readonly offsetOf?: ((state: GroupState) => number) | undefined;
   getDelayMs(tenant: Tenant): number;
   dispatch(tenant: Tenant, result: EvaluationResult): void;
@@ -29,7 +35,7 @@ export interface ScheduleDeps extends EvaluationDeps {
 const SAVE_TIMEOUT_MS = 2000;
 const LOAD_TIMEOUT_MS = 30_000;
 /** Recheck the clock this often, since it may have been set or the machine suspended. */
-const SLEEP_MAX_MS = 60_000;
+const MAX_SLEEP_MS = 60_000;
 
 export class ScheduledGroup {
   readonly state: GroupState;
@@ -70,7 +76,7 @@ export class ScheduledGroup {
     for (const { account } of this.state.rules) account?.close();
     this.#controller.abort();
     this.#wakeup.abort();
-    for (const name of RULE_COUNT_METRICS) this.#deps.meter.gauge(name, 0, this.#labels());
+    for (const name of RULE_COUNT_METRICS) this.#deps.meter.gauge(name, 0, this.#getMetricLabels());
   }
 
   /** Saves the alerts for a restart or the group's next owner. */
@@ -92,30 +98,31 @@ export class ScheduledGroup {
   async #run(isNew: boolean): Promise<void> {
     const { clock, jitterMaxMs, isShared } = this.#deps;
     const { state } = this;
-    let afterMs = clock.nowMs();
-    if (!isNew) state.restore(undefined, afterMs);
+    let handledUntilMs = clock.nowMs();
+    if (!isNew) state.restore(undefined, handledUntilMs);
     const isRestored = await this.#restore(isNew);
     while (!this.#controller.signal.aborted) {
       if (this.#pendingUpdate !== undefined) {
         state.update(this.#pendingUpdate);
         [this.#pendingUpdate, this.#wakeup] = [undefined, new AbortController()];
-        afterMs = Math.max(afterMs, clock.nowMs() - state.intervalMs);
+        handledUntilMs = Math.max(handledUntilMs, clock.nowMs() - state.intervalMs);
       }
       const { intervalMs } = state;
       const offsetMs = (this.#deps.offsetOf ?? computeOffsetMs)(state);
-      const dueMs = (Math.floor((afterMs - offsetMs) / intervalMs) + 1) * intervalMs + offsetMs;
+      const dueMs =
+        (Math.floor((handledUntilMs - offsetMs) / intervalMs) + 1) * intervalMs + offsetMs;
       const lateMs = clock.nowMs() - dueMs - (jitterMaxMs > 0 ? offsetMs % jitterMaxMs : 0);
       if (lateMs < 0) {
         // If the clock was set back, follow it instead of waiting for it to catch up.
-        if (afterMs > clock.nowMs() + intervalMs) afterMs = clock.nowMs();
-        else await clock.sleep(Math.min(-lateMs, SLEEP_MAX_MS), this.#wakeup.signal);
+        if (handledUntilMs > clock.nowMs() + intervalMs) handledUntilMs = clock.nowMs();
+        else await clock.sleep(Math.min(-lateMs, MAX_SLEEP_MS), this.#wakeup.signal);
         continue;
       }
       if ((isShared || !isRestored) && state.evaluatedAtMs === undefined)
         await this.#restore(isNew);
       const missed = Math.floor(lateMs / intervalMs);
-      afterMs = dueMs + missed * intervalMs;
-      await this.#evaluate(afterMs, missed);
+      handledUntilMs = dueMs + missed * intervalMs;
+      await this.#evaluate(handledUntilMs, missed);
       // Yield, so that a group that is always late does not starve others.
       await clock.sleep(0);
     }
@@ -169,7 +176,7 @@ export class ScheduledGroup {
   #recordMetrics(timeMs: number, missed: number): void {
     const { meter } = this.#deps;
     const { rules, tookMs, intervalMs } = this.state;
-    const labels = this.#labels();
+    const labels = this.#getMetricLabels();
     meter.count("loki_prometheus_rule_evaluations_total", rules.length, labels);
     meter.count(
       "loki_prometheus_rule_evaluation_failures_total",
@@ -188,7 +195,7 @@ export class ScheduledGroup {
     );
   }
 
-  #labels(): Record<string, string> {
+  #getMetricLabels(): Record<string, string> {
     const { tenant, namespace, name } = this.state.group;
     return {
       ...(this.#deps.hasGroupLabel && { rule_group: `${namespace};${name}` }),

@@ -59,7 +59,7 @@ export function selectOwnedShards(
   return shards.filter(({ token, group: { tenant } }) => {
     const table = tables.get(tenant) ?? buildTable(tenant);
     tables.set(tenant, table);
-    const [first] = table.from(token);
+    const [first] = table.ownersClockwiseFrom(token);
     return first !== undefined && table.instances[first]!.id === self;
   });
 }

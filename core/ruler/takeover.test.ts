@@ -16,7 +16,11 @@ import { Random } from "../sim/random.ts";
 const ruler = { webhook_url: "http://hook.test/secret" };
 const EXPR = 'sum(count_over_time({app="x"}[2s]))';
 
-/** Creates a ring of rulers that send a heartbeat only when they join. */
+/**
+ * Creates an empty ring of rulers, with four rule groups and log lines that trigger them. Rulers
+ * send a heartbeat only when they join. `isByRule` shards single rules instead of groups, and
+ * `size` is the number of rulers per tenant (0 for all).
+ */
 function createCluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs = 0 } = {}) {
   const harness = new RulerHarness();
   const store = new MemoryRingStore();
@@ -140,17 +144,24 @@ test("a dead ruler's groups are taken over while it is still in the ring", async
   assert.deepEqual(since, Array(8).fill(1000));
 });
 
-const SAVED = readFileSync(new URL("../../fixtures/ruler/alerts-1.json", import.meta.url), "utf8");
-const KEY = "lokits/alerts/t/3e0ea82b8e6c40701209513be25848e1";
+const SAVED_ALERTS_JSON = readFileSync(
+  new URL("../../fixtures/ruler/alerts-1.json", import.meta.url),
+  "utf8",
+);
+const SAVED_ALERTS_KEY = "lokits/alerts/t/3e0ea82b8e6c40701209513be25848e1";
 
 for (const [name, text, startsAt] of [
-  ["of version 1 are restored", SAVED, 1],
-  ["that are damaged are logged and reset", SAVED.replace('"value":"1"', '"value":"2"'), 11],
+  ["of version 1 are restored", SAVED_ALERTS_JSON, 1],
+  [
+    "that are damaged are logged and reset",
+    SAVED_ALERTS_JSON.replace('"value":"1"', '"value":"2"'),
+    11,
+  ],
   ["of a later version are logged and left unchanged", '{"version":2}', 11],
 ] as const) {
   test(`saved alerts ${name}`, async () => {
     const harness = new RulerHarness({ from: 10 }).setRules({ alert: "A", expr: "vector(1)" });
-    await harness.objects.put(KEY, utf8(text));
+    await harness.objects.put(SAVED_ALERTS_KEY, utf8(text));
     await harness.start();
     await harness.advanceTo(12);
     assert.deepEqual(
@@ -159,9 +170,12 @@ for (const [name, text, startsAt] of [
     );
     assert.equal(
       harness.log.some(({ level }) => level === "warn"),
-      text !== SAVED,
+      text !== SAVED_ALERTS_JSON,
     );
-    assert.equal(fromUtf8((await harness.objects.get(KEY))!) !== text, name.includes("damaged"));
+    assert.equal(
+      fromUtf8((await harness.objects.get(SAVED_ALERTS_KEY))!) !== text,
+      name.includes("damaged"),
+    );
   });
 }
 
@@ -175,8 +189,8 @@ test("alerts are sent while the bucket hangs, and their saved state is deleted w
     harness.alerts().map(({ at }) => at),
     [3],
   );
-  assert.ok(await harness.objects.get(KEY));
+  assert.ok(await harness.objects.get(SAVED_ALERTS_KEY));
   harness.files.clear();
   await harness.advanceTo(9);
-  assert.equal(await harness.objects.get(KEY), undefined);
+  assert.equal(await harness.objects.get(SAVED_ALERTS_KEY), undefined);
 });

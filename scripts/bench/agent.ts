@@ -1,10 +1,13 @@
 /**
  * Measures the agent's CPU time and memory against a server that only counts lines. Linux only.
  *
- * bun scripts/bench/agent.ts follow --files 1000 --rate 50000 --seconds 30 --stages 'cri: {}'
- * bun scripts/bench/agent.ts backfill --mb 1000
- * bun scripts/bench/agent.ts find --files 50000
- * bun scripts/bench/agent.ts line --mb 100
+ * Usage: bun scripts/bench/agent.ts SCENARIO [--stages 'cri: {}']
+ *
+ * - `follow --files 1000 --rate 50000 --seconds 30` tails files that grow by `rate` lines a second
+ * in total.
+ * - `backfill --mb 1000` reads one large existing file.
+ * - `find --files 50000` discovers many files and then idles.
+ * - `line --mb 100` reads one huge line.
  */
 import { once } from "node:events";
 import {
@@ -66,10 +69,10 @@ const server = Bun.serve({
 });
 
 await inFolder(async (folder) => {
-  const paths = prepare(folder);
+  const paths = createLogsAndConfig(folder);
   const startMs = performance.now();
   const agent = spawnLokits(["ingest", `-config.file=${folder}/promtail.yaml`], 2);
-  const wait = async (what: string, condition: () => boolean) => {
+  const waitAndReport = async (what: string, condition: () => boolean) => {
     while (!condition() && agent.exitCode === null) await Bun.sleep(20);
     const [user, system] = readFileSync(`/proc/${agent.pid}/stat`, "utf8").split(" ").slice(13);
     const kb = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${agent.pid}/status`, "utf8"))![1];
@@ -80,21 +83,21 @@ await inFolder(async (folder) => {
   };
   try {
     // Every file is found before the first is read.
-    await wait(`first lines of ${paths.length} files`, () => received.lines > 0);
-    if (scenario === "follow") await write(paths);
+    await waitAndReport(`first lines of ${paths.length} files`, () => received.lines > 0);
+    if (scenario === "follow") await appendAtRate(paths);
     const all = `${written.lines} lines, ${Math.round(written.bytes / 1e6)} MB`;
-    await wait(all, () =>
+    await waitAndReport(all, () =>
       scenario === "line" ? received.bytes >= written.bytes : received.lines >= written.lines,
     );
     if (scenario === "find")
-      await Bun.sleep(30_000).then(() => wait("after 30 idle seconds", () => true));
+      await Bun.sleep(30_000).then(() => waitAndReport("after 30 idle seconds", () => true));
   } finally {
     if (agent.kill()) await once(agent, "exit");
     await server.stop(true);
   }
 });
 
-function prepare(folder: string): string[] {
+function createLogsAndConfig(folder: string): string[] {
   const isSingleFile = scenario === "backfill" || scenario === "line";
   const paths = Array.from({ length: isSingleFile ? 1 : Number(values.files) }, (_, index) => {
     const directory = `${folder}/logs/${Math.floor(index / 100)}`;
@@ -120,7 +123,7 @@ scrape_configs:
 }
 
 /** Appends to each file five times a second. */
-async function write(paths: readonly string[]): Promise<void> {
+async function appendAtRate(paths: readonly string[]): Promise<void> {
   const files = paths.map((path) => openSync(path, "a"));
   const startMs = performance.now();
   for (let tick = 1; tick <= 5 * Number(values.seconds); tick++) {

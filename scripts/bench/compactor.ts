@@ -199,7 +199,11 @@ async function fillCompact(folder: string): Promise<void> {
   }
 }
 
-/** Moves the only chunk of every series by some time and gives it another checksum, in place. */
+/**
+ * Patches an index file in place: shifts the only chunk of every series by `byMs` and gives it a
+ * new checksum. Each series is aligned to 16 bytes and holds its size, an 8-byte fingerprint, its
+ * label references, its chunk count, the chunk (start time first, checksum last) and a CRC.
+ */
 function moveChunks(file: Uint8Array, byMs: number, random: Random): void {
   const { toc } = readToc(file);
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
@@ -210,11 +214,11 @@ function moveChunks(file: Uint8Array, byMs: number, random: Random): void {
     cursor.skip(8);
     for (let left = 2 * cursor.uvarint(); left > 0; left--) cursor.uvarint();
     cursor.uvarint();
-    const at = cursor.at;
+    const timestampOffset = cursor.at;
     // Zigzag encoding doubles the value. Current timestamps take six bytes both before and after
     // the shift.
     let timestamp = cursor.uvarint() + 2 * byMs;
-    for (let byte = at; byte < cursor.at; byte++) {
+    for (let byte = timestampOffset; byte < cursor.at; byte++) {
       file[byte] = (timestamp % 128) + (byte < cursor.at - 1 ? 128 : 0);
       timestamp = Math.floor(timestamp / 128);
     }

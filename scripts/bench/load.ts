@@ -12,7 +12,7 @@ export const LOAD: CorpusOptions = { seed: 7, lines: 1_500_000, pods: 8, span: 2
 
 const BODY_BYTES = 1 << 20;
 /** The maximum number of attempts for a push that gets a 429 or 5xx response. */
-const ATTEMPTS_MAX = 50;
+const MAX_ATTEMPTS = 50;
 
 export async function postCorpus(url: string): Promise<void> {
   for (const batch of batches(corpus(LOAD)))
@@ -53,7 +53,7 @@ export async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<
     const text = await response.text();
     if (response.ok) return;
     const isBusy = response.status === 429 || response.status >= 500;
-    if (!isBusy || tries === ATTEMPTS_MAX)
+    if (!isBusy || tries === MAX_ATTEMPTS)
       throw new Error(`push: ${response.status} ${text.slice(0, 200)}`);
     await new Promise((resolve) => setTimeout(resolve, 50 * tries));
   }

@@ -1,6 +1,6 @@
 /**
- * Measures the cost of groups of five rules over the stored corpus, when idle and per one-minute
- * evaluation round.
+ * Measures the ruler's CPU time and memory with many groups of five rules, both when idle and while
+ * it evaluates them every minute over stored logs.
  *
  * bun scripts/bench/ruler.ts [--groups 1000] [--rounds 2] [--distinct]
  *

@@ -8,7 +8,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { openS3Options } from "../../cmd/stores/s3.ts";
 import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
-import { REQUESTS_MAX } from "../../core/storage/objstore/open.ts";
+import { DEFAULT_MAX_REQUESTS } from "../../core/storage/objstore/open.ts";
 import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
 
 type Figures = Record<string, number>;
@@ -61,7 +61,7 @@ async function measure(options: S3Options): Promise<Figures> {
   const figures: Figures = {};
   const time = async <T>(name: string, count: number, request: (index: number) => Promise<T>) => {
     const start = process.cpuUsage();
-    const [first] = await mapConcurrent([...Array(count).keys()], REQUESTS_MAX, request);
+    const [first] = await mapConcurrent([...Array(count).keys()], DEFAULT_MAX_REQUESTS, request);
     const { user, system } = process.cpuUsage(start);
     figures[name] = (user + system) / 1000 / count;
     return first!;

@@ -1,6 +1,7 @@
 /**
- * JSON push workloads ("shapes") that are each large in one dimension. Their bytes are proportional
- * to `size`.
+ * The workloads with which shapes.ts checks that the server scales linearly. Each "shape" is one
+ * JSON push that is extreme in one respect, such as many streams, long lines or equal timestamps.
+ * `size` is a scale factor, to which the bytes of the push are proportional.
  */
 
 type StringMap = Readonly<Record<string, string>>;
@@ -19,6 +20,7 @@ export interface Shape {
   readonly lines: number | { readonly fixed: number };
   /** If true, the push repeats the stream's labels for every line instead of grouping the lines. */
   readonly isScattered?: boolean;
+  /** Returns the ways in which line number `index` differs from the default logfmt line. */
   line(index: number, size: number): ShapedLine;
 }
 

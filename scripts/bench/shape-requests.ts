@@ -1,4 +1,8 @@
-/** The requests that shapes.ts sends for every workload: common stages, aggregations and routes. */
+/**
+ * The read requests that the scaling benchmark (shapes.ts) times on each of its workloads. They
+ * cover common LogQL stages, aggregations and metadata routes, and are keyed by the name shown in
+ * the report.
+ */
 
 export interface ShapeRequest {
   /** The path relative to `/loki/api/v1/`. */

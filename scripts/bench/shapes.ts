@@ -27,11 +27,14 @@ interface Step {
 }
 
 const SCALE = 10;
-/** Growth above `GROWTH_MAX` is significant, unless the step takes less than `SHORT_MS`. */
-const GROWTH_MAX = 25;
-const SHORT_MS = 400;
-const WAIT_MS_MAX = 400;
-const STEP_MS_MAX = 20_000;
+/**
+ * A step fails if the larger load makes it this many times slower, unless it is still too short to
+ * be significant.
+ */
+const MAX_GROWTH = 25;
+const MIN_SIGNIFICANT_MS = 400;
+const MAX_READY_LATENCY_MS = 400;
+const STEP_TIMEOUT_MS = 20_000;
 const FLAGS = [
   "-server.http-listen-port=0",
   ...NO_RATE_LIMITS,
@@ -53,9 +56,9 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
     const before = small.steps.get(step)?.ms ?? Number.NaN;
     // The push must succeed, or the later steps would measure an empty server.
     const hasFailed = step === "push" ? status !== 204 : status === 0;
-    const isWrong = (ms > SHORT_MS && ms > GROWTH_MAX * before) || hasFailed;
+    const isWrong = (ms > MIN_SIGNIFICANT_MS && ms > MAX_GROWTH * before) || hasFailed;
     if (isWrong) process.exitCode = 1;
-    if (!isWrong && waitMs <= WAIT_MS_MAX && !values.all) continue;
+    if (!isWrong && waitMs <= MAX_READY_LATENCY_MS && !values.all) continue;
     const times = `${before.toFixed(0)} ms, ${ms.toFixed(0)} ms; /ready ${waitMs.toFixed(0)} ms`;
     console.log(`  ${isWrong ? "!" : " "} ${step}: ${times}; status ${status}`);
   }
@@ -104,7 +107,10 @@ async function measure(shape: Shape, size: number) {
   return { steps, peakMb: Math.round(peak / 1e6) };
 }
 
-/** A timeout kills the server, and queries are skipped until it restarts. */
+/**
+ * Times a request while polling `/ready`. A timeout kills the server, and queries are skipped until
+ * it restarts.
+ */
 async function timeRequest(
   { url, child }: MonitoredServer,
   path: string,
@@ -128,7 +134,7 @@ async function timeRequest(
 
 async function fetchStatus(url: string, init: RequestInit = {}): Promise<number> {
   try {
-    const response = await fetch(url, { ...init, signal: AbortSignal.timeout(STEP_MS_MAX) });
+    const response = await fetch(url, { ...init, signal: AbortSignal.timeout(STEP_TIMEOUT_MS) });
     await response.arrayBuffer();
     return response.status;
   } catch {

@@ -55,50 +55,55 @@ export function makeBodies(count: number, lines: number): Body[] {
 export function restampBody({ compressed, times }: Body, nowMs: number): Uint8Array<ArrayBuffer> {
   const seconds = Math.floor(nowMs / 1000);
   let nanos = (nowMs % 1000) * 1_000_000;
-  for (const at of times) {
-    writeVarint(compressed, at + 1, seconds);
-    writeVarint(compressed, at + 1 + VARINT_SIZE + 1, nanos++);
+  for (const position of times) {
+    writeVarint(compressed, position + 1, seconds);
+    writeVarint(compressed, position + 1 + VARINT_SIZE + 1, nanos++);
   }
   return compressed;
 }
 
-/** Always writes five bytes. */
-function writeVarint(bytes: Uint8Array, at: number, value: number): void {
+/** Writes a varint padded to five bytes, so that every value fits the same space. */
+function writeVarint(bytes: Uint8Array, position: number, value: number): void {
   for (let index = 0; index < VARINT_SIZE; index++) {
-    bytes[at + index] = (value % 128) | (index + 1 < VARINT_SIZE ? 0x80 : 0);
+    bytes[position + index] = (value % 128) | (index + 1 < VARINT_SIZE ? 0x80 : 0);
     value = Math.floor(value / 128);
   }
 }
 
 /** The maximum length of a snappy element here, so that every tag fits in one byte. */
-const ELEMENT_MAX = 60;
-const COPY_OF_TWO_BYTES = 2;
+const MAX_ELEMENT_BYTES = 60;
+const TAG_COPY_2_BYTE_OFFSET = 2;
 
-/** Compresses so that every timestamp is a literal to which no copy refers. */
+/**
+ * Compresses a body so that its timestamps can be overwritten. Snappy output is a sequence of
+ * elements: literals, and copies of earlier bytes. This keeps the normal encoder's copies, except
+ * that bytes which are part of a timestamp, or copied from one, become literals.
+ */
 function compressWithLiteralTimes(bytes: Uint8Array): Body {
   const offsets = readCopyOffsets(snappyEncodeBlock(bytes));
   const isTime = new Uint8Array(bytes.length);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const timestampStarts = new Set<number>();
   for (
-    let at = text.indexOf(TIME_PLACEHOLDER);
-    at >= 0;
-    at = text.indexOf(TIME_PLACEHOLDER, at + TIME_PLACEHOLDER.length)
+    let position = text.indexOf(TIME_PLACEHOLDER);
+    position >= 0;
+    position = text.indexOf(TIME_PLACEHOLDER, position + TIME_PLACEHOLDER.length)
   ) {
-    timestampStarts.add(at);
-    isTime.fill(1, at, at + TIME_PLACEHOLDER.length);
+    timestampStarts.add(position);
+    isTime.fill(1, position, position + TIME_PLACEHOLDER.length);
   }
-  const offsetAt = (at: number) => (isTime[at] || isTime[at - offsets[at]!] ? 0 : offsets[at]!);
+  const offsetAt = (position: number) =>
+    isTime[position] || isTime[position - offsets[position]!] ? 0 : offsets[position]!;
   const out = new ByteWriter(bytes.length);
   const times: number[] = [];
   out.uvarint(bytes.length);
-  for (let at = 0, end = 1; at < bytes.length; at = end++) {
-    const offset = offsetAt(at);
-    const last = Math.min(bytes.length, at + ELEMENT_MAX);
+  for (let position = 0, end = 1; position < bytes.length; position = end++) {
+    const offset = offsetAt(position);
+    const last = Math.min(bytes.length, position + MAX_ELEMENT_BYTES);
     while (end < last && offsetAt(end) === offset && !timestampStarts.has(end)) end++;
-    out.u8(((end - at - 1) << 2) | (offset === 0 ? 0 : COPY_OF_TWO_BYTES));
-    if (timestampStarts.has(at)) times.push(out.size);
-    out.raw(offset === 0 ? bytes.subarray(at, end) : Uint8Array.of(offset, offset >> 8));
+    out.u8(((end - position - 1) << 2) | (offset === 0 ? 0 : TAG_COPY_2_BYTE_OFFSET));
+    if (timestampStarts.has(position)) times.push(out.size);
+    out.raw(offset === 0 ? bytes.subarray(position, end) : Uint8Array.of(offset, offset >> 8));
   }
   return { compressed: new Uint8Array(out.view()), size: bytes.length, times };
 }
@@ -112,16 +117,19 @@ function readCopyOffsets(packed: Uint8Array): Uint16Array {
   const offsets = new Uint16Array(cursor.uvarint());
   const readLittleEndian = (size: number) =>
     cursor.take(size).reduceRight((sum, byte) => 256 * sum + byte, 0);
-  for (let at = 0; at < offsets.length; ) {
+  for (let position = 0; position < offsets.length; ) {
     const tag = cursor.u8();
     const kind = tag & 3;
     const rest = tag >> 2;
     if (kind === 0) {
-      const size = 1 + (rest < ELEMENT_MAX ? rest : readLittleEndian(rest - ELEMENT_MAX + 1));
+      const size =
+        1 + (rest < MAX_ELEMENT_BYTES ? rest : readLittleEndian(rest - MAX_ELEMENT_BYTES + 1));
       cursor.skip(size);
-      at += size;
-    } else if (kind === COPY_OF_TWO_BYTES) offsets.fill(readLittleEndian(2), at, (at += rest + 1));
-    else offsets.fill(256 * (rest >> 3) + readLittleEndian(1), at, (at += (rest & 7) + 4));
+      position += size;
+    } else if (kind === TAG_COPY_2_BYTE_OFFSET)
+      offsets.fill(readLittleEndian(2), position, (position += rest + 1));
+    else
+      offsets.fill(256 * (rest >> 3) + readLittleEndian(1), position, (position += (rest & 7) + 4));
   }
   return offsets;
 }

@@ -31,9 +31,9 @@ import { createStealMeter, formatStealTime } from "./steal-time.ts";
 
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "1800" } } });
 const seconds = Number(values.seconds);
-const GROWTH_MAX = 1.05;
-const READY_MS = 50;
-const NEEDLE_RATIO_MAX = 3;
+const MAX_MEMORY_GROWTH = 1.05;
+const MAX_READY_LATENCY_MS = 50;
+const MAX_NEEDLE_P99_RATIO = 3;
 const WARM_SECONDS = Math.min(300, seconds / 5);
 /** The initial phase pushes at full speed without queries, to find the peak rate. */
 const CALIBRATION_SECONDS = 20;
@@ -63,7 +63,7 @@ const pushed = { bytes: 0, bodies: 0 };
 /** The target push rate in bytes per second. It is unlimited during calibration. */
 let rate = Number.POSITIVE_INFINITY;
 let began = performance.now();
-let sent = 0;
+let scheduledBytes = 0;
 
 const work = Array.from({ length: CONNECTIONS }, push);
 await Bun.sleep(1000 * CALIBRATION_SECONDS);
@@ -73,7 +73,7 @@ queryThread.on("message", recordTiming).on("error", ({ message }) => fail(messag
 const peakRate = pushed.bytes / CALIBRATION_SECONDS;
 rate = peakRate / 2;
 server.begin();
-[began, sent] = [performance.now(), 0];
+[began, scheduledBytes] = [performance.now(), 0];
 console.log(`takes ${megabytes(peakRate)} a second at most, gets half of that from now on`);
 const recentSteal = createStealMeter();
 const totalSteal = createStealMeter();
@@ -95,8 +95,8 @@ for (const [name, times] of Object.entries(latencies))
   console.log(`${name}: ${formatPercentiles(times)}`);
 for (const name of ["/ready", "idle server"]) {
   const times = latencies[name] ?? [];
-  const late = times.filter((ms) => ms > READY_MS).length;
-  console.log(`${name}: ${late} of ${times.length} over ${READY_MS} ms`);
+  const late = times.filter((ms) => ms > MAX_READY_LATENCY_MS).length;
+  console.log(`${name}: ${late} of ${times.length} over ${MAX_READY_LATENCY_MS} ms`);
 }
 console.log(formatStealTime(totalSteal()));
 const needle = latencies.needle ?? [];
@@ -108,14 +108,16 @@ child.kill();
 await new Promise((done) => child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
 const missedTarget =
-  growth > GROWTH_MAX || quantile(ready, 1) > READY_MS || ratio > NEEDLE_RATIO_MAX;
+  growth > MAX_MEMORY_GROWTH ||
+  quantile(ready, 1) > MAX_READY_LATENCY_MS ||
+  ratio > MAX_NEEDLE_P99_RATIO;
 process.exit(missedTarget || failures.size > 0 ? 1 : 0);
 
 async function push(): Promise<void> {
   while (!stop.signal.aborted) {
     const next = bodies[pushed.bodies++ % bodies.length]!;
-    sent += next.size;
-    await Bun.sleep(Math.max(0, began + (1000 * sent) / rate - performance.now()));
+    scheduledBytes += next.size;
+    await Bun.sleep(Math.max(0, began + (1000 * scheduledBytes) / rate - performance.now()));
     const response = await fetch(`${url}/loki/api/v1/push`, {
       method: "POST",
       headers: { "Content-Type": "application/x-protobuf" },

@@ -21,8 +21,8 @@ const RARE_EVERY = 97;
  * The limit on lines per pod. Lines are a millisecond apart and start early enough that none is in
  * the future.
  */
-const LINES_MAX = 3_000_000;
-const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - LINES_MAX;
+const MAX_LINES = 3_000_000;
+const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - MAX_LINES;
 
 interface ResultStream {
   readonly stream: { readonly pod: string };
@@ -37,7 +37,11 @@ const seen = { queries: 0, lines: 0, wrong: 0 };
 let acknowledged = 0;
 
 const countRare = (lines: number) => Math.ceil(lines / RARE_EVERY);
-const COUNTS: Readonly<Record<string, (lines: number) => number>> = {
+/**
+ * Maps a LogQL pipeline to a function that returns how many of a pod's first `lines` lines it
+ * matches.
+ */
+const EXPECTED_COUNTS: Readonly<Record<string, (lines: number) => number>> = {
   "": (lines) => lines,
   '|= "kind=rare"': countRare,
   '| logfmt | kind="plain"': (lines) => lines - countRare(lines),
@@ -48,9 +52,9 @@ try {
   await Promise.all([
     repeat(push),
     ...FILTERS.map((stages) => repeat(() => checkLines(stages), 20)),
-    ...Object.keys(COUNTS).map((stages) => repeat(() => checkCount(stages), 50)),
+    ...Object.keys(EXPECTED_COUNTS).map((stages) => repeat(() => checkCount(stages), 50)),
   ]);
-  for (const stages of Object.keys(COUNTS)) await checkCount(stages, 0);
+  for (const stages of Object.keys(EXPECTED_COUNTS)) await checkCount(stages, 0);
 } finally {
   await stopServer(server);
   rmSync(folder, { recursive: true, force: true });
@@ -61,7 +65,7 @@ console.log(
 process.exit(seen.wrong > 0 || seen.lines === 0 ? 1 : 0);
 
 async function repeat(work: () => Promise<void>, pauseMs = 0): Promise<void> {
-  while (performance.now() < untilMs && acknowledged + PUSH_LINES < LINES_MAX) {
+  while (performance.now() < untilMs && acknowledged + PUSH_LINES < MAX_LINES) {
     await work();
     await Bun.sleep(pauseMs);
   }
@@ -93,7 +97,7 @@ async function push(): Promise<void> {
 }
 
 async function runQuery(parameters: Record<string, string>): Promise<readonly ResultStream[]> {
-  const search = new URLSearchParams({ end: formatTimestamp(LINES_MAX), ...parameters });
+  const search = new URLSearchParams({ end: formatTimestamp(MAX_LINES), ...parameters });
   const response = await fetch(server.pushUrl.replace(/push$/, `query_range?${search}`));
   if (!response.ok) throw new Error(`${parameters["query"]}: ${await response.text()}`);
   seen.queries++;
@@ -118,10 +122,10 @@ async function checkLines(stages: string): Promise<void> {
 
 /** Checks a count query. The result may include up to `inFlight` unacknowledged lines per pod. */
 async function checkCount(stages: string, inFlight = PUSH_LINES): Promise<void> {
-  const expected = (lines: number) => PODS * COUNTS[stages]!(lines);
+  const expected = (lines: number) => PODS * EXPECTED_COUNTS[stages]!(lines);
   const least = expected(acknowledged);
   const query = `sum(count_over_time({app="a"} ${stages} [1h]))`;
-  const [series] = await runQuery({ query, start: formatTimestamp(LINES_MAX), step: "1" });
+  const [series] = await runQuery({ query, start: formatTimestamp(MAX_LINES), step: "1" });
   const count = Number(series?.values[0]?.[1] ?? 0);
   const most = expected(acknowledged + inFlight);
   if (count < least || count > most) reportMismatch(`${query}: ${count}, not ${least} to ${most}`);

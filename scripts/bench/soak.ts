@@ -35,16 +35,20 @@ const [pushers, tails, seconds] = [values.pushers, values.tails, values.seconds]
 ];
 const LINES_PER_PUSH = 10;
 const FLUSH_EVERY_MS = 20_000;
-const GROWTH_MAX = 1.1;
+const MAX_MEMORY_GROWTH = 1.1;
 /** The warm-up period, in which caches fill and code is compiled. */
 const WARM_SECONDS = Math.min(60, seconds / 5);
 
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 const stop = new AbortController();
+/**
+ * `followed` counts the lines pushed to streams that are being tailed. Each must end up `tailed`
+ * (delivered) or `dropped`. `refused` counts rejected pushes.
+ */
 const counts = { pushed: 0, refused: 0, tailed: 0, dropped: 0, followed: 0 };
 const latencies: { ready: number[]; query: number[] } = { ready: [], query: [] };
 let began = performance.now();
-let shown = 0;
+let reportedSamples = 0;
 const server = await startMonitoredServer(folder, [
   "-server.http-listen-port=0",
   "-ingester.checkpoint-duration=30s",
@@ -66,7 +70,7 @@ const pollers = [
 ];
 while (performance.now() - began < seconds * 1000) {
   await Bun.sleep(1000);
-  if (samples.length - shown >= 30) report();
+  if (samples.length - reportedSamples >= 30) report();
 }
 stop.abort();
 await Promise.all([...writers, ...pollers]);
@@ -88,11 +92,11 @@ console.log(
 console.log(
   `/ready ${formatPercentiles(latencies.ready)}; a small query ${formatPercentiles(latencies.query)} (clients share the processors)`,
 );
-process.exit(growth > GROWTH_MAX || storedLines !== counts.pushed || unseen > 0 ? 1 : 0);
+process.exit(growth > MAX_MEMORY_GROWTH || storedLines !== counts.pushed || unseen > 0 ? 1 : 0);
 
 function report(): void {
-  const recent = samples.slice(shown);
-  shown = samples.length;
+  const recent = samples.slice(reportedSamples);
+  reportedSamples = samples.length;
   const last = samples.at(-1);
   const late = Math.max(0, ...recent.map(({ lateMs }) => lateMs));
   console.log(

@@ -1,8 +1,11 @@
 /**
- * Generates random-state.gen.ts, the initial state of Go's math/rand. It is the state of the
- * additive generator s(n) = s(n-607) + s(n-273) after 7.8e12 steps from seed 1. Instead of
- * stepping, s(n) is computed as a sum of the first terms with the coefficients of z^n modulo z^607
- * - z^334 - 1.
+ * Generates random-state.gen.ts, the table of 607 numbers with which Go's math/rand initializes
+ * itself. The ring needs it to draw the same random numbers as Loki.
+ *
+ * The table is the state of the generator s(n) = s(n-607) + s(n-273) after 7.8e12 steps from seed
+ * 1. That many steps would take too long, so the script jumps ahead. Because the recurrence is
+ * linear, s(n) is a weighted sum of the first 607 terms. The weights are the coefficients of z^n
+ * modulo the polynomial z^607-z^334-1, found by repeated squaring.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,9 +32,9 @@ function multiply(a: readonly bigint[], b: readonly bigint[]): bigint[] {
 }
 
 function powerOfZ(exponent: bigint): bigint[] {
-  const one = new Array<bigint>(LENGTH).fill(0n);
-  let result = one.with(0, 1n);
-  let square = one.with(1, 1n);
+  const zeros = new Array<bigint>(LENGTH).fill(0n);
+  let result = zeros.with(0, 1n);
+  let square = zeros.with(1, 1n);
   for (let left = exponent; left > 0n; left >>= 1n) {
     if (left & 1n) result = multiply(result, square);
     square = multiply(square, square);
@@ -58,8 +61,11 @@ function createSeededState(): bigint[] {
 const getStateIndex = (term: bigint) =>
   Number((((BigInt(LENGTH - TAP - 1) - term) % BigInt(LENGTH)) + BigInt(LENGTH)) % BigInt(LENGTH));
 
-const first = createSeededState();
-const terms = Array.from({ length: 2 * LENGTH }, (_, term) => first[getStateIndex(BigInt(term))]!);
+const seededState = createSeededState();
+const terms = Array.from(
+  { length: 2 * LENGTH },
+  (_, term) => seededState[getStateIndex(BigInt(term))]!,
+);
 for (let term = LENGTH; term < terms.length; term++)
   terms[term] = wrap(terms[term - LENGTH]! + terms[term - TAP]!);
 

@@ -1,7 +1,11 @@
 /**
- * Builds LALR(1) tables as yacc does. Lookaheads are propagated (Aho, Sethi, Ullman: algorithm
- * 4.63), conflicts are resolved by precedence or else by shifting, and each state's most frequent
- * reduction becomes its default. See messages.bnf for the grammar format.
+ * Builds LALR(1) parser tables as yacc does, so that LogQL syntax errors match Loki's. See
+ * messages.bnf for the grammar format.
+ *
+ * The builder computes the FIRST sets, constructs the LR(0) states ("cores"), and propagates
+ * lookahead tokens between them (Aho, Sethi, Ullman: algorithm 4.63). It then derives each state's
+ * actions. Conflicts are resolved by precedence or else by shifting, and a state's most frequent
+ * reduction becomes its default.
  */
 
 /**
@@ -31,30 +35,30 @@ interface Core {
 }
 
 /** The dummy lookahead that reveals where a kernel item's lookaheads propagate. */
-const ANY = "#";
+const DUMMY_LOOKAHEAD = "#";
 
 export function makeStates(grammar: Grammar): State[] {
-  const tables = new Tables(grammar);
+  const tables = new TableBuilder(grammar);
   return tables.states();
 }
 
-class Tables {
+class TableBuilder {
   readonly #grammar: Grammar;
   readonly #byLeft: ReadonlyMap<string, readonly number[]>;
   readonly #nullable = new Set<string>();
-  readonly #first = new Map<string, Set<string>>();
+  readonly #firstSets = new Map<string, Set<string>>();
   readonly #cores: Core[] = [];
 
   constructor(grammar: Grammar) {
     this.#grammar = grammar;
     this.#byLeft = groupBy([...grammar.productions.keys()], (index) => this.#left(index));
-    this.#findFirst();
+    this.#computeAllFirstSets();
     this.#makeCores();
-    this.#propagate();
+    this.#propagateLookaheads();
   }
 
   states(): State[] {
-    return this.#cores.map((core) => this.#state(core));
+    return this.#cores.map((core) => this.#buildState(core));
   }
 
   #left(production: number): string {
@@ -65,12 +69,12 @@ class Tables {
     return this.#grammar.productions[production]!.right;
   }
 
-  #findFirst(): void {
-    for (const name of this.#grammar.nonterminals) this.#first.set(name, new Set());
+  #computeAllFirstSets(): void {
+    for (const name of this.#grammar.nonterminals) this.#firstSets.set(name, new Set());
     for (let changed = true; changed; ) {
       changed = false;
       for (const { left, right } of this.#grammar.productions) {
-        const first = this.#first.get(left)!;
+        const first = this.#firstSets.get(left)!;
         const before = first.size + this.#nullable.size;
         const { tokens, isNullable } = this.#computeFirstSet(right);
         for (const token of tokens) first.add(token);
@@ -83,7 +87,7 @@ class Tables {
   #computeFirstSet(symbols: readonly string[]): { tokens: Set<string>; isNullable: boolean } {
     const tokens = new Set<string>();
     for (const symbol of symbols) {
-      const first = this.#first.get(symbol);
+      const first = this.#firstSets.get(symbol);
       if (first === undefined) tokens.add(symbol);
       else for (const token of first) tokens.add(token);
       if (!this.#nullable.has(symbol)) return { tokens, isNullable: false };
@@ -147,11 +151,11 @@ class Tables {
     return found;
   }
 
-  #propagate(): void {
+  #propagateLookaheads(): void {
     const links: { from: Set<string>; to: Set<string> }[] = [];
     for (const core of this.#cores) {
       core.kernel.forEach((item, index) => {
-        for (const entry of this.#closure([{ item, lookaheads: [ANY] }]).values()) {
+        for (const entry of this.#closure([{ item, lookaheads: [DUMMY_LOOKAHEAD] }]).values()) {
           const symbol = this.#symbolAt(entry.item);
           if (symbol === undefined || symbol === END) continue;
           const target = this.#cores[core.next.get(symbol)!]!;
@@ -159,7 +163,7 @@ class Tables {
           const to =
             target.lookaheads[target.kernel.findIndex((other) => getItemKey(other) === key)]!;
           for (const token of entry.lookaheads) {
-            if (token === ANY) links.push({ from: core.lookaheads[index]!, to });
+            if (token === DUMMY_LOOKAHEAD) links.push({ from: core.lookaheads[index]!, to });
             else to.add(token);
           }
         }
@@ -175,8 +179,8 @@ class Tables {
     }
   }
 
-  #state(core: Core): State {
-    const isNonterminal = (symbol: string) => this.#first.has(symbol);
+  #buildState(core: Core): State {
+    const isNonterminal = (symbol: string) => this.#firstSets.has(symbol);
     const next = [...core.next];
     const shifts = new Map(next.filter(([symbol]) => !isNonterminal(symbol)));
     const gotos = new Map(next.filter(([symbol]) => isNonterminal(symbol)));
@@ -190,7 +194,7 @@ class Tables {
     for (const { item, lookaheads } of complete) {
       for (const token of lookaheads) {
         if (reductions.has(token)) continue; // The earlier production wins a reduce/reduce conflict.
-        if (shifts.has(token) && !this.#isReductionFirst(item.production, token)) continue;
+        if (shifts.has(token) && !this.#prefersReduction(item.production, token)) continue;
         shifts.delete(token);
         reductions.set(token, item.production);
       }
@@ -206,8 +210,8 @@ class Tables {
    * Resolves a shift/reduce conflict. The parser shifts unless both the production and the token
    * have a precedence.
    */
-  #isReductionFirst(production: number, token: string): boolean {
-    const tokens = this.#right(production).filter((symbol) => !this.#first.has(symbol));
+  #prefersReduction(production: number, token: string): boolean {
+    const tokens = this.#right(production).filter((symbol) => !this.#firstSets.has(symbol));
     const rule = this.#grammar.precedence.get(tokens.at(-1) ?? "");
     const other = this.#grammar.precedence.get(token);
     if (rule === undefined || other === undefined) return false;
@@ -263,7 +267,10 @@ interface Precedence {
 const END = "$end";
 const ACCEPT = "$accept";
 
-/** Lines that start with + are extensions to Loki's grammar. */
+/**
+ * Parses a grammar. Lines that start with + extend Loki's grammar, and are read only if
+ * `withExtensions` is set.
+ */
 export function readGrammar(text: string, withExtensions: boolean): Grammar {
   const precedence = new Map<string, Precedence>();
   const productions: Production[] = [];

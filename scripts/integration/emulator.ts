@@ -9,7 +9,7 @@ export const INSTALLED = join(homedir(), ".cache/lokits");
 
 const NODE = join(import.meta.dirname, "../../node_modules/.bin/node");
 
-const START_MS_MAX = 100_000;
+const START_TIMEOUT_MS = 100_000;
 const POLL_MS = 50;
 
 export interface Emulator {
@@ -17,7 +17,10 @@ export interface Emulator {
   close(): Promise<void>;
 }
 
-/** `program` is relative to `INSTALLED`. Returns undefined if it is not installed. */
+/**
+ * Runs `program`, a path relative to `INSTALLED`, and waits until `endpoint` responds. Returns
+ * undefined if the program is not installed.
+ */
 export async function startEmulator(
   program: string,
   args: readonly string[],
@@ -39,7 +42,7 @@ export async function startEmulator(
       () => false,
     );
   while (!(await isResponding())) {
-    if (Date.now() - startMs > START_MS_MAX || child.exitCode !== null) {
+    if (Date.now() - startMs > START_TIMEOUT_MS || child.exitCode !== null) {
       kill();
       throw new Error(`${program} did not respond at ${endpoint}`);
     }

@@ -1,6 +1,7 @@
 /**
- * A clock that advances only while the service is idle, so that timeouts do not depend on the
- * machine's speed.
+ * A test clock for a client that talks to a real local server. Its monotonic time stands still
+ * while `isBusy` reports that the server is handling a request, so a slow machine causes no
+ * timeouts. Otherwise it runs fast, which shortens backoffs and intended timeouts.
  */
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -13,8 +14,8 @@ export function createIdleClock(isBusy: () => boolean): Clock & Disposable {
   let ticksMs = 0;
   const waiting = new Set<() => void>();
   const timer = setInterval(() => {
-    // Ticks are counted instead of measured, because a suspended process has not yet handled the
-    // responses that arrived.
+    // Add a fixed step instead of the elapsed real time. Otherwise a pause of this process would
+    // time out requests whose responses have already arrived.
     if (!isBusy()) ticksMs += SIMULATED_TICK_MS;
     for (const wakeIfDue of waiting) wakeIfDue();
   }, TICK_MS);

@@ -5,9 +5,9 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchWithTransport } from "../../cmd/platform/network.ts";
 import {
-  HEAD_BYTES_MAX,
   type Listen,
   type ListenOptions,
+  MAX_HEAD_BYTES,
   upgrade,
 } from "../../core/ports/http-server.ts";
 
@@ -44,7 +44,7 @@ export function testListener(listen: Listen): void {
     test(`listen() rejects ${name} and states the limit`, async () => {
       const [status, text] = await sendRequest(sizes);
       assert.equal(status, 431);
-      assert.match(text, new RegExp(`have \\d+ bytes, want at most ${HEAD_BYTES_MAX};`));
+      assert.match(text, new RegExp(`have \\d+ bytes, want at most ${MAX_HEAD_BYTES};`));
     });
 
   testAccepted("a query of the maximum length that the querier allows", {
@@ -53,8 +53,8 @@ export function testListener(listen: Listen): void {
   });
   testAccepted("a query above Bun's default header limit", { query: 17_000, header: 1 });
   testAccepted("a long header", { query: 2, header: 900_000 });
-  testRejected("an oversized URL", { query: HEAD_BYTES_MAX, header: 1 });
-  testRejected("an oversized header", { query: 2, header: HEAD_BYTES_MAX });
+  testRejected("an oversized URL", { query: MAX_HEAD_BYTES, header: 1 });
+  testRejected("an oversized header", { query: 2, header: MAX_HEAD_BYTES });
   testRejected("a URL and a header that are too large together", {
     query: 600_000,
     header: 600_000,

@@ -7,7 +7,7 @@ import { freePort } from "./free-port.ts";
 import { PYTHON } from "./python.ts";
 import type { S3Service } from "./s3-service.ts";
 
-const START_MS_MAX = 100_000;
+const START_TIMEOUT_MS = 100_000;
 const POLL_MS = 50;
 
 /**
@@ -46,9 +46,9 @@ export async function startMoto(): Promise<S3Service | undefined> {
   const startMs = Date.now();
   while (!(await isResponding(endpoint))) {
     if (ended) return undefined;
-    if (Date.now() - startMs > START_MS_MAX) {
+    if (Date.now() - startMs > START_TIMEOUT_MS) {
       kill();
-      throw new Error(`moto did not respond after ${START_MS_MAX} ms`);
+      throw new Error(`moto did not respond after ${START_TIMEOUT_MS} ms`);
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }

@@ -8,7 +8,7 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { Random } from "../../core/sim/random.ts";
 import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
 import { readS3Settings } from "../../core/storage/objstore/s3-settings.ts";
-import { CLAIM_MS } from "../../core/storage/objstore/writer.ts";
+import { CLAIM_WINDOW_MS } from "../../core/storage/objstore/writer.ts";
 import { failure, type MockCapabilities, MockS3 } from "./mock-s3.ts";
 import { systemDeps } from "./remote-store-tests.ts";
 import { bucketMaker, type MakeStore, optionsFor } from "./s3-store-tests.ts";
@@ -253,7 +253,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
 }
 
 /**
- * Without conditional writes, `ifAbsent` is emulated by a claim: write, wait for CLAIM_MS, and read
+ * Without conditional writes, `ifAbsent` is emulated by a claim: write, wait a fixed time, and read
  * back. This opens a store in which that wait ends once all concurrent writers have written, so
  * that tests do not depend on timing.
  */
@@ -270,7 +270,7 @@ function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
     nowMs: systemDeps.clock.nowMs,
     ticksMs: () => 0,
     sleep: async (ms, signal) => {
-      if (ms !== CLAIM_MS) return await systemDeps.clock.sleep(ms, signal);
+      if (ms !== CLAIM_WINDOW_MS) return await systemDeps.clock.sleep(ms, signal);
       await new Promise<void>((wake) => {
         claims.waiting.push(wake);
         check();

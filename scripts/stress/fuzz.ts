@@ -41,7 +41,7 @@ interface Task {
   readonly progress: SharedArrayBuffer;
 }
 
-type Report =
+type WorkerMessage =
   | { readonly kind: "outcomes"; readonly outcomes: Record<string, number> }
   | { readonly kind: "crash" | "hang"; readonly index: number; readonly words: string }
   | { readonly kind: "end" };
@@ -84,10 +84,10 @@ export async function fuzz({
  */
 function runThread(
   { seed, first, end }: Omit<Task, "progress">,
-  onReport: (report: Report) => void,
+  onReport: (report: WorkerMessage) => void,
 ): Promise<number | undefined> {
   const progress = new SharedArrayBuffer(4);
-  const done = new Int32Array(progress);
+  const currentInput = new Int32Array(progress);
   const task: Task = { seed, first, end, progress };
   return new Promise((resolve, reject) => {
     const thread = new Worker(new URL(import.meta.url), { workerData: task });
@@ -95,7 +95,7 @@ function runThread(
     let sinceMs = performance.now();
     let sinceCpuMs = cpuMs();
     const watch = setInterval(() => {
-      const now = Atomics.load(done, 0);
+      const now = Atomics.load(currentInput, 0);
       if (now !== seen) [seen, sinceMs, sinceCpuMs] = [now, performance.now(), cpuMs()];
       const isStuck =
         cpuMs() - sinceCpuMs > STUCK_MS || performance.now() - sinceMs > WALL_TIMEOUT_MS;
@@ -106,7 +106,7 @@ function runThread(
       void thread.terminate();
       resolve(stuck);
     };
-    thread.on("message", (report: Report) => {
+    thread.on("message", (report: WorkerMessage) => {
       onReport(report);
       if (report.kind === "end") finish();
     });
@@ -118,11 +118,11 @@ function runThread(
 }
 
 async function runWorker({ seed, first, end, progress }: Task): Promise<void> {
-  const done = new Int32Array(progress);
-  const send = (report: Report) => parentPort!.postMessage(report);
+  const currentInput = new Int32Array(progress);
+  const send = (report: WorkerMessage) => parentPort!.postMessage(report);
   let outcomes: Record<string, number> = {};
   for (let index = first; index < end; index++) {
-    Atomics.store(done, 0, index - first);
+    Atomics.store(currentInput, 0, index - first);
     const startMs = cpuMs();
     const { kind, error } = await fuzzOne(seed, index);
     const ms = cpuMs() - startMs;

@@ -6,7 +6,7 @@ import { Unavailable } from "../../../core/model/errors.ts";
 import type { Resolver, ServiceRecord } from "../../../core/ports/resolver.ts";
 
 /** resolv.conf(5) caps the `ndots` option at this value. */
-const NDOTS_MAX = 15;
+const MAX_NDOTS = 15;
 
 export const systemResolver: Resolver = {
   addresses: async (host) => {
@@ -50,7 +50,7 @@ export function searchNames(name: string, conf: string): string[] {
       .split(/\s+/);
     if (keyword === "search" || keyword === "domain") domains = words;
     const option = keyword === "options" && words.findLast((word) => /^ndots:\d+$/.test(word));
-    if (option) ndots = Math.min(NDOTS_MAX, Number(option.slice("ndots:".length)));
+    if (option) ndots = Math.min(MAX_NDOTS, Number(option.slice("ndots:".length)));
   }
   const searched = domains.map((domain) => `${name}.${domain}`.replace(/\.{1,2}$/, ""));
   return [...new Set(name.split(".").length > ndots ? [name, ...searched] : [...searched, name])];

@@ -22,17 +22,17 @@ const PACKET = 1;
 const STREAM = 2;
 const DIGEST_SIZE = 16;
 /** The size limit of an incoming packet. Well-behaved members stay below it. */
-const PACKET_SIZE_MAX = 16 * 1024 * 1024;
+const MAX_PACKET_SIZE = 16 * 1024 * 1024;
 /**
  * The limit on packets in flight. Further packets are dropped, which is safe because gossip
  * retransmits.
  */
-const SENDING_MAX = 256;
+const MAX_SENDING = 256;
 /**
  * The limit on bytes received across all open incoming connections. Above it, connections with
  * large messages are closed, while small messages such as probes still get through.
  */
-const RECEIVING_BYTES_MAX = 48 * 1024 * 1024;
+const MAX_RECEIVING_BYTES = 48 * 1024 * 1024;
 const SMALL_MESSAGE_BYTES = 64 * 1024;
 /** The time that a new connection has to deliver its packet or to start a stream. */
 const ACCEPT_TIMEOUT_MS = 10_000;
@@ -90,7 +90,7 @@ class TcpTransport implements ListeningTransport {
   }
 
   send(to: string, packet: Uint8Array): void {
-    if (this.#sending >= SENDING_MAX) return;
+    if (this.#sending >= MAX_SENDING) return;
     this.#sending++;
     // Send errors are ignored, because probes detect failed members.
     void this.#send(to, packet)
@@ -140,8 +140,8 @@ class TcpTransport implements ListeningTransport {
       if (socket.destroyed) return;
       received += length;
       this.#receivingBytes += length;
-      if (received > SMALL_MESSAGE_BYTES && this.#receivingBytes > RECEIVING_BYTES_MAX)
-        socket.destroy(new Error(`incoming gossip exceeds ${RECEIVING_BYTES_MAX} bytes at once`));
+      if (received > SMALL_MESSAGE_BYTES && this.#receivingBytes > MAX_RECEIVING_BYTES)
+        socket.destroy(new Error(`incoming gossip exceeds ${MAX_RECEIVING_BYTES} bytes at once`));
     });
     socket.once("close", () => {
       this.#receivingBytes -= received;
@@ -201,7 +201,7 @@ async function readAll(stream: GossipStream, first: Uint8Array): Promise<Uint8Ar
     if (next === undefined) return chunks.length === 1 ? first : Buffer.concat(chunks);
     chunks.push(next);
     size += next.length;
-    if (size > PACKET_SIZE_MAX) return new Uint8Array();
+    if (size > MAX_PACKET_SIZE) return new Uint8Array();
   }
 }
 

@@ -49,13 +49,13 @@ export function makeAzureStore(settings: AzureSettings, deps: AzureDeps): Object
  */
 const API_VERSION = "2021-08-06";
 const METADATA_PREFIX = "x-ms-meta-";
-const BLOCKS_MAX = 50_000;
+const MAX_BLOCKS = 50_000;
 
 type Headers = Record<string, string>;
 type Query = Readonly<Record<string, string>>;
 
 class AzureDriver implements StoreDriver {
-  readonly partsMax = BLOCKS_MAX;
+  readonly partsMax = MAX_BLOCKS;
   readonly #settings: AzureSettings;
   readonly #key: AccountKey | undefined;
   readonly #tokens: TokenSource;

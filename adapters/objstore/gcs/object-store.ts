@@ -51,13 +51,13 @@ export function makeGcsStore(settings: GcsSettings, deps: GcsDeps): ObjectStore 
 
 const PARTS_PREFIX = "lokits/parts/";
 /** The limit of one compose request. */
-const PARTS_MAX = 32;
+const MAX_PARTS = 32;
 const JSON_TYPE = { "content-type": "application/json; charset=UTF-8" };
 
 type Query = Readonly<Record<string, string>>;
 
 class GcsDriver implements StoreDriver {
-  readonly partsMax = PARTS_MAX;
+  readonly partsMax = MAX_PARTS;
   readonly #endpoint: string;
   readonly #tokens: TokenSource;
   readonly #fetch: Fetch | undefined;

@@ -17,7 +17,7 @@ import type { R2Bucket, R2Object, R2Page } from "./binding.ts";
 
 /** R2's codes for an internal error, an unavailable service and too many requests, and a lost connection. */
 const TRANSIENT = /\((10001|10043|10058)\)|connection lost/i;
-const TRIES_MAX = 5;
+const MAX_TRIES = 5;
 const FIRST_DELAY_MS = 100;
 
 export class R2ObjectStore implements ObjectStore {
@@ -92,7 +92,7 @@ export class R2ObjectStore implements ObjectStore {
       try {
         return await call();
       } catch (error) {
-        if (tries === TRIES_MAX || !TRANSIENT.test(String(error))) throw error;
+        if (tries === MAX_TRIES || !TRANSIENT.test(String(error))) throw error;
         await this.#clock.sleep(backoffMs({ minMs: FIRST_DELAY_MS }, tries), signal);
         signal?.throwIfAborted();
       }

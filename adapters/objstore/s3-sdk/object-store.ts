@@ -9,8 +9,8 @@ import type { Transport } from "../../../core/lib/net/transport.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { hasExpiredKeys } from "../../../core/storage/objstore/failure.ts";
 import {
+  DEFAULT_MAX_REQUESTS,
   openRemote,
-  REQUESTS_MAX,
   type RemoteStoreDeps,
 } from "../../../core/storage/objstore/open.ts";
 import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
@@ -55,7 +55,7 @@ export async function resolveSdkRegion(profile?: string): Promise<string | undef
 
 function buildClientConfig(settings: S3Settings, deps: SdkS3Deps): S3ClientConfig {
   const { region, http, pathStyle, insecure } = settings;
-  const { credentials, transport = {}, requestsMax = REQUESTS_MAX } = deps;
+  const { credentials, transport = {}, requestsMax = DEFAULT_MAX_REQUESTS } = deps;
   const pool = { keepAlive: true, keepAliveMsecs: http.idleMs, maxSockets: requestsMax };
   return {
     ...endpointConfig(settings),

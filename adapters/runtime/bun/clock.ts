@@ -6,7 +6,7 @@ import { LoopScheduler, queryJob } from "../../../core/lib/concurrency/scheduler
 import type { Clock } from "../../../core/ports/clock.ts";
 
 /** A larger drift means that the wall clock was adjusted, so the base time is reset. */
-const DRIFT_MS_MAX = 100;
+const MAX_DRIFT_MS = 100;
 
 let baseWallMs = Date.now();
 let baseTicksMs = performance.now();
@@ -32,7 +32,7 @@ export const systemClock: Clock = {
 function now(): bigint {
   const elapsedMs = performance.now() - baseTicksMs;
   const currentMs = Date.now();
-  if (Math.abs(baseWallMs + elapsedMs - currentMs) > DRIFT_MS_MAX) {
+  if (Math.abs(baseWallMs + elapsedMs - currentMs) > MAX_DRIFT_MS) {
     baseWallMs = currentMs;
     baseTicksMs = performance.now();
     lastNs = 0n;
@@ -47,13 +47,13 @@ function now(): bigint {
 }
 
 /** The longest delay that setTimeout supports; a longer one fires immediately. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   // A resolved promise would yield only to microtasks, not to timers and I/O.
   if (ms <= 0) return scheduler.yield(queryJob(signal));
-  for (let left = ms; left > 0 && !signal?.aborted; left -= TIMER_MS_MAX) {
-    await wait(Math.min(left, TIMER_MS_MAX), signal);
+  for (let left = ms; left > 0 && !signal?.aborted; left -= MAX_TIMER_MS) {
+    await wait(Math.min(left, MAX_TIMER_MS), signal);
   }
 }
 

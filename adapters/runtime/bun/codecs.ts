@@ -188,8 +188,8 @@ function bufferSize(compressedSize: number, hint = 6 * compressedSize): number {
 }
 
 /** Deflate's maximum expansion ratio. */
-const INFLATED_MAX = 1032;
-const DECLARED_SIZE_MAX = 64 << 20;
+const MAX_INFLATED = 1032;
+const MAX_DECLARED_SIZE = 64 << 20;
 
 /**
  * Returns a buffer size from the gzip trailer, if plausible, so that the output is allocated only
@@ -199,7 +199,7 @@ function bufferSizeFromTrailer(bytes: Uint8Array, sizeMax: number): number | und
   if (bytes.length < 20) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const size = view.getUint32(bytes.length - 4, true);
-  const isPlausible = size <= Math.min(sizeMax, DECLARED_SIZE_MAX, INFLATED_MAX * bytes.length);
+  const isPlausible = size <= Math.min(sizeMax, MAX_DECLARED_SIZE, MAX_INFLATED * bytes.length);
   return isPlausible && size > 1 << 16 ? size + 64 : undefined;
 }
 

@@ -46,7 +46,7 @@ const PAUSE_MS = 30;
  * short cooldown.
  */
 const COOLDOWN_MIN = 10;
-const COOLDOWN_MAX = 200;
+const MAX_COOLDOWN = 200;
 
 /**
  * Collects garbage whenever the resident size has grown significantly, until the signal aborts.
@@ -66,7 +66,7 @@ export function watchGarbage(
     if (rss - baseline < Math.max(grownBytes, GROWTH_RATIO * baseline)) return;
     const tookMs = cooldownMs > 0 ? collectConcurrently() : collectNow();
     if (tookMs > pauseMs)
-      cooldownMs = tookMs * Math.min(COOLDOWN_MAX, COOLDOWN_MIN * (tookMs / pauseMs) ** 5);
+      cooldownMs = tookMs * Math.min(MAX_COOLDOWN, COOLDOWN_MIN * (tookMs / pauseMs) ** 5);
     // What remains becomes the new baseline.
     baseline = process.memoryUsage.rss();
   });

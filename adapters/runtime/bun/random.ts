@@ -7,12 +7,12 @@ export const systemRandom: Random = {
 };
 
 /** The maximum number of bytes that one call of getRandomValues can fill. */
-const FILL_SIZE_MAX = 65_536;
+const MAX_FILL_SIZE = 65_536;
 
 function bytes(size: number): Uint8Array {
   const out = new Uint8Array(size);
-  for (let at = 0; at < size; at += FILL_SIZE_MAX) {
-    crypto.getRandomValues(out.subarray(at, at + FILL_SIZE_MAX));
+  for (let at = 0; at < size; at += MAX_FILL_SIZE) {
+    crypto.getRandomValues(out.subarray(at, at + MAX_FILL_SIZE));
   }
   return out;
 }

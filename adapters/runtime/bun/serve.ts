@@ -5,14 +5,14 @@ import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
 import {
   ABNORMAL_CLOSURE,
   type Connections,
-  FRAME_BYTES_MAX,
   formatAuthority,
   GOING_AWAY,
-  HEAD_BYTES_MAX,
   type HttpListener,
   type ListenOptions,
+  MAX_FRAME_BYTES,
+  MAX_HEAD_BYTES,
+  MAX_SEND_BUFFER_BYTES,
   rejectInvalidRequest,
-  SEND_BUFFER_BYTES_MAX,
   type SocketHandler,
 } from "../../../core/ports/http-server.ts";
 import { systemClock } from "./clock.ts";
@@ -30,7 +30,7 @@ export function listen(options: ListenOptions): HttpListener {
   const writeSeconds = toTimeoutSeconds(options.writeMs);
   // This process-wide setting is the only way to raise Bun's 16 KiB header limit. Bun's 431 has no
   // message, so it gets twice our limit and we reject the request ourselves.
-  (http as { maxHeaderSize: number }).maxHeaderSize = 2 * HEAD_BYTES_MAX;
+  (http as { maxHeaderSize: number }).maxHeaderSize = 2 * MAX_HEAD_BYTES;
   const sockets = new Set<ServerWebSocket<SocketState>>();
   const connections: Connections = {
     peerOf: (request) => server.requestIP(request) ?? undefined,
@@ -76,7 +76,7 @@ export function listen(options: ListenOptions): HttpListener {
         sockets.add(socket);
         void run(socket);
       },
-      maxPayloadLength: FRAME_BYTES_MAX,
+      maxPayloadLength: MAX_FRAME_BYTES,
       message: () => {},
       drain: ({ data }) => data.drained?.(),
       close: (socket) => {
@@ -100,10 +100,10 @@ export function listen(options: ListenOptions): HttpListener {
 }
 
 /** The longest timeout that Bun supports. Its timers have a granularity of four seconds. */
-const SECONDS_MAX = 255;
+const MAX_SECONDS = 255;
 
 function toTimeoutSeconds(ms = 0): number {
-  return Math.min(SECONDS_MAX, Math.ceil(ms / 1000));
+  return Math.min(MAX_SECONDS, Math.ceil(ms / 1000));
 }
 
 /** A response of this size fits in the socket buffer. */
@@ -165,7 +165,7 @@ async function run(socket: ServerWebSocket<SocketState>): Promise<void> {
       code === ABNORMAL_CLOSURE ? socket.terminate() : socket.close(code, reason.slice(0, 123)),
     send: async (text) => {
       socket.sendText(text);
-      if (socket.getBufferedAmount() < SEND_BUFFER_BYTES_MAX || data.gone.signal.aborted) return;
+      if (socket.getBufferedAmount() < MAX_SEND_BUFFER_BYTES || data.gone.signal.aborted) return;
       await new Promise<void>((resolve) => {
         data.drained = () => {
           data.drained = undefined;

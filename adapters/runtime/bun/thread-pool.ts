@@ -184,14 +184,14 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   }
 }
 
-const NICENESS_MAX = 19;
+const MAX_NICENESS = 19;
 
 /** The worker's main loop, which runs one task at a time. */
 export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): void {
   const { niceness = 0 } = (workerData ?? {}) as Partial<ThreadData>;
   // ID 0 means the calling thread on Linux, but the whole process elsewhere.
   if (niceness > 0 && platform() === "linux")
-    setPriority(0, Math.min(NICENESS_MAX, getPriority(0) + niceness));
+    setPriority(0, Math.min(MAX_NICENESS, getPriority(0) + niceness));
   let current: { id: number; controller: AbortController } | undefined;
   parentPort!.on("message", async (request: Request<Task>) => {
     if ("gone" in request) {

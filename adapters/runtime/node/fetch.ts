@@ -18,13 +18,13 @@ export interface FetchOptions extends RequestInit, Transport {
 }
 
 const REDIRECTS = new Set([301, 302, 303, 307, 308]);
-const REDIRECTS_MAX = 20;
+const MAX_REDIRECTS = 20;
 const WITHOUT_BODY = new Set([204, 205, 304]);
 
 export async function nodeFetch(address: string, initial: FetchOptions): Promise<Response> {
   let url = new URL(address);
   let options = initial;
-  for (let count = 0; count <= REDIRECTS_MAX; count++) {
+  for (let count = 0; count <= MAX_REDIRECTS; count++) {
     const incoming = await send(url, options);
     const {
       statusCode = 0,
@@ -38,7 +38,7 @@ export async function nodeFetch(address: string, initial: FetchOptions): Promise
     options = applyRedirect(options, statusCode, next.origin === url.origin);
     url = next;
   }
-  throw new Error(`${url.origin} redirects more than ${REDIRECTS_MAX} times`);
+  throw new Error(`${url.origin} redirects more than ${MAX_REDIRECTS} times`);
 }
 
 /**

@@ -5,9 +5,9 @@ import type { AddressInfo, Socket } from "node:net";
 import {
   type Connections,
   formatAuthority,
-  HEAD_BYTES_MAX,
   type HttpListener,
   type ListenOptions,
+  MAX_HEAD_BYTES,
   rejectInvalidRequest,
   type SocketHandler,
 } from "../../../core/ports/http-server.ts";
@@ -30,7 +30,7 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
   const busy = new Set<Socket>();
   const server = createServer({
     // Twice our limit, so that the rejection carries our own message.
-    maxHeaderSize: 2 * HEAD_BYTES_MAX,
+    maxHeaderSize: 2 * MAX_HEAD_BYTES,
     // A push has its own time-out.
     requestTimeout: 0,
     keepAliveTimeout: idleMs,

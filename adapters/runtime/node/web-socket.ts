@@ -8,9 +8,9 @@ import { WebSocketServer, WebSocket as Ws } from "ws";
 import type { Transport } from "../../../core/lib/net/transport.ts";
 import {
   ABNORMAL_CLOSURE,
-  FRAME_BYTES_MAX,
   GOING_AWAY,
-  SEND_BUFFER_BYTES_MAX,
+  MAX_FRAME_BYTES,
+  MAX_SEND_BUFFER_BYTES,
   type ServerSocket,
   type SocketHandler,
 } from "../../../core/ports/http-server.ts";
@@ -30,7 +30,7 @@ export async function nodeWebSocket(url: string, options: SocketOptions): Promis
 
 /** The WebSockets of one server. */
 export class ServedSockets {
-  readonly #server = new WebSocketServer({ noServer: true, maxPayload: FRAME_BYTES_MAX });
+  readonly #server = new WebSocketServer({ noServer: true, maxPayload: MAX_FRAME_BYTES });
 
   /** Upgrades the request's connection to a WebSocket. An invalid handshake gets status 400. */
   accept(request: IncomingMessage, run: SocketHandler): void {
@@ -48,7 +48,7 @@ export class ServedSockets {
 }
 
 /** The WebSocket protocol's limit on the length of a close reason. */
-const REASON_BYTES_MAX = 123;
+const MAX_REASON_BYTES = 123;
 
 function wrapSocket(socket: Ws): ServerSocket {
   const gone = new AbortController();
@@ -59,13 +59,13 @@ function wrapSocket(socket: Ws): ServerSocket {
     ping: () => socket.ping(),
     close: (code, reason) => {
       if (code === ABNORMAL_CLOSURE) return socket.terminate();
-      const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
+      const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(MAX_REASON_BYTES));
       socket.close(code, reason.slice(0, read));
     },
     send: (text) =>
       new Promise((resolve) => {
         socket.send(text, () => resolve());
-        if (socket.bufferedAmount < SEND_BUFFER_BYTES_MAX) resolve();
+        if (socket.bufferedAmount < MAX_SEND_BUFFER_BYTES) resolve();
       }),
   };
 }

@@ -22,9 +22,9 @@ export const workerClock: Clock = {
         signal?.removeEventListener("abort", end);
         resolve();
       };
-      const timer = setTimeout(end, Math.min(ms, TIMER_MS_MAX));
+      const timer = setTimeout(end, Math.min(ms, MAX_TIMER_MS));
       signal?.addEventListener("abort", end, { once: true });
     }),
 };
 
-const TIMER_MS_MAX = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;

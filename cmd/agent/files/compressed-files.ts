@@ -1,6 +1,8 @@
 /**
  * Reads the compressed log files of targets that have `decompression` enabled. Each file is read
- * once and is not tailed. As in promtail, the saved position is a line count.
+ * once and is not tailed. As in promtail, the `offset` of a saved position is a line count. Its
+ * `mark` is a file ID of the form `packed:<inode>:<checksum>`, so a renamed file is not read again.
+ * Positions written by promtail have an empty mark.
  */
 import { createReadStream, type Stats } from "node:fs";
 import { pipeline } from "node:stream";

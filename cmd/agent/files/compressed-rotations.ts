@@ -35,7 +35,7 @@ export interface Recovery {
 
 /** Compressors may keep modification times only to the second. */
 const MTIME_SLACK_MS = 1000;
-const LINE_BYTES_MAX = 4 << 20;
+const MAX_LINE_BYTES = 4 << 20;
 
 export class CompressedRotations {
   readonly #deps: SourceDeps;
@@ -122,7 +122,7 @@ export class CompressedRotations {
           splitter.lineEnd?.(upcomingBytes) ?? upcomingBytes.lastIndexOf(10) + 1;
         if (completeBytes === 0 && isLast && text.fault !== undefined) throw new Error(text.fault);
         if (upcomingBytes.length === 0) return;
-        if (completeBytes === 0 && !isLast && readSize < LINE_BYTES_MAX) {
+        if (completeBytes === 0 && !isLast && readSize < MAX_LINE_BYTES) {
           readSize *= 2;
           continue;
         }
@@ -157,6 +157,10 @@ export class CompressedRotations {
   }
 }
 
+/**
+ * Returns the candidate whose content matches the position's checksums. Files last modified before
+ * the log was created (`bornMs`) are not tried.
+ */
 async function findFile(
   { candidates, truncated }: Recovery,
   position: FilePosition,
@@ -198,7 +202,9 @@ class DecompressedWindow {
   readonly #stream: ByteStream;
   #window = new Uint8Array(0);
   #windowStart = 0;
+  /** The first bytes of the decompressed text, filled in by the first `seek`. */
   head: Uint8Array = new Uint8Array(0);
+  /** The read position in the decompressed text. The caller advances it after a `peek`. */
   offset = 0;
 
   static async open(path: string): Promise<DecompressedWindow> {

@@ -1,6 +1,12 @@
 /**
- * Tails the files of all targets. It reads one block of each file in turn, so that a large file
- * cannot starve the others.
+ * The agent's source for log files: tails every file that matches a target's `__path__` glob.
+ *
+ * A single loop expands the globs (`FileMatcher`), starts a tailer for each new file
+ * (`TailerManager`), and reads one block from each file that is due, so that a large file cannot
+ * starve the others. A file's poll interval doubles, up to a limit, while the file is idle. After a
+ * rotation, the old file is "drained": it is read until it has been idle for `DRAIN_MS`. The new
+ * file is not read until its `predecessor` has been read to the end, which keeps lines in order.
+ * Compressed files are read by background tasks.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { FileMoved } from "../../../adapters/disk/tailed-file.ts";
@@ -127,7 +133,7 @@ export class FileSource implements Source {
     try {
       const targets = this.#matcher.targetsFor(name);
       if (targets.length === 0) return;
-      this.#tailers.finish(name, targets);
+      this.#tailers.finishRotatedLog(name, targets);
       this.#hasFinishedRotated = true;
     } catch (error) {
       this.#handleError(name, [], error);

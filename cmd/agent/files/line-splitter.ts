@@ -44,18 +44,21 @@ export class LineSplitter {
     };
   }
 
-  /** Splits a block into lines. The result shares buffers and is valid only until the next call. */
+  /**
+   * Splits a block into lines. `start` is the block's offset in its file. The result shares buffers
+   * and is valid only until the next call.
+   */
   split({ text, start }: Piece): SplitLines {
     this.#bounds.count = 0;
     if (this.#decoder !== undefined) return this.#decode(text, this.#decoder);
-    const hasBom = start === 0 && UTF8_BOM.every((byte, at) => text[at] === byte);
-    for (let at = hasBom ? UTF8_BOM.length : 0; at < text.length; ) {
-      const newline = text.indexOf(NEWLINE, at);
+    const hasBom = start === 0 && UTF8_BOM.every((byte, offset) => text[offset] === byte);
+    for (let offset = hasBom ? UTF8_BOM.length : 0; offset < text.length; ) {
+      const newline = text.indexOf(NEWLINE, offset);
       const end = newline < 0 ? text.length : newline;
       // Skip the zeros left in a truncated file. One run of them may span several blocks.
-      while (at < end && text[at] === 0) at++;
-      if (at < end || text[at - 1] !== 0) this.#addLine(text, at, end);
-      at = end + 1;
+      while (offset < end && text[offset] === 0) offset++;
+      if (offset < end || text[offset - 1] !== 0) this.#addLine(text, offset, end);
+      offset = end + 1;
     }
     const { starts, ends, count } = this.#bounds;
     return { text, starts, ends, count, offsets: starts };
@@ -64,20 +67,22 @@ export class LineSplitter {
   #decode(text: Uint8Array, decoder: Decoder): SplitLines {
     const out = new ByteWriter(text.length + 64);
     const offsets: number[] = [];
-    for (let at = 0, end = 0; at < text.length; at = end) {
-      if (this.#lowByteIndex === undefined) end = text.indexOf(NEWLINE, at) + 1 || text.length;
+    for (let offset = 0, end = 0; offset < text.length; offset = end) {
+      if (this.#lowByteIndex === undefined) end = text.indexOf(NEWLINE, offset) + 1 || text.length;
       else for (end += 2; end < text.length && !this.#isUtf16Newline(text, end - 2); ) end += 2;
-      const from = out.size;
-      out.text(decoder.decode(text.subarray(at, end)).replace(/\n$/, ""));
-      this.#addLine(text, from, out.size);
-      offsets.push(at);
+      const lineStart = out.size;
+      out.text(decoder.decode(text.subarray(offset, end)).replace(/\n$/, ""));
+      this.#addLine(text, lineStart, out.size);
+      offsets.push(offset);
     }
     const { starts, ends, count } = this.#bounds;
     return { text: out.view(), starts, ends, count, offsets };
   }
 
-  #isUtf16Newline(text: Uint8Array, at: number): boolean {
-    return text[at + this.#lowByteIndex!] === NEWLINE && text[at + 1 - this.#lowByteIndex!] === 0;
+  #isUtf16Newline(text: Uint8Array, offset: number): boolean {
+    return (
+      text[offset + this.#lowByteIndex!] === NEWLINE && text[offset + 1 - this.#lowByteIndex!] === 0
+    );
   }
 
   #addLine(text: Uint8Array, start: number, end: number): void {

@@ -1,4 +1,8 @@
-/** Tests that files are recognised by content after their names and inodes change. */
+/**
+ * Tests that the agent recognises files by content after their names and inodes change. `once()`
+ * runs an agent over the existing input and returns its warnings and errors; `run()` keeps one
+ * running for the duration of a callback.
+ */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,8 @@
-/** Tests where reading resumes after a restart when files changed in between. */
+/**
+ * Tests where the agent resumes reading when files change while it is stopped. Each `run` starts an
+ * agent that tails the file at `log`, and stops it when the callback ends. `expectLines` asserts
+ * all lines that the fake server has received since the test began.
+ */
 import assert from "node:assert/strict";
 import {
   appendFileSync,

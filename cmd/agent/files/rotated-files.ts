@@ -2,9 +2,13 @@
  * Finds the rotated files of a log that may still have unread lines, and "adopts" them: opens them
  * at the right offset, to be read under the log's name.
  *
- * After rotation by rename, these are the original file, under any name in the directory, and any
- * files that held the log's name later. After copy-truncate, they are the copy, recognised by
- * content, and any later copies.
+ * After rotation by rename, the files to adopt are the original file, under any name in the
+ * directory, and any files that held the log's name later. After copy-truncate, they are the copy,
+ * recognised by content, and any later copies.
+ *
+ * A saved `FilePosition` describes its file by `identity` (based on the inode), `bornMs` (creation
+ * time, 0 if unknown), and checksums of the first bytes (`head`) and of the bytes before the offset
+ * (`trail`). `copiedMs` is the creation time of the newest copy that has already been adopted.
  */
 
 import { readdirSync, realpathSync, type Stats } from "node:fs";
@@ -79,7 +83,7 @@ export class RotatedFiles {
    * Lists the compressed rotations, oldest first. A file is skipped while its uncompressed original
    * exists, because compression may still be in progress.
    */
-  compressed(): CompressedFile[] {
+  listCompressed(): CompressedFile[] {
     const stripExtension = (path: string) => path.slice(0, -extname(path).length);
     return this.#listCandidates((name) => isRotationOf(this.#name, stripExtension(name)), true)
       .filter(({ file }) => tryStat(stripExtension(file.path)) === undefined)
@@ -103,7 +107,7 @@ export class RotatedFiles {
   }
 
   /** Adopts the renamed file for a position. Returns false if it is not found. */
-  addRenamed(position: FilePosition): boolean {
+  adoptRenamed(position: FilePosition): boolean {
     if (this.#isTailed(position.identity) || this.#adopted.has(position.identity)) return true;
     const isMatch = ({ stat }: Candidate) => matchesFileId(position, stat);
     const candidate =
@@ -115,7 +119,7 @@ export class RotatedFiles {
   }
 
   /** Adopts files that were created and rotated again before the agent saw them. */
-  addBetween(position: FilePosition): void {
+  adoptIntermediate(position: FilePosition): void {
     const { bornMs } = position;
     if (bornMs === 0) return;
     const confirmedRotation = this.#siblings.find(({ stat }) => matchesFileId(position, stat));
@@ -133,7 +137,7 @@ export class RotatedFiles {
    * Adopts the copy that matches a position and any later copies, and records the newest in
    * `log.copiedMs`. Returns false if no copy matches.
    */
-  addCopies(log: TailedFile, position: FilePosition): boolean {
+  adoptCopies(log: TailedFile, position: FilePosition): boolean {
     const newer = this.#siblings.filter(
       ({ file }) => file.bornMs > position.copiedMs || !file.bornMs,
     );
@@ -214,12 +218,12 @@ export class RotatedFiles {
   }
 }
 
-const ROTATION = /(?:[.-]\d[\d_.-]*|[._-](?:old|bak|prev|backup|save)|~)$/;
+const ANY_ROTATION_SUFFIX = /(?:[.-]\d[\d_.-]*|[._-](?:old|bak|prev|backup|save)|~)$/;
 const ROTATION_INFIX = /[.-]\d[\dT_.-]*(?=\.[a-z]\w*$)/i;
 
 /** The logs that a file may be a rotation of: `app.log` for `app.log.1`, `app.log.old` and `app-20261224.log`. */
 export function guessOriginalNames(path: string): string[] {
-  const match = ROTATION.exec(path) ?? ROTATION_INFIX.exec(path);
+  const match = ANY_ROTATION_SUFFIX.exec(path) ?? ROTATION_INFIX.exec(path);
   if (match === null) return [];
   const extension = path.slice(match.index + match[0].length);
   // The log's own name may end in digits.
@@ -237,7 +241,7 @@ export function isNumbered(log: string, name: string): boolean {
 /** Whether a name is similar enough to justify checking the file's inode or content. */
 export function isRotationOf(log: string, name: string): boolean {
   if (isNumbered(log, name)) return true;
-  if (name.startsWith(log)) return ROTATION.exec(name.slice(log.length))?.index === 0;
+  if (name.startsWith(log)) return ANY_ROTATION_SUFFIX.exec(name.slice(log.length))?.index === 0;
   const extension = extname(log);
   const stem = log.slice(0, log.length - extension.length);
   const hasSameStemAndExtension = name.startsWith(stem) && name.endsWith(extension);
@@ -245,7 +249,7 @@ export function isRotationOf(log: string, name: string): boolean {
 }
 
 /** A counter, a Unix time, or a date with an optional time and counter. */
-const ROTATION_SUFFIX = /^(?:[.-]\d+|[.-]20\d\d[-_.]?\d\d[-_.]?\d\d(?:[T_.-]?\d)*)$/;
+const COUNTER_OR_DATE_SUFFIX = /^(?:[.-]\d+|[.-]20\d\d[-_.]?\d\d[-_.]?\d\d(?:[T_.-]?\d)*)$/;
 
 /**
  * Whether `name` adds only a counter or date to `log`. Unlike `isRotationOf`, this rejects
@@ -253,7 +257,7 @@ const ROTATION_SUFFIX = /^(?:[.-]\d+|[.-]20\d\d[-_.]?\d\d[-_.]?\d\d(?:[T_.-]?\d)
  */
 function hasRotationSuffix(log: string, name: string): boolean {
   const extension = name.startsWith(log) ? 0 : extname(log).length;
-  return ROTATION_SUFFIX.test(name.slice(log.length - extension, name.length - extension));
+  return COUNTER_OR_DATE_SUFFIX.test(name.slice(log.length - extension, name.length - extension));
 }
 
 /**
@@ -261,8 +265,8 @@ function hasRotationSuffix(log: string, name: string): boolean {
  * truncated.
  */
 export function isCopyOf(file: TailedFile, log: TailedFile): boolean {
-  const head = peek(file, () => file.bytesAt(0, HEAD_BYTES));
-  const logHead = peek(log, () => log.bytesAt(0, HEAD_BYTES));
+  const head = tryRead(file, () => file.bytesAt(0, HEAD_BYTES));
+  const logHead = tryRead(log, () => log.bytesAt(0, HEAD_BYTES));
   return head?.every((byte, at) => byte === logHead?.[at]) ?? false;
 }
 
@@ -274,7 +278,7 @@ export function compareContent(
   file: TailedFile,
   position: FilePosition,
 ): "whole" | "shorter" | "none" {
-  const checksums = peek(file, () => file.checksumsAt(position.offset));
+  const checksums = tryRead(file, () => file.checksumsAt(position.offset));
   if (checksums?.head !== position.head) return "none";
   return file.size < position.offset
     ? "shorter"
@@ -287,7 +291,7 @@ export function compareContent(
  * Runs `read`, then closes the file if it was closed before. Returns undefined if the file is
  * unreadable.
  */
-function peek<T>(file: TailedFile, read: () => T): T | undefined {
+function tryRead<T>(file: TailedFile, read: () => T): T | undefined {
   const { isClosed } = file;
   try {
     return tryOrDefault(read, undefined);

@@ -1,5 +1,8 @@
 /**
  * Tests that log rotation loses no lines, using the scenarios of fixtures/promtail/behaviour.json.
+ * In the harness, `log` is the path of the tailed file, `run` keeps an agent running for the
+ * duration of a callback, and `expectLines` asserts all lines that the fake server has received
+ * since the test began.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

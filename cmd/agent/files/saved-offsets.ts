@@ -13,16 +13,22 @@ import {
 import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { type Position, rotatedFrom } from "../../../core/agent/positions.ts";
 
+/**
+ * A byte offset, with the fingerprint that identifies its file: the `identity`, the creation time
+ * (`bornMs`), and checksums of the first bytes (`head`) and of the bytes before the offset
+ * (`trail`).
+ */
 export interface FilePosition extends FileFingerprint {
   readonly offset: number;
 }
 
+/** Converts to the form that is saved on disk, in which `mark` holds the fingerprint. */
 export function toPosition(position: FilePosition): Position {
   return { offset: `${position.offset}`, mark: formatFileFingerprint(position) };
 }
 
 /** How many files are tracked in addition to those loaded at startup. */
-const EXTRA_FILES_MAX = 20_000;
+const MAX_EXTRA_FILES = 20_000;
 
 export class SavedOffsets {
   /** The position of the last file that had each name. */
@@ -32,12 +38,12 @@ export class SavedOffsets {
   readonly #rotated = new Map<string, FilePosition[]>();
   /** Offsets written by promtail, which do not identify the file. */
   readonly #promtailOffsets = new Map<string, string>();
-  readonly #sizeMax: number;
+  readonly #maxEntries: number;
   /** Names that were being read at the last shutdown and have not been resumed. */
   readonly unclaimed = new Set<string>();
 
   constructor(saved: ReadonlyMap<string, Position>) {
-    this.#sizeMax = saved.size + EXTRA_FILES_MAX;
+    this.#maxEntries = saved.size + MAX_EXTRA_FILES;
     for (const [source, { offset, mark: text }] of saved) {
       const mark = parseFileFingerprint(text);
       if (mark === undefined) {
@@ -124,6 +130,6 @@ export class SavedOffsets {
   #setBounded(positions: Map<string, FilePosition>, key: string, position: FilePosition): void {
     positions.delete(key);
     positions.set(key, position);
-    if (positions.size > this.#sizeMax) positions.delete(positions.keys().next().value!);
+    if (positions.size > this.#maxEntries) positions.delete(positions.keys().next().value!);
   }
 }

@@ -17,11 +17,15 @@ import { createDecoder } from "./decoder.ts";
 
 export interface SequentialReadOptions {
   readonly processor: EntryProcessor;
+  /** The jobs that receive each line, with the labels to attach. */
   readonly destinations: readonly Destination[];
   /** The configured encoding. It may be empty for UTF-8 and UTF-16, which are detected. */
   readonly encoding: string;
   /** The number of leading lines that an earlier run has read. */
   readonly skipped?: number;
+  /**
+   * Converts a line number to a position that can be saved. Omit it if the input cannot be resumed.
+   */
   readonly reader?: Reader;
   /** Called with the total number of lines processed, before they are flushed. */
   readonly onProgress?: (lines: number) => void;

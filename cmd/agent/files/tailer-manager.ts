@@ -1,9 +1,15 @@
 /**
- * Starts and stops file tailers as logs are rotated.
+ * Starts and stops file tailers as logs are rotated. A "log" is a path such as `app.log`, which
+ * refers to different files over time. A tailer reads one of those files, identified by its inode
+ * (`identity`).
  *
  * A tailer starts as active. If its file is renamed or deleted, the tailer drains: it keeps reading
  * until the file has been idle for a while, and then closes. If the file is truncated or no longer
  * matches a target, the tailer closes at once.
+ *
+ * When a tailer starts, the log's rotated files that have unread lines are "adopted": each gets a
+ * draining tailer. The tailers are chained through `predecessor`, so that older files are read
+ * first.
  */
 import { lstatSync, type Stats } from "node:fs";
 import { matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
@@ -35,6 +41,7 @@ type Log = Pick<FileTailer, "name" | "targets"> &
   Partial<Pick<FileTailer, "file" | "predecessor" | "save">>;
 
 export class TailerManager {
+  /** The tailer of each log's current file, by path. */
   readonly active = new Map<string, FileTailer>();
   /** All active and draining tailers. Older files of a log come before newer ones. */
   readonly all = new Set<FileTailer>();
@@ -80,7 +87,7 @@ export class TailerManager {
         const truncated =
           previousFilePosition && matchesFileId(previousFilePosition, stat) ? file : undefined;
         this.#adoptRotatedFiles(tailer, (rotated) =>
-          this.#findEarlier(rotated, name, previousFilePosition, truncated),
+          this.#adoptEarlierFiles(rotated, name, previousFilePosition, truncated),
         );
       }
     } catch (error) {
@@ -94,10 +101,10 @@ export class TailerManager {
   }
 
   /** Reads the rest of a log that was rotated while the agent was stopped, and not created again. */
-  finish(name: string, targets: readonly FileTarget[]): void {
+  finishRotatedLog(name: string, targets: readonly FileTarget[]): void {
     const lastPosition = this.#savedOffsets.getLast(name);
     this.#adoptRotatedFiles({ name, targets }, (rotated) =>
-      this.#findEarlier(rotated, name, lastPosition),
+      this.#adoptEarlierFiles(rotated, name, lastPosition),
     );
     this.#savedOffsets.claim(name);
     if (lastPosition !== undefined)
@@ -110,7 +117,7 @@ export class TailerManager {
    */
   adoptCopies(tailer: FileTailer): void {
     this.#adoptRotatedFiles(tailer, (rotated) => {
-      rotated.addCopies(tailer.file, { ...tailer.file, offset: 0 });
+      rotated.adoptCopies(tailer.file, { ...tailer.file, offset: 0 });
       return [];
     });
   }
@@ -164,10 +171,10 @@ export class TailerManager {
         ? oldTailer.name === tailer.name &&
           oldTailer.file.isUnlinked &&
           oldTailer.file.offset === lastPosition.offset
-        : !rotated.addRenamed(lastPosition);
+        : !rotated.adoptRenamed(lastPosition);
       if (
         !isGone ||
-        rotated.compressed().some(({ modifiedMs }) => modifiedMs >= lastPosition.bornMs)
+        rotated.listCompressed().some(({ modifiedMs }) => modifiedMs >= lastPosition.bornMs)
       )
         return undefined;
     } finally {
@@ -185,7 +192,7 @@ export class TailerManager {
    * Adds the log's earlier files to `rotated`. Returns the saved positions for which no
    * uncompressed file was found.
    */
-  #findEarlier(
+  #adoptEarlierFiles(
     rotated: RotatedFiles,
     name: string,
     lastPosition: FilePosition | undefined,
@@ -193,12 +200,12 @@ export class TailerManager {
   ): FilePosition[] {
     const missing = this.#savedOffsets
       .getRotated(name)
-      .filter((position) => !rotated.addRenamed(position));
+      .filter((position) => !rotated.adoptRenamed(position));
     if (lastPosition === undefined) return missing;
     const isFound = truncated
-      ? rotated.addCopies(truncated, lastPosition)
-      : rotated.addRenamed(lastPosition);
-    if (!truncated) rotated.addBetween(lastPosition);
+      ? rotated.adoptCopies(truncated, lastPosition)
+      : rotated.adoptRenamed(lastPosition);
+    if (!truncated) rotated.adoptIntermediate(lastPosition);
     const isListed = missing.some(({ identity }) => identity === lastPosition.identity);
     return isFound || isListed || lastPosition.isFinished ? missing : [...missing, lastPosition];
   }
@@ -232,7 +239,7 @@ export class TailerManager {
           targets,
           positions,
           truncated,
-          candidates: rotated.compressed(),
+          candidates: rotated.listCompressed(),
           hasCaughtUp: false,
         };
         this.#compressed.add(recovery);
@@ -254,8 +261,9 @@ export class TailerManager {
   }
 
   /**
-   * A rotated file that also matches a pattern is read under its original name only. A symlink's
-   * target may be read under several names.
+   * Whether to skip a file because it is a rotation of a log that is already tailed. Such a file is
+   * read only under the log's name, even if its new name matches a pattern too. Symlinks are
+   * exempt, so their target may be read under several names.
    */
   #isReadUnderOtherName(file: TailedFile, stat: Stats): boolean {
     const other = this.#byIdentity.get(file.identity);

@@ -8,6 +8,7 @@ import type { Destination, EntryProcessor } from "../../../core/agent/processor.
 import { checkSparseFile, detectTextEncoding, HEAD_BYTES } from "./detect-encoding.ts";
 import { LineSplitter } from "./line-splitter.ts";
 
+/** A job and its labels, with the globs (`path`, `exclude`) that select its files. */
 export interface FileTarget extends Destination {
   readonly path: string;
   readonly exclude: string;
@@ -49,6 +50,7 @@ export class FileTailer implements Reader {
   waitMs = 0;
   /** Whether the file has been read to its end at least once. */
   hasCaughtUp = false;
+  /** Whether the last read stopped before the end of the file. */
   hasMore = false;
   /** The previous file with this name, whose lines must be read first. */
   predecessor: { readonly hasCaughtUp: boolean } | undefined;
@@ -88,6 +90,10 @@ export class FileTailer implements Reader {
     return isLong && this.drainUntilMs === undefined && file.poll() && file.change === "same";
   }
 
+  /**
+   * Returns the position from which a restart would read the line at byte `start` again, or
+   * undefined if the file was truncated or is gone.
+   */
   positionAt(start: number): Position | undefined {
     const { file } = this;
     const { isClosed } = file;
@@ -112,8 +118,8 @@ export class FileTailer implements Reader {
   }
 
   /**
-   * Processes the next block of lines, or returns undefined if there is none. Throws I/O errors and
-   * NotText.
+   * Processes and returns the next block of lines, or returns undefined if there is none. With
+   * `isLast`, a final line without a newline is included. Throws I/O errors and NotText.
    */
   read(isLast = false): Piece | undefined {
     const { file } = this;

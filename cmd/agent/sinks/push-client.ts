@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import type { ClientConfig } from "../../../core/agent/config/client.ts";
 import type { Post, PushResult } from "../../../core/agent/sender.ts";
-import { BATCH_HEADER } from "../../../core/ingest/distributor/idempotency.ts";
+import { IDEMPOTENCY_HEADER } from "../../../core/ingest/distributor/idempotency.ts";
 import { describeConnectionError } from "../../client/response.ts";
 import { HttpClient } from "../../platform/http-client.ts";
 import { VERSION } from "../../platform/version.ts";
@@ -10,8 +10,8 @@ import { VERSION } from "../../platform/version.ts";
 /** How long shutdown waits for servers that are still accepting pushes. */
 export const SHUTDOWN_GRACE_MS = 5000;
 /** How much of an error response is read. */
-const ERROR_BODY_MAX = 1024;
-const REDIRECTS_MAX = 5;
+const MAX_ERROR_BODY_CHARS = 1024;
+const MAX_REDIRECTS = 5;
 
 /**
  * Returns a function that posts a batch. It reports failures without a usable response as status
@@ -43,7 +43,7 @@ export function createPushClient({
       headers: new Headers(baseHeaders),
     };
     if (tenant !== "") request.headers.set("X-Scope-OrgID", tenant);
-    if (id !== "") request.headers.set(BATCH_HEADER, `"${id}"`);
+    if (id !== "") request.headers.set(IDEMPOTENCY_HEADER, `"${id}"`);
     try {
       for (const { name, text, isFile } of httpHeaders) {
         const value = isFile ? readFileSync(text, "utf8").trim() : text;
@@ -59,7 +59,7 @@ export function createPushClient({
         // Follow only 307 and 308. Other redirects turn the POST into a GET, whose 200 would look
         // like a successful push.
         const isRedirect = (response.status === 307 || response.status === 308) && next !== null;
-        if (!isRedirect || !followsRedirects || hop === REDIRECTS_MAX)
+        if (!isRedirect || !followsRedirects || hop === MAX_REDIRECTS)
           return await toPushResult(response);
         const redirectUrl = new URL(next, target);
         if (redirectUrl.origin !== new URL(target).origin) return await toPushResult(response);
@@ -101,7 +101,7 @@ async function readBodyPrefix(response: Response): Promise<string> {
   const decoder = new TextDecoder();
   for await (const chunk of response.body ?? []) {
     text += decoder.decode(chunk as Uint8Array, { stream: true });
-    if (text.length >= ERROR_BODY_MAX) break;
+    if (text.length >= MAX_ERROR_BODY_CHARS) break;
   }
-  return text.slice(0, ERROR_BODY_MAX);
+  return text.slice(0, MAX_ERROR_BODY_CHARS);
 }

@@ -1,6 +1,11 @@
 /**
- * The agent's default sink. It queues batches on disk, sends them to each configured client (push
- * endpoint), and saves the read positions of what has been delivered.
+ * The agent's default sink. It queues batches on disk and sends them to each configured client
+ * (push endpoint).
+ *
+ * A queue record has a sequence number (`seq`), some batches, and the read positions that the
+ * sources had reached. Each client has a sender that works through the records at its own pace.
+ * Once every client has sent a record, its positions are "committed". A background loop saves the
+ * committed positions and frees the queue segments up to them.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -169,15 +174,15 @@ export class QueuedSink implements Sink {
     const { queue, committed } = this.#state;
     const { config, meter, logger } = this.#deps;
     const saveMs = asMillis(config.settings["positions.sync_period"]);
-    const sizeMax = getQueueSizeLimit(this.#deps);
-    meter.gauge("lokits_agent_queue_limit_bytes", sizeMax);
+    const maxQueueBytes = getQueueSizeLimit(this.#deps);
+    meter.gauge("lokits_agent_queue_limit_bytes", maxQueueBytes);
     for (let savedMs = clock.ticksMs(), wasFull = false; !signal.aborted; ) {
-      const isHalfFull = queue.size > sizeMax / 2;
+      const isHalfFull = queue.size > maxQueueBytes / 2;
       if (committed.isDirty && (isHalfFull || clock.ticksMs() - savedMs >= saveMs)) {
         await this.#save();
         savedMs = clock.ticksMs();
       }
-      const isFull = queue.size >= sizeMax;
+      const isFull = queue.size >= maxQueueBytes;
       if (isFull && !wasFull)
         logger.log("warn", "the queue is full, reading waits (wal.max_size)", {
           bytes: queue.size,

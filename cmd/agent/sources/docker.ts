@@ -1,4 +1,9 @@
-/** The `docker_sd_configs` source: streams container logs from the Docker daemon. */
+/**
+ * The agent's `docker_sd_configs` source: streams container logs from the Docker daemon. It lists
+ * the containers at every refresh interval, and keeps one log request open for each running
+ * container that relabelling does not drop. A container's read position is a timestamp, saved under
+ * the key `cursor-<id>` as in promtail. Recording an empty position deletes the key.
+ */
 import { asItems, asMillis, asString, asStrings } from "../../../core/agent/config/values.ts";
 import { Entry } from "../../../core/agent/entry.ts";
 import type { LabelSet } from "../../../core/agent/label-set.ts";
@@ -19,6 +24,7 @@ const SECOND_NS = 1_000_000_000n;
 
 interface ContainerState {
   readonly id: string;
+  /** The container's labels before relabelling. */
   discovered: ReadonlyMap<string, string>;
   /** The labels for stdout and stderr. A stream that relabelling drops has none. */
   labels: Partial<Record<DockerLine["stream"], LabelSet | undefined>>;
@@ -26,6 +32,7 @@ interface ContainerState {
   since: bigint;
   /** Whether the container may have unread lines even though it is not running. */
   isBehind: boolean;
+  /** The log request in progress, if any. */
   reading: Promise<void> | undefined;
   /** The message of the last read error, or "" if there was none. */
   fault: string;

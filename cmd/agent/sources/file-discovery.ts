@@ -19,6 +19,10 @@ export class FileDiscovery implements Discovery {
   readonly #settings: Item;
   readonly #deps: SourceDeps;
   readonly #files = new Map<string, { state: string; targets: Map<string, string>[] }>();
+  /**
+   * Incremented whenever a file is added, changed or removed, so that callers know to read
+   * `targets()` again.
+   */
   version = 0;
 
   constructor(settings: Item, deps: SourceDeps) {

@@ -6,10 +6,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { skipWithout, withHarness } from "../testing/harness.ts";
 
-const REMOTE = "/lib/systemd/systemd-journal-remote";
-const skip = skipWithout(REMOTE) || skipWithout("journalctl");
+const JOURNAL_REMOTE_PATH = "/lib/systemd/systemd-journal-remote";
+const skip = skipWithout(JOURNAL_REMOTE_PATH) || skipWithout("journalctl");
 const START_US = 1000 * Date.now();
 
+/**
+ * Adds an entry to the journal in `folder`. `second` is its time relative to the start of the
+ * tests, and `boot` is two hex digits that are repeated to form the boot ID.
+ */
 function append(folder: string, second: number, unit: string, message: string, boot = "ab"): void {
   const size = Buffer.alloc(8);
   size.writeUInt32LE(Buffer.byteLength(message));
@@ -17,7 +21,7 @@ function append(folder: string, second: number, unit: string, message: string, b
 _BOOT_ID=${boot.repeat(16)}\nPRIORITY=3\n_SYSTEMD_UNIT=${unit}\nMESSAGE\n`;
   const file = join(folder, "export");
   writeFileSync(file, Buffer.concat([Buffer.from(fields), size, Buffer.from(`${message}\n\n`)]));
-  execFileSync(REMOTE, [`--output=${folder}/own.journal`, file], { stdio: "pipe" });
+  execFileSync(JOURNAL_REMOTE_PATH, [`--output=${folder}/own.journal`, file], { stdio: "pipe" });
 }
 
 test("matching entries within max_age are sent once, even across a restart", { skip }, () =>

@@ -1,6 +1,7 @@
 /**
  * The agent's `journal` source, which reads the systemd journal. It runs `journalctl`, because the
- * journal files have no stable format.
+ * journal files have no stable format. In a saved position, `offset` is a journal cursor, and
+ * `mark` says whether the entry at that cursor has been read.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

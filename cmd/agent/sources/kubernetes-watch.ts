@@ -14,7 +14,7 @@ const PAGE_SIZE = 500;
  */
 const WATCH_SECONDS = 240;
 const RESPONSE_TIMEOUT_MS = 60_000;
-const EVENT_CHARS_MAX = 16 << 20;
+const MAX_EVENT_CHARS = 16 << 20;
 /**
  * How long a deleted object stays in the cache. A deleted pod may still be writing logs, and a
  * short-lived pod's logs may not have been read yet.
@@ -79,7 +79,7 @@ export class KubernetesWatch<T extends KubernetesObject> {
     for await (const chunk of body ?? []) {
       const lines = (rest + decoder.decode(chunk as Uint8Array, { stream: true })).split("\n");
       rest = lines.pop()!;
-      if (rest.length > EVENT_CHARS_MAX) throw new Error("unterminated watch event");
+      if (rest.length > MAX_EVENT_CHARS) throw new Error("unterminated watch event");
       for (const line of lines) if (line.trim() !== "" && !this.#apply(JSON.parse(line))) return;
     }
   }

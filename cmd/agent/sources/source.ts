@@ -51,7 +51,7 @@ export function waitForAbort(signal: AbortSignal): Promise<unknown> {
 
 const BACKOFF = { minMs: 250, maxMs: 30_000 };
 
-const RETRY_AFTER_MS_MAX = 5 * 60_000;
+const MAX_RETRY_AFTER_MS = 5 * 60_000;
 
 /** A failure with a Retry-After delay. */
 export class RetryLater extends Error {
@@ -59,7 +59,7 @@ export class RetryLater extends Error {
 
   constructor(afterMs: number, message: string) {
     super(message);
-    this.afterMs = Math.min(afterMs, RETRY_AFTER_MS_MAX);
+    this.afterMs = Math.min(afterMs, MAX_RETRY_AFTER_MS);
   }
 }
 

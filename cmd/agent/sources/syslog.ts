@@ -23,12 +23,12 @@ import { localZone } from "../../terminal/timezone.ts";
 import { type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
 
 /** The size limit of the hostname and label set caches. */
-const CACHE_SIZE_MAX = 4096;
+const MAX_CACHE_SIZE = 4096;
 /**
  * The limit on datagrams waiting for queue space. UDP has no backpressure, so further ones are
  * dropped.
  */
-const WAITING_BYTES_MAX = 16 << 20;
+const MAX_WAITING_BYTES = 16 << 20;
 /** The estimated memory overhead of each waiting datagram. */
 const DATAGRAM_COST_BYTES = 512;
 const HOST_LABEL = "__syslog_connection_hostname";
@@ -36,15 +36,15 @@ const HOST_LABEL = "__syslog_connection_hostname";
 export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   const { job, scrape, processor, logger, meter } = deps;
   const { settings, labels } = scrape.syslog!;
-  const bytesMax = Math.max(0, Number(settings["max_message_length"])) || 8192;
+  const maxMessageBytes = Math.max(0, Number(settings["max_message_length"])) || 8192;
   const handleMessage = createMessageHandler(deps);
   const resolveSender = createSenderResolver(deps);
   const controller = new AbortController();
   const connections = new Set<Promise<void>>();
-  let datagrams = Promise.resolve();
+  let datagramsProcessed = Promise.resolve();
   let waitingBytes = 0;
   const read = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
-    const frames = new SyslogFrames(bytesMax);
+    const frames = new SyslogFrames(maxMessageBytes);
     const sender = await resolveSender(peer);
     for await (const chunk of chunks) {
       for (const message of frames.add(chunk)) handleMessage(message, sender);
@@ -60,12 +60,12 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
       connections.add(reading);
     },
     datagram: (bytes, peer) => {
-      if (waitingBytes > WAITING_BYTES_MAX)
+      if (waitingBytes > MAX_WAITING_BYTES)
         return meter.count("logentry_dropped_lines_total", 1, { reason: "syslog_udp_overflow" });
       const cost = bytes.length + DATAGRAM_COST_BYTES;
-      const messages = SyslogFrames.ofDatagram(bytes, bytesMax);
+      const messages = SyslogFrames.ofDatagram(bytes, maxMessageBytes);
       waitingBytes += cost;
-      datagrams = datagrams.then(async () => {
+      datagramsProcessed = datagramsProcessed.then(async () => {
         const sender = await resolveSender(peer);
         for (const message of messages) handleMessage(message, sender);
         await processor.waitForCapacity(job, controller.signal);
@@ -86,7 +86,7 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
       await waitForAbort(signal);
       controller.abort();
       close();
-      await Promise.all([...connections, datagrams]);
+      await Promise.all([...connections, datagramsProcessed]);
     },
   };
 }
@@ -122,7 +122,7 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
       ...(isOn("label_structured_data") ? message.data : []),
     ];
     const key = JSON.stringify(messageLabels);
-    if (labelCache.size >= CACHE_SIZE_MAX) labelCache.clear();
+    if (labelCache.size >= MAX_CACHE_SIZE) labelCache.clear();
     if (!labelCache.has(key))
       labelCache.set(
         key,
@@ -151,7 +151,7 @@ function createSenderResolver({
   const names = new Map<string, Promise<string>>();
   return async (peer) => {
     const address = peer.replace(/^::ffff:/, "");
-    if (names.size >= CACHE_SIZE_MAX) names.clear();
+    if (names.size >= MAX_CACHE_SIZE) names.clear();
     if (needsHostname && !names.has(address))
       names.set(
         address,
@@ -180,7 +180,7 @@ export interface SyslogHandlers {
   readonly failed: (error: Error) => void;
 }
 
-const CONNECTIONS_MAX = 4096;
+const MAX_CONNECTIONS = 4096;
 /** The kernel receive buffer, which holds datagrams while the agent is busy. */
 const UDP_BUFFER_BYTES = 4 << 20;
 
@@ -216,7 +216,7 @@ async function listenSyslog(settings: Item, handlers: SyslogHandlers): Promise<S
       socket.remoteAddress ?? "",
     );
   const server = tls === undefined ? createServer(accept) : createTlsServer(tls, accept);
-  server.maxConnections = CONNECTIONS_MAX;
+  server.maxConnections = MAX_CONNECTIONS;
   server
     .on("connection", track)
     .on("secureConnection", track)

@@ -26,8 +26,8 @@ export interface WritersOptions {
 const TICK_MS = 20;
 const ROTATIONS_KEPT = 500;
 
-export function formatLine(file: number, number: number): string {
-  return `w${file} ${number} ${"x".repeat((number * 37) % 100)}.`;
+export function formatLine(file: number, lineNumber: number): string {
+  return `w${file} ${lineNumber} ${"x".repeat((lineNumber * 37) % 100)}.`;
 }
 
 export class LogWriters {
@@ -65,10 +65,10 @@ export class LogWriters {
 
   #tick(): void {
     const { random, linesPerSecond, files, rotateSeconds } = this.#options;
-    const linesMax = Math.ceil((2 * linesPerSecond * TICK_MS) / 1000 / files);
+    const maxLines = Math.ceil((2 * linesPerSecond * TICK_MS) / 1000 / files);
     for (const [index, log] of this.#logs.entries()) {
       let text = "";
-      for (let left = random.int(0, linesMax + 1); left > 0; left--) {
+      for (let left = random.int(0, maxLines + 1); left > 0; left--) {
         text += `${formatLine(index, log.lines++)}\n`;
       }
       // Two writes let the agent see a partial line.

@@ -103,8 +103,8 @@ export async function openBucketFromFlags(flags: Flags, logger: Logger): Promise
 }
 
 /**
- * Runs `work` on each store of the schema in turn and returns the highest exit code. A store with
- * several index folders needs a separate configuration for each.
+ * Runs `work` on each configured bucket in turn and returns the highest exit code. Throws
+ * UsageError if several schema periods keep their indexes in different folders of the same store.
  */
 export async function forEachBucket(
   flags: Flags,

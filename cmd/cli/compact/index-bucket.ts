@@ -27,6 +27,7 @@ const CONCURRENT_DELETES = 32;
 export interface IndexBucketOptions {
   readonly dryRun: boolean;
   readonly signal: AbortSignal;
+  /** Reports progress: the size of the chunk just read, and the total bytes to read. */
   readonly onChunk?: (bytes: number, total: number) => void;
   readonly onFinding: (finding: Finding) => Promise<void> | void;
 }
@@ -49,6 +50,7 @@ export interface IndexBucketReport {
   outdated: number;
 }
 
+/** Lists the bucket's chunks, builds the missing segments, then deletes the legacy skip files. */
 export async function indexBucket(
   bucket: Bucket,
   options: IndexBucketOptions,
@@ -93,6 +95,7 @@ export async function indexBucket(
   return report;
 }
 
+/** Indexes the chunks that no segment covers yet, and adds the counts to `report`. */
 async function buildSegments(
   bucket: Bucket,
   { stored, report }: { readonly stored: RefTable; readonly report: IndexBucketReport },

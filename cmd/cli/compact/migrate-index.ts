@@ -4,7 +4,7 @@ import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { loadConfig } from "../../../core/config/load.ts";
 import { DAY_MS } from "../../../core/model/schema.ts";
-import { migratedConfig } from "../../../core/server/settings/schema-config.ts";
+import { formatMigratedConfig } from "../../../core/server/settings/schema-config.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import {
   type LocalIndex,
@@ -88,7 +88,7 @@ async function migrateAll(
     complete &&= report.complete;
   }
   progress.done();
-  const text = config === undefined ? "" : migratedConfig(config);
+  const text = config === undefined ? "" : formatMigratedConfig(config);
   const report = { complete, ...totals };
   await emit({ kind: "report", ...report, config: text }, formatSummary(report, { dryRun, text }));
   if (!complete) return INTERRUPTED;

@@ -1,4 +1,8 @@
-/** `lokits compact` without a subcommand: runs one compactor pass over a bucket. */
+/**
+ * `lokits compact` without a subcommand: runs one compactor pass over a bucket. A pass merges index
+ * files, applies retention and deletes, and maintains chunks and index segments. Except in a dry
+ * run, it holds the lease, an expiring lock in the bucket that keeps other compactors out.
+ */
 
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
@@ -11,19 +15,19 @@ import { leaveLeases, withLease } from "../../../core/storage/compactor/service.
 import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
-  compactorSettings,
+  createLeaseHolderId,
+  createRecompressSettings,
   DEFAULT_CHUNK_MERGE,
-  leaseHolder,
   listIndexLocations,
-  recompressionAfter,
+  readCompactorSettings,
 } from "../../server/compactor/compactor.ts";
 import {
-  appliedDeletes,
   importFromLoki,
+  listAppliedDeletes,
   openBucketRequests,
 } from "../../server/compactor/deletes.ts";
-import { commandBarrier } from "../../server/compactor/flush-barrier.ts";
-import { checkedSettings } from "../../server/config.ts";
+import { createCliFlushBarrier } from "../../server/compactor/flush-barrier.ts";
+import { buildCheckedSettings } from "../../server/config.ts";
 import { createBuckets, openWritableBuckets } from "../../stores/bucket.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { commandSegments } from "../../stores/segments.ts";
@@ -125,7 +129,7 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     ),
     signal,
     ...(showsProgress && { onTable: drawTableProgress, onChunksMerged: drawMergeProgress }),
-    ...(packAfterMs !== undefined && { recompression: recompressionAfter(packAfterMs) }),
+    ...(packAfterMs !== undefined && { recompression: createRecompressSettings(packAfterMs) }),
   };
   const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
   if (showsProgress) process.stderr.write("\r\x1b[K");
@@ -155,7 +159,7 @@ export async function runWithLease<T>(
   work: (passOptions: PassOptions) => Promise<T>,
 ): Promise<T | undefined> {
   let result: T | undefined;
-  const leaseOptions = { ...options, holder: leaseHolder() };
+  const leaseOptions = { ...options, holder: createLeaseHolderId() };
   const otherLease = await withLease(leaseOptions, async (passOptions) => {
     result = await work(passOptions);
   }).finally(() => leaveLeases(leaseOptions));
@@ -205,13 +209,18 @@ async function loadConfiguredOptions(
     readFile: (path) => readFile(path, "utf8"),
     env: process.env,
   });
-  const settings = checkedSettings(loaded);
+  const settings = buildCheckedSettings(loaded);
   await settings.limits.reload();
   const storage = await openStoresFromConfigFile(file, store);
   const { limits, schema } = settings;
   const segments = commandSegments(loaded.config.bool("storage_config.index_segments"));
-  const buckets = createBuckets(storage, { limits, logger, uploader: leaseHolder(), segments });
-  const { deletes, retention, ...rest } = compactorSettings(loaded.config);
+  const buckets = createBuckets(storage, {
+    limits,
+    logger,
+    uploader: createLeaseHolderId(),
+    segments,
+  });
+  const { deletes, retention, ...rest } = readCompactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;
   const requests = retention.enabled ? await openBucketRequests(app, logger) : undefined;
   // With --store, the working directory of the configuration belongs to another bucket.
@@ -228,11 +237,11 @@ async function loadConfiguredOptions(
     logger,
     meter: NOOP_METER,
     tenantLimits: limits,
-    appliedDeletes: () => appliedDeletes(app, logger),
+    appliedDeletes: () => listAppliedDeletes(app, logger),
     unreadableTermMs: 2 * loaded.config.ms("compactor.compaction_interval"),
     retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
     ...(requests && {
-      deletes: { requests, settings: deletes, barrier: commandBarrier(settings, logger) },
+      deletes: { requests, settings: deletes, barrier: createCliFlushBarrier(settings, logger) },
     }),
   };
 }

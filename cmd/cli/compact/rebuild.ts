@@ -1,4 +1,8 @@
-/** `lokits compact rebuild`: rebuilds a bucket's index from its chunks. */
+/**
+ * `lokits compact rebuild`: rebuilds a bucket's index from its chunks. `rebuildIndex` does the
+ * work; this file supplies the options, saves progress and prints the report. Chunks that contain
+ * lines of processed delete requests are rewritten without those lines before they are indexed.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import { loadConfig } from "../../../core/config/load.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
@@ -14,7 +18,7 @@ import { discoverSchema } from "../../../core/storage/store/index/discover-schem
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { readTextFile } from "../../platform/text-file.ts";
-import { appliedDeletes } from "../../server/compactor/deletes.ts";
+import { listAppliedDeletes } from "../../server/compactor/deletes.ts";
 import { resolveStores } from "../../stores/bucket.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
@@ -196,7 +200,7 @@ async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
     env: process.env,
   });
   try {
-    return await appliedDeletes(
+    return await listAppliedDeletes(
       { loaded, storage: await resolveStores({ store, config }) },
       NOOP_LOGGER,
     );

@@ -1,4 +1,10 @@
-/** Formats the report of a compactor pass or dry run, as text or as one JSON object. */
+/**
+ * Formats the report of a compactor pass or dry run, as text or as one JSON object.
+ *
+ * The report has a field for each step: `compaction` merges index files, `retention` removes
+ * expired and deleted lines, `sweep` deletes chunks that were marked earlier, `joined` merges small
+ * chunks, `packed` recompresses old chunks, and `segments` updates the full-text index.
+ */
 import type { ChunkMergeReport } from "../../../core/storage/compactor/merge-chunks.ts";
 import type { PassReport } from "../../../core/storage/compactor/pass.ts";
 import type { RecompressReport } from "../../../core/storage/compactor/recompress.ts";

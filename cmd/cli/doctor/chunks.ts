@@ -7,7 +7,7 @@ import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { isBolt, periodAt, type SchemaPeriod } from "../../../core/model/schema.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { chunkKey } from "../../../core/storage/chunk/keys.ts";
-import { checkObject } from "../../../core/storage/repair/check-chunk.ts";
+import { checkChunkObject } from "../../../core/storage/repair/check-chunk.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import type { ChunkLocation } from "../../../core/storage/store/sink.ts";
 import { isBoltKey, TENANT_LABEL, tableNamed } from "../../../core/storage/tsdb/table.ts";
@@ -88,7 +88,7 @@ async function checkChunk(
       SCHEMA_FIX,
     );
   const chunkObject = { object: key, key, name: { tenant, fingerprint, ...ref } };
-  const { findings, lines } = await checkObject(chunkObject, bytes, undefined, runtime.codecs);
+  const { findings, lines } = await checkChunkObject(chunkObject, bytes, undefined, runtime.codecs);
   return findings.length === 0
     ? ok(`read ${key}; lines: ${lines}`)
     : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY_FIX);

@@ -4,13 +4,13 @@
  */
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { deleteRequestStore, openBucketRequests } from "../../server/compactor/deletes.ts";
+import { openBucketRequests, resolveDeleteRequestStore } from "../../server/compactor/deletes.ts";
 import { readLokiDeleteRequests } from "../../server/compactor/loki-deletes.ts";
 import type { AppSettings } from "../../server/config.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
 
 /** The maximum number of request IDs listed in one message. */
-const SHOWN_MAX = 10;
+const MAX_LISTED_IDS = 10;
 
 export function deletesProbe(settings: AppSettings): Probe {
   return {
@@ -22,15 +22,19 @@ export function deletesProbe(settings: AppSettings): Probe {
       const lokitsRequests = await requests.list();
       const lokitsRequestNames = new Set(lokitsRequests.map(requestName));
       const lokiRequests =
-        (await readLokiDeleteRequests(settings, (await deleteRequestStore(settings)).objects)) ??
-        [];
+        (await readLokiDeleteRequests(
+          settings,
+          (
+            await resolveDeleteRequestStore(settings)
+          ).objects,
+        )) ?? [];
       const isRetentionEnabled = settings.loaded.config.bool("compactor.retention_enabled");
       const reportPending = (owner: string, list: readonly DeleteRequest[], fix: string) => {
         const names = [
           ...new Set(list.filter(({ status }) => status === "received").map(requestName)),
         ];
         if (names.length === 0) return [];
-        const text = `${owner} has pending delete requests (${names.length}): ${names.slice(0, SHOWN_MAX).join(", ")}`;
+        const text = `${owner} has pending delete requests (${names.length}): ${names.slice(0, MAX_LISTED_IDS).join(", ")}`;
         return [
           isRetentionEnabled
             ? warning(text, fix)

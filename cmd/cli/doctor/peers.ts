@@ -13,7 +13,11 @@ import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
-import { MEMCACHED_PORT, memcachedTls, serverNames } from "../../server/storage/caches.ts";
+import {
+  MEMCACHED_PORT,
+  memcachedTls,
+  readMemcachedAddresses,
+} from "../../server/storage/caches.ts";
 import { ok, type Probe } from "./probe.ts";
 
 /** Settings that hold gRPC addresses. */
@@ -71,7 +75,7 @@ export function cacheProbes(config: Config): Probe[] {
     .filter((key) => key.endsWith(suffix) && KEYS.get(key)?.note.ignored === undefined)
     .map((key) => key.slice(0, -suffix.length));
   return blocks.flatMap((block) =>
-    splitEntries(serverNames(config, block)).map(
+    splitEntries(readMemcachedAddresses(config, block)).map(
       (name): Probe => ({
         check: "cache",
         subject: block,

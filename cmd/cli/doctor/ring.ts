@@ -17,7 +17,7 @@ import {
   ringKey,
 } from "../../../core/server/settings/ring-settings.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth } from "../../server/auth/cluster-auth.ts";
+import { getClusterAuth } from "../../server/auth/cluster-auth.ts";
 import { readMemberTls } from "../../server/cluster/member-tls.ts";
 import { openKeyValue } from "../../server/cluster/ring-stores.ts";
 import { includesPeer, resolveSeeds } from "../../server/cluster/seeds.ts";
@@ -67,7 +67,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
     ...(tls && { tls }),
   });
   const envelope = new Envelope({
-    ...(await clusterAuth(config)).gossip,
+    ...(await getClusterAuth(config)).gossip,
     label: config.text("memberlist.cluster_label"),
     anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
   });

@@ -19,7 +19,7 @@ import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
 
 const FEW_RETRIES = { triesMax: 3 };
 /** The maximum number of top-level folders to search for a misplaced index. */
-const FOLDERS_MAX = 50;
+const MAX_SEARCHED_FOLDERS = 50;
 
 export async function storageProbes(settings: CheckedSettings): Promise<Probe[]> {
   const { config } = settings.loaded;
@@ -40,11 +40,14 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
       run: async () => await checkTables(settings, store, buckets[index]!, await listings[index]!),
     },
     ...[...(store.periods ?? [])].map((period) =>
-      afterListing(listings[index]!, chunkProbe(buckets[index]!, period)),
+      skipIfListingFails(listings[index]!, chunkProbe(buckets[index]!, period)),
     ),
   ]);
   probes.push(
-    afterListing(Promise.all(listings), deletesProbe({ ...settings, storage, verifyOnly: false })),
+    skipIfListingFails(
+      Promise.all(listings),
+      deletesProbe({ ...settings, storage, verifyOnly: false }),
+    ),
   );
   const openRules = ruleStorageOpener(config);
   if (openRules === undefined) return probes;
@@ -61,7 +64,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
  * Wraps a probe so that it is skipped if the store cannot be listed. That failure is then reported
  * only once.
  */
-function afterListing(listing: Promise<unknown>, probe: Probe): Probe {
+function skipIfListingFails(listing: Promise<unknown>, probe: Probe): Probe {
   const isListed = listing.then(
     () => true,
     () => false,
@@ -111,7 +114,7 @@ async function explainEmpty(
 
 async function findIndex(root: ObjectStore, indexPrefix: string): Promise<string | undefined> {
   const { folders } = await root.folders("");
-  const nested = folders.slice(0, FOLDERS_MAX).map((name) => `${name}/${indexPrefix}`);
+  const nested = folders.slice(0, MAX_SEARCHED_FOLDERS).map((name) => `${name}/${indexPrefix}`);
   for (const prefix of new Set([indexPrefix, "index/", ...nested])) {
     if ((await root.folders(prefix)).folders.some((name) => tableNumber(name) !== undefined))
       return prefix;

@@ -90,7 +90,7 @@ async function promptWithConfirmation(): Promise<string | undefined> {
 }
 
 /** Larger input is almost certainly the wrong file. */
-const STDIN_BYTES_MAX = 4_096;
+const MAX_STDIN_BYTES = 4_096;
 
 async function readStdin(): Promise<string> {
   const buffers: Buffer[] = [];
@@ -98,7 +98,7 @@ async function readStdin(): Promise<string> {
   for await (const buffer of process.stdin) {
     buffers.push(buffer as Buffer);
     size += (buffer as Buffer).length;
-    if (size > STDIN_BYTES_MAX) throw new Error(`the input exceeds ${STDIN_BYTES_MAX} bytes`);
+    if (size > MAX_STDIN_BYTES) throw new Error(`the input exceeds ${MAX_STDIN_BYTES} bytes`);
   }
   // Strip the newline that echo appends.
   return decodeUtf8(Buffer.concat(buffers)).replace(/\r?\n$/, "");
@@ -113,15 +113,15 @@ function decodeUtf8(bytes: Uint8Array): string {
 }
 
 /** bcrypt ignores bytes beyond this length. */
-const BCRYPT_BYTES_MAX = 72;
+const MAX_BCRYPT_BYTES = 72;
 
 function checkPassword(password: string, { algorithm }: HashOptions): void {
   if (password === "") throw new Error("the password is empty");
   if (/[\r\n\0]/.test(password)) throw new Error("the password has more than one line");
   const size = new TextEncoder().encode(password).length;
-  if (algorithm === "bcrypt" && size > BCRYPT_BYTES_MAX) {
+  if (algorithm === "bcrypt" && size > MAX_BCRYPT_BYTES) {
     throw new Error(
-      `the password has ${size} bytes, but bcrypt accepts at most ${BCRYPT_BYTES_MAX}; use argon2id`,
+      `the password has ${size} bytes, but bcrypt accepts at most ${MAX_BCRYPT_BYTES}; use argon2id`,
     );
   }
 }

@@ -4,12 +4,12 @@
  */
 import type { CommandDescription, OptionDescription } from "./command-descriptions.ts";
 
-const WIDTH_MIN = 50;
+const MIN_WIDTH = 50;
 /** Longer lines are hard to read. */
-const WIDTH_MAX = 110;
+const MAX_WIDTH = 110;
 /** The column at which descriptions start in the two-column layout. */
 const DESCRIPTION_COLUMN = 34;
-const TWO_COLUMN_WIDTH_MIN = 76;
+const MIN_TWO_COLUMN_WIDTH = 76;
 
 export interface UsageOptions {
   readonly width: number;
@@ -21,7 +21,7 @@ export function printUsage(
   command: CommandDescription,
   { width: requestedWidth, bold }: UsageOptions,
 ): string {
-  const width = Math.min(Math.max(requestedWidth, WIDTH_MIN), WIDTH_MAX);
+  const width = Math.min(Math.max(requestedWidth, MIN_WIDTH), MAX_WIDTH);
   const heading = (text: string) => (bold ? `\x1b[1m${text}\x1b[22m` : text);
   const { name, summary, details, options, positionals, actions } = command;
   const lines = [
@@ -108,7 +108,7 @@ function formatOption(option: OptionDescription, width: number): string[] {
 
 /** Formats a name and its description side by side, or on separate lines if they do not fit. */
 function formatRow(head: string, text: string, width: number): string[] {
-  if (width < TWO_COLUMN_WIDTH_MIN) return [head, ...wrapText(text, width, " ".repeat(8))];
+  if (width < MIN_TWO_COLUMN_WIDTH) return [head, ...wrapText(text, width, " ".repeat(8))];
   const lines = wrapText(text, width, " ".repeat(DESCRIPTION_COLUMN));
   if (head.length + 2 > DESCRIPTION_COLUMN) return [head, ...lines];
   return [
@@ -151,8 +151,6 @@ function wrapExample(line: string, width: number): string[] {
   return [...lines, current];
 }
 
-// Groups and orders the options in help. An option has the same group in every command.
-
 /** The most used options of each command, which are shown first. */
 const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   query: [
@@ -188,6 +186,7 @@ const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
 /** Commands with fewer options list them ungrouped, in definition order. */
 const GROUPING_THRESHOLD = 15;
 
+/** The options under each help heading, in display order. All commands share these groups. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Input: [
     ...["store", "config.file", "store-config", "remote-schema", "schema-store", "stdin", "label"],

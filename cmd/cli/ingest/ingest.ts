@@ -252,11 +252,11 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
 }
 
 /** After this many lines without a timestamp, the field name is assumed to be wrong. */
-const UNTIMED_LINES_MAX = 1000;
+const MAX_UNTIMED_LINES = 1000;
 
 /**
- * Buffers batches until a line has a timestamp in the field, so that a mistyped name writes
- * nothing.
+ * Protects against a mistyped --timestamp-field. Batches are held back from the sink until some
+ * line has a timestamp in that field. If none does, the import fails without writing anything.
  */
 class TimestampFieldGuard {
   readonly #sink: Sink;
@@ -277,7 +277,7 @@ class TimestampFieldGuard {
     this.#firstUntimedLine ||= reader.firstUntimed;
     if (this.#buffered !== undefined && !reader.hasTimed) {
       this.#buffered.push(batch);
-      if (this.#lines >= UNTIMED_LINES_MAX) this.#reject();
+      if (this.#lines >= MAX_UNTIMED_LINES) this.#reject();
       return;
     }
     await this.#release();

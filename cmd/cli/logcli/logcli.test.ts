@@ -40,7 +40,11 @@ async function withStubServer<T>(
   }
 }
 
-function streams(...list: [Record<string, string>, ...[bigint, string][]][]) {
+/**
+ * Builds a log query response. Each argument is one stream: its labels, then its [timestamp, line]
+ * entries.
+ */
+function streamsResponse(...list: [Record<string, string>, ...[bigint, string][]][]) {
   const result = list.map(([stream, ...values]) => {
     return { stream, values: values.map(([time, line]) => [String(time), line]) };
   });
@@ -48,7 +52,7 @@ function streams(...list: [Record<string, string>, ...[bigint, string][]][]) {
 }
 
 test("query prints common labels once and pads the rest; raw omits labels and jsonl keeps all", async () => {
-  const response = streams(
+  const response = streamsResponse(
     [{ a: "b", c: "d" }, [T0 + 1n, "hello x=2 "]],
     [{ a: "b", c: "longer" }, [T0, "other"]],
   );

@@ -1,4 +1,8 @@
-/** Lets the tools of `lokits mcp`, the Model Context Protocol server, read local log files. */
+/**
+ * Lets the tools of `lokits mcp`, the Model Context Protocol server, read local log files. Each
+ * tool call opens its own session, which expands the globs and folders again and so sees the
+ * current files.
+ */
 import { statSync } from "node:fs";
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -28,7 +32,7 @@ import type { Source } from "./source.ts";
 const ALL_FILES = '{filename=~".+"}';
 const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
-/** Each call expands the globs and folders again, and reads the files as they are by then. */
+/** Creates the source for the paths on the command line. Throws if one of them cannot be opened. */
 export async function fileSource(flags: Flags): Promise<Source> {
   if (flags.positionals.includes("-"))
     throw new UsageError("standard input carries the protocol; specify files instead");
@@ -89,10 +93,10 @@ export async function fileSource(flags: Flags): Promise<Source> {
             signal,
           };
           const isTextSearch = isPlainSearch(request.text, DEFAULT_SEARCH);
-          const spot = await findFileBlindSpot(query, files, { zone, isTextSearch });
-          if (spot?.kind === "selector")
+          const blindSpot = await findFileBlindSpot(query, files, { zone, isTextSearch });
+          if (blindSpot?.kind === "selector")
             return `no line matches ${request.text}; the files are ${inputs.map(({ name }) => name).join(", ")}`;
-          if (spot !== undefined && spot.kind !== "empty") return spot.message;
+          if (blindSpot !== undefined && blindSpot.kind !== "empty") return blindSpot.message;
           const reason = await explainEmptyResult(
             { ...query, text: adaptToWrappedLogs(query.text, inputs) },
             {
@@ -125,7 +129,11 @@ export async function fileSource(flags: Flags): Promise<Source> {
 /** The logs at each path, so that an archive is extracted again only when it changes. */
 type LogCache = Map<string, { readonly version: string; readonly files: readonly LogFile[] }>;
 
-/** `onError` receives the failures of named paths, and `onWarning` those inside folders. */
+/**
+ * Expands the patterns into log files. `found` holds the paths that were discovered inside folders.
+ * Failures of those paths go to `onWarning`, and failures of explicitly named paths go to
+ * `onError`.
+ */
 async function listLogs(
   patterns: readonly string[],
   cache: LogCache,
@@ -154,7 +162,10 @@ async function listLogs(
   return { logs, found };
 }
 
-/** Accepts a full name, or the last parts of one if they are unambiguous. */
+/**
+ * Finds an input by its full path or by an unambiguous suffix such as `build.log`. Throws
+ * otherwise.
+ */
 function findByName(inputs: readonly InputFile[], name: string): InputFile[] {
   const exact = inputs.filter((input) => input.name === name);
   if (exact.length > 0) return exact;

@@ -1,5 +1,7 @@
 /**
  * `query -c` and `-l`: prints match counts per file, or the names of matching files, as grep does.
+ * The fast path counts matches directly in the raw bytes. When that is not possible, the caller
+ * runs the full query and passes its result to `countEntries`.
  */
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { createLineCounter } from "../../../core/analysis/logfile/line-counter.ts";
@@ -14,6 +16,7 @@ import { Output, type OutputEntry } from "../../terminal/output.ts";
 import { hasColours } from "./input-file.ts";
 import type { InputFiles } from "./input-files.ts";
 
+/** The number of matching lines by file name. */
 type Counts = ReadonlyMap<string, number>;
 
 /** Counts the matching lines of a query result per file name. Context lines are not counted. */
@@ -32,15 +35,24 @@ export async function countEntries(
   return counts;
 }
 
-/** Counts the matches among whole lines. Undefined if the full query must do the counting. */
+/**
+ * Counts the matching lines in a buffer of complete lines. Returns undefined if this buffer needs
+ * the full query.
+ */
 type TextCounter = (text: Uint8Array, stream: StreamId) => number | undefined;
 
-export function literalCounter(literal: string, ignoresCase: boolean): TextCounter | undefined {
+export function createLiteralCounter(
+  literal: string,
+  ignoresCase: boolean,
+): TextCounter | undefined {
   return createLineCounter(literal, ignoresCase, bunSearch);
 }
 
-/** Undefined unless the query selects every file, and needs only the text of a line. */
-export function queryCounter(query: string, { inputs }: InputFiles): TextCounter | undefined {
+/**
+ * Creates a counter for a LogQL query. Returns undefined unless the query selects every file and
+ * can be decided from the text of a line alone.
+ */
+export function createQueryCounter(query: string, { inputs }: InputFiles): TextCounter | undefined {
   const expr = parseQuery(query);
   if (expr.kind !== "log" || selectFiles(inputs, expr.matchers).length < inputs.length)
     return undefined;
@@ -50,8 +62,9 @@ export function queryCounter(query: string, { inputs }: InputFiles): TextCounter
 }
 
 /**
- * A fast path for files that can be reread, without timestamps, labels or strings. Returns
- * undefined if the full query must do the counting.
+ * The fast path: counts matches per file without parsing timestamps or labels. Returns undefined if
+ * the full query is needed. Pipes are excluded, because they could not be read again for that
+ * fallback.
  */
 export async function countInText(
   count: TextCounter | undefined,

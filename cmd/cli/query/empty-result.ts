@@ -54,6 +54,10 @@ export async function explainEmptyResult(
   }
 }
 
+/**
+ * The context for diagnosing one selector of the query. `window` is the time range that the query
+ * read.
+ */
 interface Search {
   /** The stream selector, or undefined if the query has none. */
   readonly selector: string | undefined;
@@ -82,7 +86,7 @@ async function findReason(log: LogExpr, search: Search): Promise<string | undefi
   return `${selector} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
 }
 
-/** Fetches the newest lines that `streams` selects. */
+/** Fetches up to `limit` of the newest lines that match `selector` in the given time range. */
 export async function fetchNewest(
   { selector, userQuery, source }: Search,
   { start, end }: Pick<UserQuery, "start" | "end">,

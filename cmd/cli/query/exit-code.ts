@@ -28,7 +28,10 @@ export function getExitCode(
   return flags.on("fail-on-empty") && !flags.on("fail-on-match") && found === 0 ? 1 : 0;
 }
 
-/** Whether any doubt that the query could have matched is a failure. */
+/**
+ * Returns true if both --fail-on flags are set. The command then also fails when the query could
+ * not have matched, for example because of a misspelt label.
+ */
 export function isStrictGate(flags: Flags): boolean {
   return flags.on("fail-on-match") && flags.on("fail-on-empty");
 }

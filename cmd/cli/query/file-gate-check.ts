@@ -1,6 +1,9 @@
 /**
- * Extends gate-check.ts for files and pipes, where a query can also miss lines because of colour
- * codes, JSON escapes, mixed encodings or hidden files.
+ * Checks whether an empty result on files or pipes can be trusted. This matters for a "gate": a
+ * query with --fail-on-match, which passes a CI job when nothing matches. A "blind spot" is a
+ * reason why the query could have missed lines. On top of the general checks in gate-check.ts, this
+ * file looks for text obscured by colour codes, JSON escapes or UTF-16, and for hidden files that
+ * were skipped.
  */
 import { COLOUR_STARTS, DOCKER_START } from "../../../core/analysis/logfile/unwrap.ts";
 import { printMatchers } from "../../../core/lib/labels/matcher.ts";
@@ -14,17 +17,21 @@ import type { InputFiles } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
 import { adaptToWrappedLogs, STRIP_COLOURS_TEMPLATE } from "./wrapped-query.ts";
 
-/** `userQuery` must not have been rewritten by `adaptToWrappedLogs` yet. */
+/**
+ * Returns the first blind spot found, or undefined. `userQuery` must not have been rewritten by
+ * `adaptToWrappedLogs` yet. `isTextSearch` means that the user typed plain text, which is already
+ * matched regardless of colour codes.
+ */
 export async function findFileBlindSpot(
   userQuery: UserQuery,
   files: InputFiles,
   { zone, isTextSearch }: { zone: string; isTextSearch: boolean },
 ): Promise<BlindSpot | undefined> {
   const { inputs, hidden = [] } = files;
-  const sample: QuerySource = {
+  const querySource: QuerySource = {
     isFileSearch: true,
     isServer: false,
-    // Any lines will do, and the first ones are found without reading to the end.
+    // Follow-up queries run forward: they need only some matching lines, and can then stop early.
     runQuery: (query) =>
       queryPlainFiles(
         {
@@ -41,13 +48,13 @@ export async function findFileBlindSpot(
       ),
   };
   if (inputs.some(({ isEmpty }) => !isEmpty)) {
-    const spot = await findBlindSpot(userQuery, sample);
-    if (spot !== undefined) return spot;
+    const blindSpot = await findBlindSpot(userQuery, querySource);
+    if (blindSpot !== undefined) return blindSpot;
     const encodings = [
-      ...(isTextSearch ? [] : [COLOURS]),
-      ...(inputs.some(({ wrapping }) => wrapping.isDocker) ? [DOCKER] : []),
+      ...(isTextSearch ? [] : [COLOUR_CODES]),
+      ...(inputs.some(({ wrapping }) => wrapping.isDocker) ? [DOCKER_JSON_ESCAPES] : []),
     ];
-    const message = await findEncodedText(userQuery, sample, encodings);
+    const message = await findEncodedText(userQuery, querySource, encodings);
     if (message !== undefined) return { kind: "input", message };
   }
   if (hidden.length === 0) return undefined;
@@ -58,35 +65,43 @@ export async function findFileBlindSpot(
   };
 }
 
-/** Something that hides text from line filters, and the stages that decode the lines that have it. */
+/**
+ * An encoding that can hide text from line filters. `stages` is LogQL that selects and decodes the
+ * affected lines, and `message` is the advice for the user.
+ */
 interface TextEncoding {
   readonly stages: string;
   readonly message: string;
 }
 
-const COLOURS: TextEncoding = {
+const COLOUR_CODES: TextEncoding = {
   stages: `|= ${COLOUR_STARTS.map((start) => JSON.stringify(start)).join(" or ")} | line_format ${JSON.stringify(STRIP_COLOURS_TEMPLATE)}`,
   message: "a line matches only without its colour codes: use a text search or -E",
 };
-const DOCKER: TextEncoding = {
+const DOCKER_JSON_ESCAPES: TextEncoding = {
   stages: String.raw`|= "\\u" or "\\\"" or "\\\\" or "\\t" |= ${JSON.stringify(DOCKER_START)} | line_format "{{(fromJson __line__).log}}" | decolorize`,
   message:
     'a line matches only without its JSON escapes: filter after | json | line_format "{{.log}}"',
 };
+/** Matches UTF-16 text that was read as UTF-8: ASCII characters alternating with NUL bytes. */
 const UTF16_FILTERS = String.raw`|= "\x00" |~ "(?:[ -~]\\x00){5}"`;
 
+/**
+ * Returns a message if the input contains UTF-16 lines, or if the query's leading line filters
+ * match only after decoding.
+ */
 async function findEncodedText(
   userQuery: UserQuery,
-  sample: QuerySource,
+  querySource: QuerySource,
   encodings: readonly TextEncoding[],
 ): Promise<string | undefined> {
   for (const { matchers, stages } of collectLogExprs(parseQuery(userQuery.text))) {
     const hasLine = async (pipeline: string) => {
-      const streams = `${printMatchers(matchers)} ${pipeline}`;
+      const probeQuery = `${printMatchers(matchers)} ${pipeline}`;
       return (
         (
           await fetchNewest(
-            { selector: streams, window: userQuery, userQuery, source: sample },
+            { selector: probeQuery, window: userQuery, userQuery, source: querySource },
             userQuery,
             1,
           )

@@ -1,3 +1,8 @@
+/**
+ * Tests the fast path of metric queries on files. It estimates a file's time span from samples
+ * instead of scanning the file first, and must give the same result even if the samples miss an
+ * outlying timestamp.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMemoryFile } from "../../../adapters/disk/log-file.ts";
@@ -8,11 +13,14 @@ import { queryPlainFiles } from "./file-query.ts";
 import { openLogs } from "./input-files.ts";
 import { buildUserQuery, parseQueryFlags } from "./query-args.ts";
 
-/** A file that is not seekable cannot be sampled, and so takes the plain path. */
+/**
+ * Counts lines by level, and returns the result and the number of passes over the file. Setting
+ * `isSeekable` to false prevents sampling, which forces the full scan.
+ */
 async function countByLevel(bytes: Uint8Array, isSeekable: boolean) {
-  const about = { name: "app.log", modifiedMs: Date.UTC(2024, 6) } as LogFile;
-  const openAt = (offset: number) => createMemoryFile(about, bytes.subarray(offset)).open();
-  const file = { ...createMemoryFile(about, bytes), openAt: isSeekable ? openAt : undefined };
+  const fileInfo = { name: "app.log", modifiedMs: Date.UTC(2024, 6) } as LogFile;
+  const openAt = (offset: number) => createMemoryFile(fileInfo, bytes.subarray(offset)).open();
+  const file = { ...createMemoryFile(fileInfo, bytes), openAt: isSeekable ? openAt : undefined };
   const remarks: string[] = [];
   const onRemark = (text: string) => void remarks.push(text);
   const options = { labels: [], zone: "UTC", numbered: false, onRemark, onReadError: onRemark };
@@ -28,7 +36,7 @@ async function countByLevel(bytes: Uint8Array, isSeekable: boolean) {
   return { answer: [response.result, remarks], passes: files.inputs[0]!.clocks.length };
 }
 
-test("a metric query on an estimated time span equals one on the scanned span", async () => {
+test("a metric query gives the same result whether the file's time span is estimated or scanned", async () => {
   const random = new Random(1);
   const line = (seconds: number) =>
     JSON.stringify({
@@ -37,10 +45,16 @@ test("a metric query on an estimated time span equals one on the scanned span", 
       msg: "x".repeat(random.int(500, 1000)),
     });
   const lines = Array.from({ length: 1500 }, (_, row) => line(5 * row + random.int(0, 5)));
-  for (const stray of [[], [line(-9000)], [line(90_000)], ['{"ts":'], ["text", line(90_000)]]) {
-    const bytes = utf8(`${lines.toSpliced(20, 0, ...stray).join("\n")}\n`);
-    const fast = await countByLevel(bytes, true);
-    assert.deepEqual(fast.answer, (await countByLevel(bytes, false)).answer);
-    assert.equal(fast.passes === 1, stray.length === 0);
+  for (const outlierLines of [
+    [],
+    [line(-9000)],
+    [line(90_000)],
+    ['{"ts":'],
+    ["text", line(90_000)],
+  ]) {
+    const bytes = utf8(`${lines.toSpliced(20, 0, ...outlierLines).join("\n")}\n`);
+    const estimated = await countByLevel(bytes, true);
+    assert.deepEqual(estimated.answer, (await countByLevel(bytes, false)).answer);
+    assert.equal(estimated.passes === 1, outlierLines.length === 0);
   }
 });

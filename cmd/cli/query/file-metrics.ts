@@ -1,6 +1,8 @@
 /**
- * Runs metric queries and --explain on local files. This module is loaded on demand, because it
- * needs the full querier, which a simple line search does not.
+ * Runs metric queries and --explain on local files. Unless the user gives a time range, a query
+ * covers the files' "span", from their earliest to their latest timestamp. The default step is
+ * chosen so that each line is counted once. This module is loaded on demand, because it needs the
+ * full querier, which a simple line search does not.
  */
 
 import type { TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
@@ -56,6 +58,10 @@ export async function queryFileMetrics(
   };
 }
 
+/**
+ * Runs the request. In the result, `times` holds the line counts and time spans seen while
+ * scanning.
+ */
 async function runRequest(
   request: RangeRequest | InstantRequest,
   { signal = NEVER_ABORTED }: UserQuery,
@@ -75,8 +81,9 @@ async function runRequest(
 }
 
 /**
- * Fast path: saves the pass that finds the time span of large files. The query runs on an estimate,
- * and again only if the timestamps that it read give other steps.
+ * Fast path that avoids a separate pass to find the span of large files. It runs the query on a
+ * span estimated from samples, and reruns it only if the real span gives a different start, end or
+ * step. Returns undefined if the fast path does not apply.
  */
 async function runOnEstimatedSpan(
   expr: Expr,
@@ -100,13 +107,14 @@ async function runOnEstimatedSpan(
   }
   const estimate = requestFor(samples);
   const run = await runRequest(estimate, userQuery, files).catch((error) => {
-    // These depend on the steps, so the run on the exact span decides.
+    // A wrong estimate can cause these errors, so fall back to the exact span.
     if (error instanceof BadRequest || error instanceof LimitExceeded) return undefined;
     throw error;
   });
   if (run === undefined) return undefined;
   const spans = run.times.spans.filter((span) => span !== undefined);
-  // The full scan also records what the notes on missing and ambiguous timestamps need.
+  // Scan the files if the run did not report every span. The scan also collects the data for
+  // warnings about missing or ambiguous timestamps.
   if (spans.length === 0 || spans.length < run.times.spans.length)
     for (const file of inputs) spans.push(await file.span());
   const exact = requestFor(spans);
@@ -206,11 +214,8 @@ function unionSpans(spans: readonly TimeSpan[]): TimeSpan {
   };
 }
 
-// Chooses the default range and step of a metric query over files, so that each line is counted
-// once.
-
 /** The most points that a default step may produce. This is below Loki's limit per series. */
-const POINTS_MAX = 10_000n;
+const MAX_POINTS = 10_000n;
 const SECOND = 1_000_000_000n;
 
 export interface FileSteps {
@@ -262,7 +267,7 @@ function deriveStep(expr: Expr, from: bigint, length: bigint): bigint {
   const [range] = ranges;
   if (ranges.size !== 1 || range === undefined || range < SECOND / 1000n)
     return defaultStep(from, from + length);
-  const multiple = length / range / POINTS_MAX + 1n;
+  const multiple = length / range / MAX_POINTS + 1n;
   return range * multiple;
 }
 

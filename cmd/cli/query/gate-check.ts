@@ -26,7 +26,12 @@ import type { UserQuery } from "./user-query.ts";
 
 /** A reason why an empty result proves nothing. */
 export interface BlindSpot {
-  /** `selector`: it matches nothing in the files. `empty`: it has no lines in the time range. */
+  /**
+   * - `selector`: the selector matches nothing in the files.
+   * - `empty`: the selector has no lines in the time range.
+   * - `filter`: a label filter or level matcher can never match.
+   * - `input`: part of the input was skipped or is encoded.
+   */
   readonly kind: "selector" | "empty" | "filter" | "input";
   readonly message: string;
 }
@@ -35,50 +40,55 @@ export interface BlindSpot {
 type Probe = (stages: readonly Stage[], limit?: number) => Promise<OutputEntry[]>;
 
 const SAMPLE_LINES = 100;
-const VALUES_MAX = 5;
+const MAX_LISTED_VALUES = 5;
 /** On files these labels select a part of the log, so a value that never occurs is a mistake. */
 const SECTION_LABELS = ["job", "step", "pod", "container", "filename"];
 
+/** Returns a reason why the query could not have matched, or undefined if none is found. */
 export async function findBlindSpot(
   userQuery: UserQuery,
-  sample: QuerySource,
+  querySource: QuerySource,
 ): Promise<BlindSpot | undefined> {
   const expr = parseQuery(userQuery.text);
   const scans: readonly LogRange[] =
     expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : collectRanges(expr);
   const empty: BlindSpot[] = [];
   for (const scan of scans) {
-    const spot = await checkScan(scan, userQuery, sample);
-    if (spot?.kind === "filter") return spot;
-    if (spot !== undefined) empty.push(spot);
+    const blindSpot = await checkScan(scan, userQuery, querySource);
+    if (blindSpot?.kind === "filter") return blindSpot;
+    if (blindSpot !== undefined) empty.push(blindSpot);
   }
   // Report only if every selector is empty: in errors / requests, having no errors is normal.
   return empty.length === scans.length ? empty[0] : undefined;
 }
 
 /** Warns, or throws if the gate must fail. */
-export function reportBlindSpot(flags: Flags, spot: BlindSpot | undefined): void {
-  if (spot === undefined || (spot.kind === "empty" && flags.on("allow-empty"))) return;
-  const message = escapeForTerminal(spot.message);
-  if (flags.on("fail-on-empty") || (spot.kind === "selector" && !flags.on("allow-empty")))
+export function reportBlindSpot(flags: Flags, blindSpot: BlindSpot | undefined): void {
+  if (blindSpot === undefined || (blindSpot.kind === "empty" && flags.on("allow-empty"))) return;
+  const message = escapeForTerminal(blindSpot.message);
+  if (flags.on("fail-on-empty") || (blindSpot.kind === "selector" && !flags.on("allow-empty")))
     throw new Error(message);
   warn(
-    `${message} (--fail-on-empty fails on that${spot.kind === "empty" ? ", --allow-empty accepts it" : ""})`,
+    `${message} (--fail-on-empty fails on that${blindSpot.kind === "empty" ? ", --allow-empty accepts it" : ""})`,
   );
 }
 
+/**
+ * Checks one selector and its pipeline: first that the selector has lines, then that the label
+ * filters can match.
+ */
 async function checkScan(
   scan: LogRange,
   userQuery: UserQuery,
-  sample: QuerySource,
+  querySource: QuerySource,
 ): Promise<BlindSpot | undefined> {
   const { log, range, offset } = scan;
-  const { isFileSearch } = sample;
+  const { isFileSearch } = querySource;
   const allTime = { start: undefined, end: undefined };
   const { start, end } =
     isFileSearch && userQuery.at !== undefined && userQuery.isAtEnd
       ? allTime
-      : getScannedRange(log, userQuery, sample);
+      : getScannedRange(log, userQuery, querySource);
   const scanned = {
     start: start === undefined ? undefined : start - range - offset,
     end: end === undefined ? undefined : end - offset,
@@ -86,13 +96,19 @@ async function checkScan(
   const createProbe =
     (selector: string, window = scanned): Probe =>
     (stages, limit = 1) => {
-      const streams = [selector, ...stages.map(printStage)].join(" ");
-      return fetchNewest({ selector: streams, window, userQuery, source: sample }, window, limit);
+      const probeQuery = [selector, ...stages.map(printStage)].join(" ");
+      return fetchNewest(
+        { selector: probeQuery, window, userQuery, source: querySource },
+        window,
+        limit,
+      );
     };
-  const impossible = log.matchers.map((matcher) => checkLevel(matcher, isFileSearch)).find(Boolean);
+  const levelProblem = log.matchers
+    .map((matcher) => checkLevel(matcher, isFileSearch))
+    .find(Boolean);
   const selector = printMatchers(log.matchers);
-  if (impossible) return { kind: "filter", message: `${selector} cannot match: ${impossible}` };
-  const widened = printMatchers(withoutConditions(log.matchers, isFileSearch));
+  if (levelProblem) return { kind: "filter", message: `${selector} cannot match: ${levelProblem}` };
+  const widened = printMatchers(widenLevelMatchers(log.matchers, isFileSearch));
   if ((await createProbe(selector)([])).length > 0) {
     const message = await checkFilters(scan, createProbe(selector), isFileSearch);
     return message === undefined ? undefined : { kind: "filter", message };
@@ -110,22 +126,26 @@ async function checkScan(
   };
 }
 
-/** In `{app="shop", level="error"}` the level is the gate's condition: a healthy service has no such stream. */
-function withoutConditions(matchers: readonly Matcher[], isText: boolean): Matcher[] {
+/**
+ * Relaxes matchers on the level (and, for files, on stdout/stderr) to accept any value. A healthy
+ * service has no `{app="shop", level="error"}` stream, so only the rest of the selector must match.
+ */
+function widenLevelMatchers(matchers: readonly Matcher[], isFileSearch: boolean): Matcher[] {
   return matchers.flatMap<Matcher>((matcher) => {
     const { name } = matcher;
     // The lines of a file need not have a level.
-    if (isText && name === DETECTED_LEVEL) return [];
-    return LEVEL_LABELS.includes(name) || (isText && name === "stream")
+    if (isFileSearch && name === DETECTED_LEVEL) return [];
+    return LEVEL_LABELS.includes(name) || (isFileSearch && name === "stream")
       ? { name, op: "=~", value: ".+" }
       : matcher;
   });
 }
 
+/** Returns a message about the first label filter or `unwrap` that cannot match, if any. */
 async function checkFilters(
   { log, unwrap }: LogRange,
   probe: Probe,
-  isText: boolean,
+  isFileSearch: boolean,
 ): Promise<string | undefined> {
   const stages: Stage[] = log.stages.filter((stage) => !isExtensionStage(stage));
   if (unwrap !== undefined)
@@ -135,8 +155,8 @@ async function checkFilters(
     });
   for (const [index, stage] of stages.entries()) {
     if (stage.kind !== "label-filter") continue;
-    const earlier = stages.slice(0, index);
-    const reason = await checkFilter(stage.filter, earlier, probe, isText);
+    const earlierStages = stages.slice(0, index);
+    const reason = await checkFilter(stage.filter, earlierStages, probe, isFileSearch);
     if (reason === undefined) continue;
     const isUnwrap = unwrap !== undefined && index === stages.length - 1;
     return `${isUnwrap ? `| unwrap ${unwrap.name}` : printStage(stage)} cannot match: ${reason}`;
@@ -144,46 +164,58 @@ async function checkFilters(
   return undefined;
 }
 
+/**
+ * Returns why the filter cannot match: no line has its label, or the log spells the value
+ * differently. Returns undefined if the filter is plausible.
+ */
 async function checkFilter(
   filter: LabelFilter,
-  earlier: readonly Stage[],
+  earlierStages: readonly Stage[],
   probe: Probe,
-  isText: boolean,
+  isFileSearch: boolean,
 ): Promise<string | undefined> {
   if ("left" in filter) {
-    const left = await checkFilter(filter.left, earlier, probe, isText);
+    const left = await checkFilter(filter.left, earlierStages, probe, isFileSearch);
     if (filter.kind === "and")
       return (
         left ??
         (await checkFilter(
           filter.right,
-          [...earlier, { kind: "label-filter", filter: filter.left }],
+          [...earlierStages, { kind: "label-filter", filter: filter.left }],
           probe,
-          isText,
+          isFileSearch,
         ))
       );
-    return left && (await checkFilter(filter.right, earlier, probe, isText));
+    return left && (await checkFilter(filter.right, earlierStages, probe, isFileSearch));
   }
   const name = getLabelName(filter)!;
   const matcher = filter.kind === "string" ? compileMatcher(filter.matcher) : undefined;
   if (matcher?.matchesEmpty || name.startsWith("__error")) return undefined;
-  const parsers = earlier.filter(({ kind }) => kind !== "label-filter" && kind !== "line-filter");
+  const parsers = earlierStages.filter(
+    ({ kind }) => kind !== "label-filter" && kind !== "line-filter",
+  );
   if (matcher && name === DETECTED_LEVEL && !parsers.some(({ kind }) => kind === "label-format")) {
-    const reason = checkLevel(matcher, isText);
-    if (reason !== undefined || isText) return reason;
+    const reason = checkLevel(matcher, isFileSearch);
+    if (reason !== undefined || isFileSearch) return reason;
   }
   const lines = await probe(
     [...parsers, toStage({ name, op: "!=", value: "" })],
     matcher ? SAMPLE_LINES : 1,
   );
   if (lines.length === 0) {
-    // In `| json | error != ""` the presence of the label is the gate's condition.
+    // A filter such as `| json | error != ""` tests for the label's presence, so a missing label is
+    // fine as long as some lines parse.
     const isPresenceTest = matcher?.value === "" || matcher?.value === ".+";
-    if (isPresenceTest && parsers.length > 0 && (await probe([...parsers, PARSED])).length > 0)
+    if (
+      isPresenceTest &&
+      parsers.length > 0 &&
+      (await probe([...parsers, NO_PARSE_ERROR_STAGE])).length > 0
+    )
       return undefined;
-    // The label may belong to lines that an earlier filter looks for, and that a clean log lacks.
+    // Report the missing label only if some lines reach this filter. Otherwise it may exist only on
+    // error lines, which a clean log does not have.
     const reached = await probe(
-      earlier.filter(
+      earlierStages.filter(
         (stage) => stage.kind !== "label-filter" || getLabelName(stage.filter) !== "__error__",
       ),
     );
@@ -198,11 +230,11 @@ async function checkFilter(
       ),
     ),
   ];
-  const isSection = isText && parsers.length === 0 && SECTION_LABELS.includes(name);
+  const isSection = isFileSearch && parsers.length === 0 && SECTION_LABELS.includes(name);
   if (!isSection && !isSpeltDifferently(matcher, values)) return undefined;
   if ((await probe([...parsers, toStage(matcher)])).length > 0) return undefined;
   return `${name} has values such as ${values
-    .slice(0, VALUES_MAX)
+    .slice(0, MAX_LISTED_VALUES)
     .map((value) => JSON.stringify(value))
     .join(", ")}`;
 }
@@ -211,36 +243,38 @@ async function checkFilter(
  * Returns why a matcher on detected_level cannot match. A server stores unknown level names
  * unchanged, so for a server only alternative spellings of known levels are reported.
  */
-function checkLevel(matcher: Matcher, isText: boolean): string | undefined {
+function checkLevel(matcher: Matcher, isFileSearch: boolean): string | undefined {
   const { name, test } = compileMatcher(matcher);
   if (name !== DETECTED_LEVEL || ["", ...LEVELS].some(test)) return undefined;
-  const isAlias = [...LEVEL_NAMES.keys()].flatMap(spellings).some(test);
-  return isText || isAlias ? `${name} is one of ${LEVELS.join(", ")}` : undefined;
+  const isAlias = [...LEVEL_NAMES.keys()].flatMap(caseVariants).some(test);
+  return isFileSearch || isAlias ? `${name} is one of ${LEVELS.join(", ")}` : undefined;
 }
 
 /** Whether the filter has a value in the wrong case, or a level that the log writes in another way. */
 function isSpeltDifferently(matcher: Matcher, values: readonly string[]): boolean {
   const { name, test } = compileMatcher(matcher);
-  if (values.flatMap(spellings).some(test)) return true;
-  const wanted = [...LEVEL_NAMES.keys()].flatMap(spellings).filter(test);
-  if (wanted.length === 0) return false;
-  const getCase = (word: string) => spellings(word).indexOf(word);
+  if (values.flatMap(caseVariants).some(test)) return true;
+  const matchedLevelNames = [...LEVEL_NAMES.keys()].flatMap(caseVariants).filter(test);
+  if (matchedLevelNames.length === 0) return false;
+  const getCase = (word: string) => caseVariants(word).indexOf(word);
   return (
-    values.some((value) => wanted.some((word) => levelByName(word) === levelByName(value))) ||
+    values.some((value) =>
+      matchedLevelNames.some((word) => levelByName(word) === levelByName(value)),
+    ) ||
     values.every((value) =>
       levelByName(value) === undefined
         ? LEVEL_LABELS.includes(name) && /^\d+$/.test(value) && !/\d/.test(matcher.value)
-        : wanted.every((word) => getCase(word) !== getCase(value)),
+        : matchedLevelNames.every((word) => getCase(word) !== getCase(value)),
     )
   );
 }
 
-function spellings(word: string): string[] {
+function caseVariants(word: string): string[] {
   const lower = word.toLowerCase();
   return [lower, word.toUpperCase(), lower.charAt(0).toUpperCase() + lower.slice(1)];
 }
 
-const PARSED = toStage({ name: "__error__", op: "=", value: "" });
+const NO_PARSE_ERROR_STAGE = toStage({ name: "__error__", op: "=", value: "" });
 
 function toStage(matcher: Matcher): Stage {
   return { kind: "label-filter", filter: { kind: "string", matcher } };

@@ -120,7 +120,7 @@ test("file queries give the expected output and exit code, and fail if the input
     assert.deepEqual(mismatches, []);
   }));
 
-test("a gate warns when it could not have matched, and --fail-on-empty makes that exit code 3", () =>
+test("--fail-on-match warns if the query could not have matched, and exits with 3 if --fail-on-empty is also set", () =>
   inFolder(async (folder) => {
     const app = `{"ts":1715679007,"rare":1}\n${'{"ts":1715679008,"level":"INFO","status":200}\n'.repeat(2000)}`;
     const files = {

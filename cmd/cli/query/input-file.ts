@@ -59,6 +59,7 @@ export class InputFile implements FileStream {
   readonly clocks: LineTimestamper[];
   /** Whether the file turned out to be truncated or corrupt. */
   isDamaged = false;
+  /** The end of the file's text, saved by `done` for `tail`. */
   #lastBytes: Uint8Array | undefined;
   #timestamperState: TimestamperState | undefined;
   #file: LogFile;
@@ -178,7 +179,9 @@ export class InputFile implements FileStream {
     return false;
   }
 
-  /** Estimates of `span`, or none if the file cannot be sampled. */
+  /**
+   * Returns the time spans of a few samples of the file, or an empty list if it cannot be sampled.
+   */
   async sampleSpans(): Promise<TimeSpan[]> {
     return this.isMultiline ? [] : await sampleTimeSpans(this.#file, this.clocks[0]!.state);
   }

@@ -66,14 +66,16 @@ export interface InputFiles {
 
 /** The buffer budget of all files together. */
 const BUFFER_BUDGET_BYTES = 64 << 20;
-/** A buffer that fits the CPU cache is searched fastest. */
+/** The default read size. A buffer that fits the CPU cache is searched fastest. */
 const READ_BYTES = 1 << 20;
-/** Large enough to make the cost of dispatching to a thread negligible. */
+/** The read size for metric queries, large enough to amortize dispatching to a worker thread. */
 const METRIC_READ_BYTES = 2 << 20;
-const READ_BYTES_MIN = 1 << 16;
+const MIN_READ_BYTES = 1 << 16;
 /** With up to this many files, each stays open after its first lines are sampled. */
-const OPEN_FILES_MAX = 32;
-/** Test runs save screenshots and videos beside their logs. */
+const MAX_OPEN_FILES = 32;
+/**
+ * Binary files that are certainly not damaged logs, such as the screenshots that test runs save.
+ */
 const MEDIA_FILE = /\.(?:png|jpe?g|gif|webp|ico|mp4|webm|pdf|woff2?|ttf)$/i;
 
 /**
@@ -145,7 +147,7 @@ export async function openLogs(
   const pieceBytes =
     options.pieceBytes ??
     Math.max(
-      READ_BYTES_MIN,
+      MIN_READ_BYTES,
       Math.min(options.isMetricQuery ? METRIC_READ_BYTES : READ_BYTES, bytesPerFile),
     );
   const reading = { zone, layout, field, pieceBytes, isMultiline, joinsJson: options.joinsJson };
@@ -159,7 +161,7 @@ export async function openLogs(
       labels: createLabels([...new Map<string, string>([name, ...filenameLabels, ...labels])]),
       fingerprint: BigInt(inputs.length),
     };
-    const keepsOpen = files.length <= OPEN_FILES_MAX;
+    const keepsOpen = files.length <= MAX_OPEN_FILES;
     // As in logcli, any selector matches standard input, unless the user gave it labels.
     const isAny = path === "-" && labels.length === 0;
     try {
@@ -181,16 +183,16 @@ export async function openLogs(
   const unread = failures.filter(({ path }) => !found.has(path)).length;
   if (inputs.length === 0 && unread > 0) throw new Error(messages.join("\n"));
   for (const message of messages) onReadError(message);
-  const suspect = binaries.find((name) => !MEDIA_FILE.test(name));
+  const possibleLog = binaries.find((name) => !MEDIA_FILE.test(name));
   if (binaries.length > 0)
     onReadError(
-      `${binaries.length} binary files were skipped; name one to search it, such as ${suspect ?? binaries[0]}`,
+      `${binaries.length} binary files were skipped; name one to search it, such as ${possibleLog ?? binaries[0]}`,
     );
   return {
     inputs: inputs.sort(compareByAge),
     unread,
     skipped: failures.length - unread,
-    hasSkippedBinaries: suspect !== undefined,
+    hasSkippedBinaries: possibleLog !== undefined,
   };
 }
 

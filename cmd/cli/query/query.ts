@@ -1,4 +1,9 @@
-/** `lokits query`: queries a server, a bucket or plain files. */
+/**
+ * `lokits query`: queries a server, a bucket or plain files. This file picks the source from the
+ * arguments and hands file searches, --follow and parallel downloads to their own modules. It runs
+ * and prints other queries itself, and explains an empty result. With --fail-on-match, it instead
+ * checks for a "blind spot": a mistake such as a misspelt label that kept the query from matching.
+ */
 
 import { existsSync, fstatSync } from "node:fs";
 import { defineCommand } from "citty";
@@ -84,8 +89,8 @@ async function runQuery(
       files,
       instant,
     });
-    const isMisread = getLooksLikeRegexWarning(text, parseSearchFlags(flags)) !== undefined;
-    return code === 0 && isMisread && isStrictGate(flags) ? 3 : code;
+    const looksLikeRegex = getLooksLikeRegexWarning(text, parseSearchFlags(flags)) !== undefined;
+    return code === 0 && looksLikeRegex && isStrictGate(flags) ? 3 : code;
   }
   const source = isFileSearch ? "files" : isServer(flags) ? "server" : "bucket";
   const fullQuery = isFileSearch ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
@@ -120,11 +125,11 @@ async function runQuery(
   if (flags.on("stats")) printer.printStats();
   if (found === 0 && flags.on("fail-on-match") && !printer.hasWarnings) {
     const { findBlindSpot, reportBlindSpot } = await import("./gate-check.ts");
-    const spot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({
+    const blindSpot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({
       kind: "empty" as const,
       message: `cannot tell whether the query could have matched: ${message}`,
     }));
-    reportBlindSpot(flags, spot);
+    reportBlindSpot(flags, blindSpot);
   }
   return getExitCode(flags, { found, isComplete: !printer.hasWarnings });
 }

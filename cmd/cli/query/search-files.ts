@@ -1,6 +1,9 @@
 /**
- * Implements `lokits query` for local files and piped input. It converts the search to LogQL, opens
- * the files, adapts the query to their format, and prints the matches or counts.
+ * Implements `lokits query` for local files and piped input. The user's input is either LogQL or a
+ * grep-style "plain search", which is converted to LogQL. This file opens the inputs, adapts the
+ * query to their format, and prints the matches or counts. With --fail-on-match, an empty result
+ * passes a CI job, so it is checked for "blind spots": reasons why the query could have missed
+ * lines.
  */
 
 import { compileMatcher, matchesAll } from "../../../core/lib/labels/matcher.ts";
@@ -12,7 +15,13 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { countEntries, countInText, literalCounter, printCounts, queryCounter } from "./counts.ts";
+import {
+  countEntries,
+  countInText,
+  createLiteralCounter,
+  createQueryCounter,
+  printCounts,
+} from "./counts.ts";
 import { explainEmptyResult } from "./empty-result.ts";
 import { getExitCode, isStrictGate } from "./exit-code.ts";
 import { queryPlainFiles, readTails } from "./file-query.ts";
@@ -96,24 +105,32 @@ export async function searchFiles(
       printer: { ...options, mode },
     });
   const isPlain = isPlainSearch(request.text, search);
-  // A gate reads its input again to check an empty result. For a text search the start is enough.
-  const extent = isPlain && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
-  const recordsPipes = flags.on("fail-on-match") && !readOptions.isMetricQuery ? extent : undefined;
+  // --fail-on-match rereads the input to verify an empty result, so piped input must be recorded. A
+  // plain search without a time range needs only the start.
+  const recordedExtent =
+    isPlain && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
+  const recordsPipes =
+    flags.on("fail-on-match") && !readOptions.isMetricQuery ? recordedExtent : undefined;
   const files = await openFiles(patterns, { ...readOptions, recordsPipes });
   const printsCounts = flags.on("count") || flags.on("files-with-matches");
   const isLiteral = isPlain && !(search.isRegex || search.wholeWords || search.isInverted);
   const counter =
     printsCounts && userQuery.explain === undefined && !FULL_COUNT_FLAGS.some(flags.given)
-      ? ((isLiteral ? literalCounter(request.text, search.ignoresCase) : undefined) ??
-        queryCounter(adapt(files, false).text, files))
+      ? ((isLiteral ? createLiteralCounter(request.text, search.ignoresCase) : undefined) ??
+        createQueryCounter(adapt(files, false).text, files))
       : undefined;
   const counts = await countInText(counter, files, { ignoresColours: isPlain });
-  const adapted = adapt(files, isPlain && counts === undefined && (await anyMayHaveColours(files)));
+  const adaptedQuery = adapt(
+    files,
+    isPlain && counts === undefined && (await anyMayHaveColours(files)),
+  );
   /** Prints warnings about timestamps and suspicious empty results, then computes the exit code. */
   const finish = async (found: number, isComplete: boolean): Promise<number> => {
     const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
     const showsTimes =
-      !printsCounts && found > 0 && (files.inputs.length > 1 || TIMED_MODES.includes(mode));
+      !printsCounts &&
+      found > 0 &&
+      (files.inputs.length > 1 || MODES_WITH_TIMESTAMPS.includes(mode));
     const hasTimeFlags = (readOptions.layout ?? readOptions.field) !== undefined;
     if (filtersByTime || showsTimes || hasTimeFlags) {
       // A metric query reports missing timestamps itself. An assumed time zone is mentioned only if
@@ -129,7 +146,7 @@ export async function searchFiles(
     const regexWarning = found === 0 ? getLooksLikeRegexWarning(request.text, search) : undefined;
     if (regexWarning !== undefined) warn(regexWarning);
     if (found === 0 && flags.on("fail-on-match")) {
-      const uncheckedReason = findUncheckedReason(adapted, files, flags);
+      const uncheckedReason = findUncheckedReason(adaptedQuery, files, flags);
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
       const { findFileBlindSpot } = await import("./file-gate-check.ts");
       const { reportBlindSpot } = await import("./gate-check.ts");
@@ -146,7 +163,7 @@ export async function searchFiles(
     });
   };
   const printsTextOnly = (mode === "lines" || mode === "raw") && options.colour === "none";
-  const response = await queryPlainFiles(adapted, files, {
+  const response = await queryPlainFiles(adaptedQuery, files, {
     ...queryOptions,
     numbered: isNumbered && !printsCounts,
     skipsLineLabels: isPlainSearch(request.text, search) && (printsCounts || printsTextOnly),
@@ -174,14 +191,16 @@ export async function searchFiles(
   if (
     found === 0 &&
     wantsReason &&
-    (adapted.text === userQuery.text || isPlainSearch(request.text, search))
+    (adaptedQuery.text === userQuery.text || isPlainSearch(request.text, search))
   )
     await logEmptyReason(userQuery, files, zone);
   if (flags.on("stats")) printer.printStats();
   return await finish(found, !printer.hasWarnings);
 }
 
-/** Flags with which a count, or a remark on it, depends on more than the text of each line. */
+/**
+ * Flags that rule out the fast way of counting, because they need timestamps, labels or a limit.
+ */
 const FULL_COUNT_FLAGS = [
   "from",
   "to",
@@ -194,7 +213,7 @@ const FULL_COUNT_FLAGS = [
 ];
 
 /** Output modes that print times. */
-const TIMED_MODES = ["default", "jsonl", "pretty"];
+const MODES_WITH_TIMESTAMPS = ["default", "jsonl", "pretty"];
 
 /**
  * For --fail-on-match: returns an error message if the result is empty only because input was not

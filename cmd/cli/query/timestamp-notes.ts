@@ -1,6 +1,7 @@
 /**
  * Builds the messages that tell the user when timestamps in log files were missing or had to be
- * guessed.
+ * guessed. The facts come from each file's `clocks`: the timestamp parsers, one for each pass over
+ * the file.
  */
 import type { TimeGuess } from "../../../core/analysis/logfile/time-of-day-parser.ts";
 import type { InputFile } from "./input-file.ts";
@@ -18,7 +19,7 @@ const GUESS_MESSAGES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
     `times in the hour that ${zone} repeats were placed by the order of the lines`,
 };
 
-const LISTED_FILES_MAX = 3;
+const MAX_LISTED_FILES = 3;
 
 export function hasNoTimes({ clocks, isEmpty }: InputFile): boolean {
   return !isEmpty && !clocks.some(({ isKnown }) => isKnown);
@@ -66,8 +67,8 @@ export function guessedTimeRemarks(
 
 function withFileNames(inputs: readonly InputFile[], remark: string): string[] {
   if (inputs.length === 0) return [];
-  const names = inputs.slice(0, LISTED_FILES_MAX).map(({ name }) => name);
+  const names = inputs.slice(0, MAX_LISTED_FILES).map(({ name }) => name);
   const overflowNote =
-    inputs.length > LISTED_FILES_MAX ? ` and ${inputs.length - LISTED_FILES_MAX} more` : "";
+    inputs.length > MAX_LISTED_FILES ? ` and ${inputs.length - MAX_LISTED_FILES} more` : "";
   return [`${names.join(", ")}${overflowNote}: ${remark}`];
 }

@@ -7,7 +7,7 @@ import type { Expr } from "../../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import type { QueryResult } from "../../../core/model/result.ts";
 import type { ContextSize, Explanation, QueryStats } from "../../../core/ports/query-service.ts";
-import { jsonStats } from "../../../core/server/http/stats-json.ts";
+import { encodeQueryStats } from "../../../core/server/http/stats-json.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import type { WireStats } from "./statistics.ts";
 
@@ -94,7 +94,7 @@ export function createDiagnostics(
   warnings: readonly string[],
   stats: () => QueryStats,
 ): Diagnostics {
-  return { warnings, stats: () => [JSON.parse(jsonStats(stats(), 0)) as WireStats] };
+  return { warnings, stats: () => [JSON.parse(encodeQueryStats(stats(), 0)) as WireStats] };
 }
 
 export function isMetric(text: string): boolean {

@@ -92,7 +92,10 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
   return isChanged ? printExpr(expr) : query;
 }
 
-/** Appends the fields of the object in Docker's `log` field to those of the line. */
+/**
+ * Returns a `line_format` template for Docker lines whose `log` field holds a JSON object. It
+ * merges that object's fields into the outer one. Other lines use `fallbackTemplate`.
+ */
 function dockerTemplate(fallbackTemplate: string): string {
   return [
     `{{$log := ""}}{{if hasPrefix ${JSON.stringify(`${DOCKER_START}{`)} __line__}}`,

@@ -1,4 +1,8 @@
-/** `lokits rules backfill`: evaluates recording rules over past data from a server or a bucket. */
+/**
+ * `lokits rules backfill`: evaluates recording rules over past data from a server or a bucket. The
+ * time range is split into windows, with one query per rule and window. The samples are printed as
+ * OpenMetrics, or sent to the --remote-write endpoint.
+ */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import type { MatrixSeries } from "../../../core/model/result.ts";
@@ -74,7 +78,7 @@ Examples:
   run: ({ rawArgs }) => run(parseSubcommandFlags(rawArgs, args)),
 });
 
-const STEPS_PER_QUERY_MAX = 5000;
+const MAX_STEPS_PER_QUERY = 5000;
 const DAY_MS = 86_400_000;
 /**
  * Prometheus rejects samples an hour older than its newest, so all rules advance together in
@@ -90,7 +94,7 @@ async function run(flags: Flags): Promise<number> {
   const write = createRemoteWriter(flags);
   const recordings = await loadRecordingRules(flags);
   const windowMs = recordings.reduce(
-    (ms, { intervalMs }) => Math.min(ms, intervalMs * STEPS_PER_QUERY_MAX),
+    (ms, { intervalMs }) => Math.min(ms, intervalMs * MAX_STEPS_PER_QUERY),
     write ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
   );
   const ranges = [...splitRange(fullRange, windowMs)];
@@ -190,10 +194,8 @@ async function createQuerier(
   };
 }
 
-// Sends backfilled samples to the `--remote-write` endpoint.
-
-const SAMPLES_PER_WRITE_MAX = 2000;
-const ATTEMPTS_MAX = 5;
+const MAX_SAMPLES_PER_WRITE = 2000;
+const MAX_WRITE_ATTEMPTS = 5;
 
 /**
  * Returns a function that sends series in batches with retries, or undefined if --remote-write is
@@ -219,7 +221,7 @@ function createRemoteWriter(
       const hint = /out of (bounds|order)|too old/.test(failure.text)
         ? "; Prometheus accepts old samples only within its out_of_order_time_window"
         : "";
-      if (!failure.isRetryable || attempt === ATTEMPTS_MAX)
+      if (!failure.isRetryable || attempt === MAX_WRITE_ATTEMPTS)
         throw new Error(
           `remote write at ${new Date(points[0]!.timeMs).toISOString()}: ${failure.text}${hint}`,
         );
@@ -230,8 +232,8 @@ function createRemoteWriter(
     const points: Point[] = [];
     for await (const { labels, times, values } of series) {
       points.push(...times.map((timeMs, at) => ({ labels, timeMs, value: values[at]! })));
-      while (points.length >= SAMPLES_PER_WRITE_MAX)
-        await send(points.splice(0, SAMPLES_PER_WRITE_MAX));
+      while (points.length >= MAX_SAMPLES_PER_WRITE)
+        await send(points.splice(0, MAX_SAMPLES_PER_WRITE));
     }
     if (points.length > 0) await send(points);
   };

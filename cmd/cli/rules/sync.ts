@@ -167,8 +167,6 @@ async function printChange(
     );
 }
 
-// Computes the differences between two sets of rule groups.
-
 /** Maps namespace, then group name, to the group's YAML. */
 type Namespaces = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
@@ -185,8 +183,8 @@ interface Change {
 }
 
 /**
- * Deletes come last, so that an interrupted sync never removes a rule before creating its
- * replacement.
+ * Returns the changes that turn `current` into `desired`. Deletes come last, so that an interrupted
+ * sync never removes a rule before creating its replacement.
  */
 function diffNamespaces(
   current: Namespaces,

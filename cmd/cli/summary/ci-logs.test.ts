@@ -1,3 +1,8 @@
+/**
+ * Tests `lokits summary` on small hand-written CI logs: the pass or fail verdict, the line chosen
+ * as the likely cause, and the rendered output. The message "too many icons" stands for a real
+ * cause that contains no error keyword. A baseline is the log of an earlier, good run.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,11 +15,11 @@ import { inFolder, lokits } from "../../testing/process.ts";
 import { lanesToMs } from "./read-lines.ts";
 import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 
-const OPTIONS = { top: 5, zone: UTC, width: 200 };
-const EXIT = "##[error]Process completed with exit code 1.";
-const END = "Cleaning up orphan processes";
-const LINT = "lib/tax.py:7:1: E302 expected 2 blank lines";
-const NOISE = Array.from({ length: 60 }, (_, index) => `copied asset ${index}`).join("\n");
+const RENDER_OPTIONS = { top: 5, zone: UTC, width: 200 };
+const GITHUB_STEP_FAILED = "##[error]Process completed with exit code 1.";
+const GITHUB_JOB_ENDED = "Cleaning up orphan processes";
+const LINT_ERROR = "lib/tax.py:7:1: E302 expected 2 blank lines";
+const FILLER_LINES = Array.from({ length: 60 }, (_, index) => `copied asset ${index}`).join("\n");
 
 function toLines(source: string, text: string) {
   return text
@@ -30,6 +35,7 @@ function summarize(logs: string | string[], { baseline = "", batchLines = 1000 }
   return summarizer.finish();
 }
 
+/** Returns a deterministic function that picks a pseudo-random item from a list. */
 function createPicker() {
   let seed = 1;
   return <T>(items: readonly T[]): T => {
@@ -38,17 +44,17 @@ function createPicker() {
   };
 }
 
-const render = (summary: Summary) => renderText(summary, OPTIONS).join("\n");
-const causeOf = (summary: Summary) => summary.cause?.excerpt.line.text;
-const records = (summary: Summary, type: string) =>
-  renderJsonLines(summary, { ...OPTIONS, top: 100 })
+const render = (summary: Summary) => renderText(summary, RENDER_OPTIONS).join("\n");
+const getCauseText = (summary: Summary) => summary.cause?.excerpt.line.text;
+const getJsonRecords = (summary: Summary, type: string) =>
+  renderJsonLines(summary, { ...RENDER_OPTIONS, top: 100 })
     .map((line) => JSON.parse(line))
     .filter((record) => record.type === type);
 
-test("a closing line of success outweighs diagnostics", () => {
-  for (const closing of [
-    END,
-    `##[group]Run lint\nshell: /bin/bash\n##[error]${LINT}\n${END}`,
+test("a job that ends with a success status passes despite earlier errors", () => {
+  for (const statusLine of [
+    GITHUB_JOB_ENDED,
+    `##[group]Run lint\nshell: /bin/bash\n##[error]${LINT_ERROR}\n${GITHUB_JOB_ENDED}`,
     "Job succeeded",
     "Finished: SUCCESS",
     "Done. Your build exited with 0.",
@@ -57,16 +63,16 @@ test("a closing line of success outweighs diagnostics", () => {
     "BUILD SUCCESSFUL in 3s",
     "==== 4 passed, 1 rerun in 0.2s ====",
   ]) {
-    const summary = summarize(`${LINT}\n${closing}`);
-    assert.equal(summary.status, "errors", closing);
-    assert.match(render(summary), /^Passed(?!.*Likely cause)/s, closing);
+    const summary = summarize(`${LINT_ERROR}\n${statusLine}`);
+    assert.equal(summary.status, "errors", statusLine);
+    assert.match(render(summary), /^Passed(?!.*Likely cause)/s, statusLine);
   }
 });
 
-test("a closing line of failure needs no error before it, and any other failure is a guess", () => {
-  for (const closing of [
-    `${EXIT}\n${END}`,
-    `##[group]Run acme/deploy@v1\n##[error]Input required: token\n${END}`,
+test("a failure status fails the job, and a failure without one is marked as a guess", () => {
+  for (const statusLine of [
+    `${GITHUB_STEP_FAILED}\n${GITHUB_JOB_ENDED}`,
+    `##[group]Run acme/deploy@v1\n##[error]Input required: token\n${GITHUB_JOB_ENDED}`,
     "ERROR: Job failed: exit code 2",
     "Finished: UNSTABLE",
     "Done. Your build exited with 1.",
@@ -79,51 +85,53 @@ test("a closing line of failure needs no error before it, and any other failure 
     "test result: FAILED. 1 failed\ntest result: ok. 2 passed",
   ])
     assert.match(
-      render(summarize(`too many icons\n${closing}`)),
+      render(summarize(`too many icons\n${statusLine}`)),
       /^Failed(?!.*guess)[\s\S]*Likely cause/,
-      closing,
+      statusLine,
     );
   for (const log of [
-    LINT,
+    LINT_ERROR,
     "Job succeeded\npanic: nil map",
     "travis_time:start:1\r$ ./check\ntoo many icons",
   ])
     assert.match(render(summarize(log)), /^Failed.*a guess/, log);
 });
 
-test("the end of the failing step outranks tolerated errors", () => {
-  const body = `fatal: no tag names this commit\n${NOISE}\ntoo many icons`;
+test("the last line of the failing step is preferred to earlier errors that did not stop the job", () => {
+  const body = `fatal: no tag names this commit\n${FILLER_LINES}\ntoo many icons`;
   for (const log of [
-    `##[group]Run check\n${LINT}\n##[group]Run check\n${body}\n${EXIT}`,
-    `travis_time:start:1\r$ lint\n${LINT}\ntravis_time:start:2\r$ check\n${body}\ntravis_time:end:2:start=1\rThe command "check" exited with 1.\ntravis_time:start:3\r$ report\nError: no token\nDone. Your build exited with 1.`,
-    `--- lint\n${LINT}\n--- check\n${body}\n🚨 Error: The command exited with status 1`.replace(
+    `##[group]Run check\n${LINT_ERROR}\n##[group]Run check\n${body}\n${GITHUB_STEP_FAILED}`,
+    `travis_time:start:1\r$ lint\n${LINT_ERROR}\ntravis_time:start:2\r$ check\n${body}\ntravis_time:end:2:start=1\rThe command "check" exited with 1.\ntravis_time:start:3\r$ report\nError: no token\nDone. Your build exited with 1.`,
+    `--- lint\n${LINT_ERROR}\n--- check\n${body}\n🚨 Error: The command exited with status 1`.replace(
       /^/gm,
       "\x1b_bk;t=1715679007000\x07",
     ),
-    `[Pipeline] { (lint)\n${LINT}\n[Pipeline] // stage\n[Pipeline] { (check)\n${body}\n[Pipeline] }\n[Pipeline] // stage\nFinished: FAILURE`,
+    `[Pipeline] { (lint)\n${LINT_ERROR}\n[Pipeline] // stage\n[Pipeline] { (check)\n${body}\n[Pipeline] }\n[Pipeline] // stage\nFinished: FAILURE`,
   ]) {
     const summary = summarize(log);
-    assert.equal(causeOf(summary), "too many icons");
+    assert.equal(getCauseText(summary), "too many icons");
     assert.match(summary.failingStep!, /check$/);
   }
 });
 
-test("a distant diagnostic is the cause behind any prefix, and the ending is still shown", () => {
+test("a compiler error far from the end is the cause, with or without a build tool's prefix", () => {
   for (const prefix of ["", "      ", "[error] ", "    [javac] ", "web:build: "]) {
     const diagnostic = `${prefix}src/tax.c:3:9: error: unknown type`;
-    const summary = summarize(`${diagnostic}\n${NOISE}\nerror: giving up\n${EXIT}`);
-    assert.equal(causeOf(summary), diagnostic);
+    const summary = summarize(
+      `${diagnostic}\n${FILLER_LINES}\nerror: giving up\n${GITHUB_STEP_FAILED}`,
+    );
+    assert.equal(getCauseText(summary), diagnostic);
     assert.match(render(summary), /\| error: giving up\n.*exit code 1/);
   }
 });
 
-test("a program's line that resembles a closing line does not decide", () => {
+test("program output that resembles a CI status line does not decide the verdict", () => {
   assert.match(render(summarize("Job succeeded\nERROR queue is full")), /^Errors logged/);
-  assert.match(render(summarize(`Job succeeded${`\n${NOISE}`.repeat(4)}`)), /^No errors/);
-  assert.match(render(summarize(`child "probe" exited with 1.\n${END}`)), /^Passed/);
+  assert.match(render(summarize(`Job succeeded${`\n${FILLER_LINES}`.repeat(4)}`)), /^No errors/);
+  assert.match(render(summarize(`child "probe" exited with 1.\n${GITHUB_JOB_ENDED}`)), /^Passed/);
 });
 
-test("a Travis step lasts as long as its marker says", () => {
+test("a Travis CI step's duration is read from its end marker", () => {
   const timed = (text: string) =>
     `travis_time:start:1\r${text}\ntravis_time:end:1:start=1,finish=2,duration=2500000000\r\n`;
   assert.deepEqual(summarize(timed("$ make") + timed("storing the cache")).steps, [
@@ -131,17 +139,20 @@ test("a Travis step lasts as long as its marker says", () => {
   ]);
 });
 
-test("a timeout is its own cause", () => {
+test("a CI timeout message is reported as the cause", () => {
   const timeout = "Too long with no output (exceeded 10m0s)";
-  assert.equal(causeOf(summarize(`${LINT}\nwaiting\n${timeout}`)), timeout);
+  assert.equal(getCauseText(summarize(`${LINT_ERROR}\nwaiting\n${timeout}`)), timeout);
 });
 
-test("the baseline rules out its own diagnostics and failed tests, and no others", () => {
-  const baseline = `${LINT.replace(":7:", ":5:")}\n--- FAIL: TestFlaky (0.1s)`;
+test("errors and failed tests that also occur in the baseline are not reported as the cause", () => {
+  const baseline = `${LINT_ERROR.replace(":7:", ":5:")}\n--- FAIL: TestFlaky (0.1s)`;
   for (const cause of ["KeyError: 'rate'", "--- FAIL: TestTax (0.1s)"])
     assert.equal(
-      causeOf(
-        summarize(`${LINT}\n--- FAIL: TestFlaky (0.3s)\n${cause}\ndone\n${EXIT}`, { baseline }),
+      getCauseText(
+        summarize(
+          `${LINT_ERROR}\n--- FAIL: TestFlaky (0.3s)\n${cause}\ndone\n${GITHUB_STEP_FAILED}`,
+          { baseline },
+        ),
       ),
       cause,
     );
@@ -176,22 +187,22 @@ test("failed tests are listed once each, with their locations", () => {
       "CartTest > adds CartTest.java:12",
     ],
   ]) {
-    const tests = records(summarize(log!), "failed_test");
+    const tests = getJsonRecords(summarize(log!), "failed_test");
     assert.equal(tests.map(({ name, file, line }) => `${name} ${file}:${line}`).join(), expected);
   }
 });
 
 test("each file and each job gets a verdict, and a cancelled job is not blamed", () => {
   const logs = [
-    `${LINT}\n${END}`,
+    `${LINT_ERROR}\n${GITHUB_JOB_ENDED}`,
     "busy\n##[error]The operation was canceled.",
-    `too many icons\n${EXIT}`,
+    `too many icons\n${GITHUB_STEP_FAILED}`,
   ];
   const jobs = logs.map((log, index) =>
     log.replace(/^/gm, `${index}.log\tcheck\t2024-05-14T09:30:07Z `),
   );
   for (const summary of [summarize(logs), summarize(jobs.join("\n"))]) {
-    assert.equal(causeOf(summary), "too many icons");
+    assert.equal(getCauseText(summary), "too many icons");
     assert.match(
       render(summary),
       /failed +2.log: too many icons\n +failed +1.log.*\n +passed +0.log/,
@@ -201,10 +212,10 @@ test("each file and each job gets a verdict, and a cancelled job is not blamed",
 
 test("the summary of generated logs does not depend on the size of the batches", () => {
   const parts = [
-    LINT,
-    EXIT,
-    END,
-    NOISE,
+    LINT_ERROR,
+    GITHUB_STEP_FAILED,
+    GITHUB_JOB_ENDED,
+    FILLER_LINES,
     "##[group]Run a",
     "Error: x",
     "ERROR y",
@@ -242,7 +253,7 @@ test("the fast paths for JSON lines agree with the parser", () => {
   }
 });
 
-test("lanesToMs agrees with nsToMs at the edges of milliseconds", () => {
+test("lanesToMs() converts two 32-bit halves like nsToMs() at millisecond boundaries", () => {
   for (let ms = 1n; ms < 9e12 && ms > -9e12; ms *= -3n)
     for (const ns of [ms * 1_000_000n - 1n, ms * 1_000_000n])
       assert.equal(lanesToMs(Number(ns & 0xffffffffn), Number(ns >> 32n)), nsToMs(ns));
@@ -255,7 +266,7 @@ test("-o github annotates an archive's cause once, and log text cannot add a com
       "/home/runner/work/shop/shop/src/tax.c:3:9: error: 100%0A::stop-commands::x",
       "::add-mask::x ##[add-mask]x ###vso[task.complete]",
       "not ok 1 - ::warning::x",
-      EXIT,
+      GITHUB_STEP_FAILED,
     ]
       .map((line) => `2024-05-14T09:30:07.0000000Z ${line}\n`)
       .join("");
@@ -276,19 +287,19 @@ test("log text cannot issue a CI command through Markdown or JSON lines", () => 
   const line = "ERROR ##[warning]a ###vso[task.logissue]b \\##[c]";
   const summary = summarize(line);
   for (const renderer of [renderMarkdown, renderJsonLines])
-    assert.doesNotMatch(renderer(summary, OPTIONS).join("\n"), /##\w*\[/);
-  assert.equal(records(summary, "cause")[0].text, line);
+    assert.doesNotMatch(renderer(summary, RENDER_OPTIONS).join("\n"), /##\w*\[/);
+  assert.equal(getJsonRecords(summary, "cause")[0].text, line);
 });
 
-test("the closing line of Jenkins decides after a time of day too", () => {
+test("Jenkins' final status is recognised after a timestamp prefix", () => {
   for (const [word, result] of Object.entries({ SUCCESS: "passed", FAILURE: "failed" })) {
-    const { verdict } = summarize(`09:30:07 ${LINT}\n09:30:08 Finished: ${word}`);
+    const { verdict } = summarize(`09:30:07 ${LINT_ERROR}\n09:30:08 Finished: ${word}`);
     assert.deepEqual(verdict, { result, basis: "ci" });
   }
 });
 
-test("a step that fails after one with continue-on-error is named", () => {
-  const log = `##[group]Run lint\n${LINT}\n${EXIT}\n##[group]Run build\ntoo many icons\n${EXIT}`;
+test("a second failing step is listed under later failed steps", () => {
+  const log = `##[group]Run lint\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}\n##[group]Run build\ntoo many icons\n${GITHUB_STEP_FAILED}`;
   assert.match(render(summarize(log)), /Later failed steps\n {2}- Run build: too many icons/);
 });
 
@@ -297,17 +308,17 @@ test("lists are shortened to fit the height, and the first 15 rows stay the same
     const words = "disk ".repeat(index + 1);
     return `WARN ${words}\nERROR ${words}\nnot ok ${index} - ${words}`;
   });
-  const summary = summarize([...lines, NOISE, EXIT].join("\n"));
-  const full = renderText(summary, OPTIONS);
+  const summary = summarize([...lines, FILLER_LINES, GITHUB_STEP_FAILED].join("\n"));
+  const full = renderText(summary, RENDER_OPTIONS);
   assert.ok(full.length > 30);
   for (const height of [25, 30]) {
-    const rows = renderText(summary, { ...OPTIONS, height });
+    const rows = renderText(summary, { ...RENDER_OPTIONS, height });
     assert.equal(rows.length, height);
     assert.deepEqual(rows.slice(0, 15), full.slice(0, 15));
     const shown = rows.filter((row) => row.startsWith("  - disk")).length;
     assert.ok(rows.includes(`Failed tests (${shown} of 8)`));
   }
-  assert.deepEqual(renderText(summary, { ...OPTIONS, height: 20 }).slice(19), [
+  assert.deepEqual(renderText(summary, { ...RENDER_OPTIONS, height: 20 }).slice(19), [
     "Use --top 5 to see: Errors; Warnings",
   ]);
 });

@@ -1,4 +1,7 @@
-/** Reads the input of a summary from files, or from a query on a bucket or server. */
+/**
+ * Reads log lines in batches for `lokits summary` and `lokits mcp`, either from files or by
+ * querying a bucket or server.
+ */
 
 import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-splitter.ts";
 import { levelByName } from "../../../core/analysis/logfile/message-level.ts";
@@ -20,19 +23,22 @@ export type Batches = AsyncIterable<readonly SummaryLine[]>;
 /** Reads and batches are small, so that few objects survive a garbage collection. */
 export const READ_SIZE_BYTES = 1 << 16;
 
-/** A log without timestamps is read in full, regardless of the window. */
+/**
+ * Yields the lines of the files that fall in the time window. A file without timestamps is read in
+ * full.
+ */
 export async function* readFileLines(
   files: readonly InputFile[],
   { start, end }: Partial<Window>,
   progress?: Progress,
 ): Batches {
-  const repeated = findRepeatedSteps(files);
-  for (const file of repeated) file.close();
-  const texts = files.filter((file) => !repeated.has(file));
-  const total = texts.reduce((sum, { bytes }) => sum + bytes, 0);
+  const duplicateFiles = findDuplicateStepFiles(files);
+  for (const file of duplicateFiles) file.close();
+  const filesToRead = files.filter((file) => !duplicateFiles.has(file));
+  const total = filesToRead.reduce((sum, { bytes }) => sum + bytes, 0);
   const isInWindow = (time: bigint) => time >= (start ?? time) && (end === undefined || time < end);
   const bounds = new LineBounds();
-  for (const file of texts) {
+  for (const file of filesToRead) {
     const reader = await file.open();
     let number = 0;
     try {
@@ -55,29 +61,40 @@ export async function* readFileLines(
   }
 }
 
-/** `number` is the line number of the last line before this batch. */
+/**
+ * Builds a batch's line objects. `number` is the last line number before the batch, and `isKnown`
+ * is false if the file has no timestamps so far.
+ */
 function toLines(
   source: string,
   lineAt: (row: number) => string,
   times: BigInt64Array,
   { number, isKnown }: { number: number; isKnown: boolean },
 ): SummaryLine[] {
-  const lanes = toLanes(times);
+  const timeHalves = toLanes(times);
   const lines: SummaryLine[] = [];
   for (let row = 0; row < times.length; row++) {
-    const timeMs = isKnown ? lanesToMs(lanes[2 * row]!, lanes[2 * row + 1]! | 0) : undefined;
+    const timeMs = isKnown
+      ? lanesToMs(timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0)
+      : undefined;
     lines.push({ source, line: lineAt(row), number: number + row + 1, timeMs });
   }
   return lines;
 }
 
-/** `nsToMs` without a bigint. 2³² ns are 4,294 ms and 967,296 ns, which keeps each product exact. */
+/**
+ * Converts nanoseconds, given as the low and high 32-bit halves ("lanes"), to milliseconds without
+ * allocating a BigInt. Splitting 2³² ns into 4,294 ms and 967,296 ns keeps each product exact.
+ */
 export function lanesToMs(low: number, high: number): number {
   return high * 4294 + Math.floor((high * 967_296 + low) / 1e6);
 }
 
-/** GitHub's log archive has each line twice: in `0_JOB.txt`, and in `JOB/1_STEP.txt`. Returns the latter files. */
-export function findRepeatedSteps(files: readonly InputFile[]): Set<InputFile> {
+/**
+ * Returns the per-step files of a GitHub Actions log archive (`JOB/1_STEP.txt`), which duplicate
+ * the lines of the job's file (`0_JOB.txt`).
+ */
+export function findDuplicateStepFiles(files: readonly InputFile[]): Set<InputFile> {
   const jobs = new Map(
     files.map((file) => [file.name.replace(/(^|[/\\])\d+_([^/\\]+)\.txt$/, "$1$2"), file]),
   );

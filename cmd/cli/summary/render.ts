@@ -1,4 +1,9 @@
-/** Renders a summary as terminal text, Markdown, JSON lines or GitHub Actions annotations. */
+/**
+ * Renders the result of `lokits summary` as terminal text, Markdown, JSON lines or GitHub Actions
+ * annotations. Text and Markdown share `buildSections`, which produces titled sections: first the
+ * verdict and likely cause, then lists of failed tests, error patterns and so on. Log text is
+ * untrusted and the output often goes to a CI log, so every format neutralises CI commands.
+ */
 
 import { stripColours } from "../../../core/analysis/logfile/unwrap.ts";
 import type { PatternCount } from "../../../core/analysis/patterns/comparison.ts";
@@ -36,16 +41,16 @@ interface ReportSection {
 /** The first rows hold the verdict and the cause, and are never shortened. */
 const HEAD_ROWS = 15;
 const NOTES_TITLE = "Notes";
-const STATUS = {
+const STATUS_TITLES = {
   failed: "Failed",
   errors: "Errors logged",
   clean: "No errors",
   empty: "Nothing to summarise",
 };
-const CHANGES = { new: "New against the baseline", more: "More frequent", gone: "Gone" };
-const LEVELS = { error: "Errors", warn: "Warnings" };
+const CHANGE_TITLES = { new: "New against the baseline", more: "More frequent", gone: "Gone" };
+const LEVEL_TITLES = { error: "Errors", warn: "Warnings" };
 /** The checkout on GitHub's runners. An annotation needs a path relative to it. */
-const WORKSPACE =
+const WORKSPACE_PREFIX =
   /^(?:\.|(?:.*\/(?:runner\/work|_work|__w)|[A-Z]:\/a)\/[^/]+\/[^/]+|\/github\/workspace)\//;
 const BARS = " ▁▂▃▄▅▆▇█";
 
@@ -109,10 +114,13 @@ function escapeRow(row: string): string {
   return removeCommands(escapeForTerminal(line).replaceAll("\x1b", "^["));
 }
 
-/** An annotation for the cause of each failed job and for each failed test, then the text. */
+/**
+ * Renders an annotation for each failed job's cause and each failed test, followed by the text
+ * report.
+ */
 export function renderGithub(summary: Summary, options: RenderOptions): string[] {
   const annotate = (title: string, location: SourceLocation | undefined, rows: string[]) => {
-    const file = location?.file.replaceAll("\\", "/").replace(WORKSPACE, "");
+    const file = location?.file.replaceAll("\\", "/").replace(WORKSPACE_PREFIX, "");
     const properties = { file, line: location?.line, title: escapeRow(title) };
     return formatWorkflowCommand("error", properties, rows.map(escapeRow).join("\n"));
   };
@@ -162,8 +170,8 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
     summary;
   const iso = (ms: number | undefined) =>
     ms === undefined ? undefined : new Date(ms).toISOString();
-  const plain = ({ text, number }: TextLine) => ({ text, number });
-  const finding = (type: string, found: Finding | undefined) => {
+  const toLineRecord = ({ text, number }: TextLine) => ({ text, number });
+  const toFindingRecords = (type: string, found: Finding | undefined) => {
     if (found === undefined) return [];
     const { line, before, after, timeMs } = found.excerpt;
     return [
@@ -172,9 +180,9 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
         source: found.source,
         labels: Object.fromEntries(found.labels),
         time: iso(timeMs),
-        ...plain(line),
-        before: before.map(plain),
-        after: after.map(plain),
+        ...toLineRecord(line),
+        before: before.map(toLineRecord),
+        after: after.map(toLineRecord),
       },
     ];
   };
@@ -201,11 +209,17 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       verdict: summary.verdict.result,
       basis: summary.verdict.basis,
     },
-    ...finding("cause", summary.cause),
-    ...finding("first_error", summary.firstError),
-    ...list("related", "related", explanation?.related.map(plain) ?? []),
+    ...toFindingRecords("cause", summary.cause),
+    ...toFindingRecords("first_error", summary.firstError),
+    ...list("related", "related", explanation?.related.map(toLineRecord) ?? []),
     ...(explanation?.ending.length
-      ? [{ type: "ending", lines: explanation.ending.map(plain), exit: explanation.exit?.text }]
+      ? [
+          {
+            type: "ending",
+            lines: explanation.ending.map(toLineRecord),
+            exit: explanation.exit?.text,
+          },
+        ]
       : []),
     ...list(
       "failed_test",
@@ -220,16 +234,16 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       basis: job.basis,
       errors: job.errors,
       failingStep: job.explanation && stepName(job.explanation.labels),
-      cause: job.explanation && plain(job.explanation.excerpt.line),
+      cause: job.explanation && toLineRecord(job.explanation.excerpt.line),
     })),
-    ...Object.keys(CHANGES).flatMap((name) =>
+    ...Object.keys(CHANGE_TITLES).flatMap((name) =>
       list(
         "change",
         name,
         (summary.changes ?? []).filter(({ change }) => change === name).map(withIsoTimes),
       ),
     ),
-    ...Object.keys(LEVELS).flatMap((name) =>
+    ...Object.keys(LEVEL_TITLES).flatMap((name) =>
       list(
         "pattern",
         name,
@@ -264,7 +278,7 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
   });
   const text = ({ count, baselineCount, pattern, example }: PatternCount) =>
     (count || baselineCount) === 1 ? example : pattern;
-  const times = (pattern: PatternCount) =>
+  const formatTimeRange = (pattern: PatternCount) =>
     pattern.firstMs === undefined
       ? ""
       : `${format(pattern.firstMs, layout)} – ${format(pattern.lastMs!, layout)}  `;
@@ -274,8 +288,9 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
       : `, ${formatDuration(lastMs - firstMs)} from ${format(firstMs, "2006-01-02T15:04:05Z07:00")}`;
   const counts = `${pluralize(summary.errors, "error")}, ${pluralize(summary.warnings, "warning")} in ${pluralize(summary.lines, "line")}`;
   const { verdict, jobs } = summary;
-  const status = verdict.result === "passed" ? "Passed" : STATUS[summary.status];
-  // The log of a service has no verdict to guess.
+  const status = verdict.result === "passed" ? "Passed" : STATUS_TITLES[summary.status];
+  // Flag a guessed verdict only for failures and CI jobs. An ordinary service log neither passes
+  // nor fails.
   const isGuess =
     verdict.basis === "guess" && (verdict.result === "failed" || summary.steps.length > 0);
   const failedJobs = jobs.filter(({ result }) => result === "failed").length;
@@ -314,18 +329,18 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
       title: "Baseline",
       rows: changes?.length === 0 ? ["  nothing is new, gone or far more frequent"] : [],
     },
-    ...Object.entries(CHANGES).map(([name, title]) =>
+    ...Object.entries(CHANGE_TITLES).map(([name, title]) =>
       list(
         title,
         (changes ?? []).filter(({ change }) => change === name),
         (item) => `${`${item.baselineCount} → ${item.count}`.padStart(12)}  ${text(item)}`,
       ),
     ),
-    ...Object.entries(LEVELS).map(([name, title]) =>
+    ...Object.entries(LEVEL_TITLES).map(([name, title]) =>
       list(
         title,
         patterns.filter(({ level }) => level === name),
-        (item) => `${String(item.count).padStart(6)}×  ${times(item)}${text(item)}`,
+        (item) => `${String(item.count).padStart(6)}×  ${formatTimeRange(item)}${text(item)}`,
       ),
     ),
     ...(timeline === undefined
@@ -378,7 +393,8 @@ function formatCause(
     ...(exception === undefined || lines.some(({ text }) => text === exception.text)
       ? []
       : [truncate(`Last exception: ${exception.text.trim()}`)]),
-    // In a CI job, an error that is not among the evidence was tolerated.
+    // Omit the first error if it is already shown, or if the CI system gave the verdict: the job
+    // then continued past that error.
     ...(firstError === undefined ||
     verdict.basis === "ci" ||
     lines.some(({ text }) => text === first)
@@ -387,7 +403,10 @@ function formatCause(
   ];
 }
 
-/** A colon in place of the bar shows that lines were left out above. */
+/**
+ * Formats numbered log lines as `12 | text`, and marks the cause with `>`. A `:` replaces the `|`
+ * after omitted lines.
+ */
 function formatLines(
   lines: readonly TextLine[],
   cause: TextLine,

@@ -1,45 +1,51 @@
-/** Chooses the lines of a failed step that fit on the screen. */
+/**
+ * Chooses which lines of a failed CI step `lokits summary` shows. The candidates are `excerpt` (the
+ * likely cause and its context), `related` (other errors), `ending` (the step's last lines) and
+ * `exit` (the CI system's failure message). They are added in order of priority until the row limit
+ * is reached. A `score` above ENDING_SCORE means that a convincing cause was found, which favours
+ * its context; otherwise the last lines are favoured.
+ */
 
 import { isBoilerplate, isStackFrame } from "../../../core/analysis/summary/classify.ts";
 import type { TextLine } from "../../../core/analysis/summary/excerpt.ts";
 import { findLocation } from "../../../core/analysis/summary/failed-tests.ts";
 import { ENDING_SCORE, type Explanation } from "../../../core/analysis/summary/section.ts";
 
-const ROWS_MIN = 12;
+const MIN_ROW_LIMIT = 12;
 
-/** Returns the cause with its context, other evidence and the step's last lines, in the order of the log. */
+/** Returns the chosen lines in log order. `top` is the --top flag, which raises the row limit. */
 export function selectEvidence(
   { excerpt, score, related, ending, exit }: Explanation,
   top: number,
 ): TextLine[] {
-  const rowsMax = ending.length === 0 ? Number.POSITIVE_INFINITY : Math.max(ROWS_MIN, 2 * top);
+  const maxRows = ending.length === 0 ? Number.POSITIVE_INFINITY : Math.max(MIN_ROW_LIMIT, 2 * top);
   const chosen = [excerpt.line];
   const isNew = (line: TextLine) => !chosen.some(({ text }) => text === line.text);
-  const take = (lines: readonly TextLine[], count = lines.length) => {
-    const limit = Math.min(rowsMax, chosen.length + count);
+  const addLines = (lines: readonly TextLine[], count = lines.length) => {
+    const limit = Math.min(maxRows, chosen.length + count);
     for (const line of lines) if (chosen.length < limit && isNew(line)) chosen.push(line);
   };
   const isInformative = ({ text }: TextLine) =>
     !isBoilerplate(text) || (isStackFrame(text) && findLocation(text) !== undefined);
-  const lastFirst = [...ending].reverse();
+  const endingReversed = [...ending].reverse();
   if (ending.length === 0) {
     chosen.push(...excerpt.before, ...excerpt.after);
-    take(related, 3);
+    addLines(related, 3);
   } else if (score <= ENDING_SCORE) {
-    // Without a stated reason, the exit code is evidence too.
-    take(exit === undefined ? [] : [exit]);
-    take(lastFirst, 8);
-    take(related, 3);
+    // No convincing cause was found, so show the exit status and mostly the last lines.
+    addLines(exit === undefined ? [] : [exit]);
+    addLines(endingReversed, 8);
+    addLines(related, 3);
   } else {
-    take(lastFirst.slice(0, 3));
-    take(excerpt.after.filter(isInformative).slice(0, 4));
-    take(excerpt.before.filter(isInformative).slice(-1));
-    take(related, 3);
-    take(lastFirst.slice(0, 5));
-    take(excerpt.before.filter(isInformative).reverse());
-    take(excerpt.after.filter(isInformative));
+    addLines(endingReversed.slice(0, 3));
+    addLines(excerpt.after.filter(isInformative).slice(0, 4));
+    addLines(excerpt.before.filter(isInformative).slice(-1));
+    addLines(related, 3);
+    addLines(endingReversed.slice(0, 5));
+    addLines(excerpt.before.filter(isInformative).reverse());
+    addLines(excerpt.after.filter(isInformative));
   }
-  take(lastFirst);
+  addLines(endingReversed);
   if (exit !== undefined && isNew(exit)) chosen.push(exit);
   return chosen.sort((a, b) => a.position - b.position);
 }

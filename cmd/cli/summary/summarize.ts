@@ -1,8 +1,11 @@
-/** Feeds a log and its optional baseline to the summarizer, for `summary` and `mcp`. */
+/** Runs the summarizer over batches of log lines, for `lokits summary` and `lokits mcp`. */
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
 import type { Batches } from "./read-lines.ts";
 
-/** `scale` is the size of the log relative to its baseline. */
+/**
+ * Summarizes `current`, and compares it with `baseline` (the log of a good run or an earlier
+ * period) if given. `scale` is their size ratio, such as 0.25 for 15 minutes against an hour.
+ */
 export async function summarize(current: Batches, baseline?: Batches, scale = 1): Promise<Summary> {
   const summarizer = new Summarizer();
   for await (const lines of baseline ?? []) summarizer.addBaseline(lines);

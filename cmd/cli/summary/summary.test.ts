@@ -1,3 +1,7 @@
+/**
+ * Tests `lokits summary` on recorded output of real build and test tools, both alone and embedded
+ * in the log formats of CI systems.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,12 +12,17 @@ import { UTC } from "../../../core/lib/go/zone.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 import { renderMarkdown, renderText } from "./render.ts";
 
-const RUNS: Record<string, string> = JSON.parse(
+/**
+ * Recorded tool output by name: `-fail` has a failing test, `-build` does not build, and `-pass`
+ * succeeds.
+ */
+const RECORDED_RUNS: Record<string, string> = JSON.parse(
   gunzipSync(
     readFileSync(join(import.meta.dirname, "../../../fixtures/ci-runs/runs.json.gz")),
   ).toString(),
 );
-const CAUSES = {
+/** For each failing run, text that the summary must show. */
+const EXPECTED_CAUSES = {
   "npm-fail": "3 !== 4",
   "npm-build": "missing_name is not defined",
   "pytest-fail": "assert 3 == 4",
@@ -30,10 +39,13 @@ const CAUSES = {
   prove: "expected: '4'",
   unittest: "KeyError: 'price'",
 };
-const OPTIONS = { top: 5, zone: UTC, width: 200 };
+const RENDER_OPTIONS = { top: 5, zone: UTC, width: 200 };
 
-/** The step `test` fails, after a step that logs errors and passes. */
-const SYSTEMS: Readonly<Record<string, (passing: string, failing: string) => string>> = {
+/**
+ * For each CI system, builds a job log in which the step `prepare` prints `passing`, and the step
+ * `test` prints `failing` and fails.
+ */
+const CI_LOG_BUILDERS: Readonly<Record<string, (passing: string, failing: string) => string>> = {
   github: (passing, failing) =>
     `##[group]Run prepare\n${passing}##[group]Run test\n${failing}\n##[error]Process completed with exit code 1.\nPost job cleanup.`.replace(
       /^/gm,
@@ -55,32 +67,36 @@ function summarize(text: string): Summary {
   return summarizer.finish();
 }
 
-const head = (summary: Summary) => renderText(summary, OPTIONS).slice(0, 15).join("\n");
+const renderFirstRows = (summary: Summary) =>
+  renderText(summary, RENDER_OPTIONS).slice(0, 15).join("\n");
 
 test("the cause of a real failure is in the first 15 lines, alone and in each CI system", () => {
-  for (const [name, cause] of Object.entries(CAUSES)) {
-    assert.ok(head(summarize(RUNS[name]!)).includes(cause), name);
-    for (const [system, wrap] of Object.entries(SYSTEMS)) {
-      const summary = summarize(wrap(RUNS["go-pass"]!, RUNS[name]!));
+  for (const [name, cause] of Object.entries(EXPECTED_CAUSES)) {
+    assert.ok(renderFirstRows(summarize(RECORDED_RUNS[name]!)).includes(cause), name);
+    for (const [system, wrap] of Object.entries(CI_LOG_BUILDERS)) {
+      const summary = summarize(wrap(RECORDED_RUNS["go-pass"]!, RECORDED_RUNS[name]!));
       assert.match(summary.failingStep ?? "", /test$/, `${name} in ${system}`);
-      assert.ok(head(summary).includes(cause), `${name} in ${system}:\n${head(summary)}`);
+      assert.ok(
+        renderFirstRows(summary).includes(cause),
+        `${name} in ${system}:\n${renderFirstRows(summary)}`,
+      );
     }
   }
 });
 
-test("failures are found inside a Docker build and in Terraform's box", () => {
-  const built = summarize(RUNS["go-build"]!.replace(/^/gm, "#7 0.512 "));
-  assert.match(head(built), /^Failed.*Likely cause.*missing_name/s);
+test("the cause is found behind Docker build prefixes and Terraform's box-drawing characters", () => {
+  const built = summarize(RECORDED_RUNS["go-build"]!.replace(/^/gm, "#7 0.512 "));
+  assert.match(renderFirstRows(built), /^Failed.*Likely cause.*missing_name/s);
   assert.match(
-    head(summarize("ERROR retrying\n╷\n│ Error: Unsupported argument")),
+    renderFirstRows(summarize("ERROR retrying\n╷\n│ Error: Unsupported argument")),
     /Likely cause: ci.log:3/,
   );
 });
 
-test("passing runs do not fail, whatever their tests are called or log", () => {
+test("passing runs are not reported as failed, even if test names or output mention errors", () => {
   for (const tool of ["npm", "pytest", "cargo", "maven"])
-    assert.equal(summarize(RUNS[`${tool}-pass`]!).status, "clean", tool);
-  assert.equal(summarize(RUNS["go-pass"]!).status, "errors");
+    assert.equal(summarize(RECORDED_RUNS[`${tool}-pass`]!).status, "clean", tool);
+  assert.equal(summarize(RECORDED_RUNS["go-pass"]!).status, "errors");
 });
 
 test("the output is bounded, and log text cannot inject markup or CI commands", () => {
@@ -88,11 +104,11 @@ test("the output is bounded, and log text cannot inject markup or CI commands", 
   const summary = summarize(
     ["ERROR ```` <b> ##[group]x \x07\u202e", "````", "x".repeat(1e5), ...lines].join("\n"),
   );
-  const text = renderText(summary, OPTIONS).join("\n");
+  const text = renderText(summary, RENDER_OPTIONS).join("\n");
   assert.ok(text.length < 4000);
   assert.doesNotMatch(text, /^\s*::|##\[|[\x07\u202e]/m);
   assert.doesNotMatch(
-    renderMarkdown(summary, OPTIONS)
+    renderMarkdown(summary, RENDER_OPTIONS)
       .join("\n")
       .replace(/^(`{3,})text\n.*?\n\1$/gms, ""),
     /ERROR|`|<b>/,
@@ -103,7 +119,7 @@ test("the output is bounded, and log text cannot inject markup or CI commands", 
   );
 });
 
-test("a pipe against a compressed baseline: known errors are not the cause, and steps have durations", () =>
+test("summary of stdin with a gzipped --baseline skips known errors and reports step durations", () =>
   inFolder(async (cwd) => {
     const line = (step: string, second: number, msg: string, level = "error") =>
       `ci\t${step}\t2024-05-14T09:30:${second}Z ${JSON.stringify({ level, msg })}\n`;

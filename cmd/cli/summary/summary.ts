@@ -1,4 +1,8 @@
-/** `lokits summary`: what went wrong in a log, on one screen. */
+/**
+ * `lokits summary`: prints a one-screen report of what went wrong in a log. The input is files,
+ * standard input, or a query on a bucket or server. It can be compared with a baseline, which is
+ * either the log of a good run or an earlier time range of the same input.
+ */
 import { existsSync, fstatSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
 import {
@@ -28,7 +32,7 @@ import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../que
 import { guessedTimeRemarks, hasNoTimes } from "../query/timestamp-notes.ts";
 import {
   buildUnlimitedQuery,
-  findRepeatedSteps,
+  findDuplicateStepFiles,
   hasBucketFlag,
   openRemote,
   READ_SIZE_BYTES,
@@ -44,8 +48,8 @@ const RENDERERS = {
   jsonl: renderJsonLines,
   github: renderGithub,
 };
-const TOP_MAX = 100;
-const NOTES_MAX = 10;
+const MAX_TOP = 100;
+const MAX_NOTES = 10;
 const PIPED_WIDTH = 200;
 const SCREEN_ROWS = 40;
 
@@ -79,7 +83,7 @@ const args: ArgsDef = {
   top: {
     type: "string",
     valueHint: "N",
-    description: `Rows per list, at most ${TOP_MAX}`,
+    description: `Rows per list, at most ${MAX_TOP}`,
     default: "5",
   },
   output: {
@@ -123,17 +127,17 @@ Examples:
 async function run(flags: Flags): Promise<number> {
   const render = RENDERERS[flags.text("output") as keyof typeof RENDERERS];
   const top = flags.count("top", 1)!;
-  if (top > TOP_MAX) throw new UsageError(`--top is ${top}, the limit is ${TOP_MAX}`);
+  if (top > MAX_TOP) throw new UsageError(`--top is ${top}, the limit is ${MAX_TOP}`);
   const query = parseQueryArgument(flags);
   const zone = resolveTimezone(flags);
   const now = runtime.clock.now();
   const requested = parseWindow(flags, now);
   const window =
     query === undefined || hasBucketFlag(flags) ? requested : defaultToLastHour(requested, now);
-  const earlier = parseBaselineWindow(flags, window, now);
+  const baselineWindow = parseBaselineWindow(flags, window, now);
   const progress = new Progress("summary", { quiet: flags.on("quiet") });
   const notes: string[] = [];
-  const note = (text: string) => {
+  const addNote = (text: string) => {
     warn(text);
     notes.push(text);
   };
@@ -145,40 +149,40 @@ async function run(flags: Flags): Promise<number> {
       layout: flags.text("time-format"),
       field: flags.text("timestamp-field"),
       pieceBytes: READ_SIZE_BYTES,
-      onReadError: note,
+      onReadError: addNote,
       onRemark: warn,
     });
     isIncomplete ||= unread > 0;
     return inputs;
   };
-  const texts = query === undefined ? await open(flags.positionals) : [];
+  const inputFiles = query === undefined ? await open(flags.positionals) : [];
   const runQuery = query === undefined ? undefined : await openRemote(flags);
   const read = (range: Window) =>
     runQuery === undefined
-      ? readFileLines(texts, range, progress)
-      : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), note, progress);
+      ? readFileLines(inputFiles, range, progress)
+      : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), addNote, progress);
   // Both windows read the same input, so a pipe must be buffered.
-  if (earlier !== undefined) for (const text of texts) await text.spoolIfPipe();
+  if (baselineWindow !== undefined) for (const text of inputFiles) await text.spoolIfPipe();
   const baseline = flags.given("baseline")
     ? readFileLines(await open(flags.list("baseline")), {}, progress)
-    : earlier && read(earlier);
-  const summary = await summarize(read(window), baseline, earlier?.scale).finally(() =>
+    : baselineWindow && read(baselineWindow);
+  const summary = await summarize(read(window), baseline, baselineWindow?.scale).finally(() =>
     progress.done(),
   );
 
-  const repeated = findRepeatedSteps(texts).size;
+  const repeated = findDuplicateStepFiles(inputFiles).size;
   if (repeated > 0)
     notes.push(`skipped ${pluralize(repeated, "step log")} that the job logs repeat`);
   const hasWindow = (window.start ?? window.end) !== undefined;
   if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
-    for (const { name } of texts.filter(hasNoTimes))
-      note(`${name}: no timestamp was found in the lines, so all of them were read`);
-  guessedTimeRemarks(texts, zone.name, {
+    for (const { name } of inputFiles.filter(hasNoTimes))
+      addNote(`${name}: no timestamp was found in the lines, so all of them were read`);
+  guessedTimeRemarks(inputFiles, zone.name, {
     isZoneGiven: flags.given("timezone") || !hasWindow,
   }).forEach(warn);
-  if (notes.length > NOTES_MAX) notes.push(`and ${notes.splice(NOTES_MAX).length} more, on stderr`);
+  if (notes.length > MAX_NOTES) notes.push(`and ${notes.splice(MAX_NOTES).length} more, on stderr`);
   const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
-  // With --top or a baseline, the lists are what the user asked for.
+  // Fit the output to one screen, unless the user asked for the lists with --top or a baseline.
   const height = flags.given("top") || baseline !== undefined ? undefined : SCREEN_ROWS;
   await print(
     render(
@@ -186,7 +190,7 @@ async function run(flags: Flags): Promise<number> {
       { top, zone, width, height, colour: wantsColour() },
     ),
   );
-  return isIncomplete || texts.some(({ isDamaged }) => isDamaged) ? 1 : 0;
+  return isIncomplete || inputFiles.some(({ isDamaged }) => isDamaged) ? 1 : 0;
 }
 
 /** Returns undefined if the input is files or standard input. */
@@ -213,6 +217,10 @@ function parseQueryArgument(flags: Flags): string | undefined {
   return undefined;
 }
 
+/**
+ * Returns the baseline's time range, if the flags give one. `scale` is the length of the summarized
+ * range divided by the baseline's.
+ */
 function parseBaselineWindow(
   flags: Flags,
   { start, end }: Window,

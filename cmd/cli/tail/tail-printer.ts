@@ -16,7 +16,7 @@ import { defaultToLastHour, parseWindow } from "../../terminal/time-flags.ts";
 import { labelFilterNotes, lineOptions } from "../query/query-flags.ts";
 
 /** The number of recent lines kept for deduplication. */
-const RECENT_MAX = 20_000;
+const MAX_RECENT_LINES = 20_000;
 /** Senders batch lines, so a line may arrive this long after newer ones. */
 const LATE_ARRIVAL_NS = 10n * NS_PER_SECOND;
 
@@ -111,7 +111,8 @@ export class TailPrinter {
     if (this.#duplicates.consume(key)) return;
     if (entry.time > this.#resumeTime) this.#resumeTime = entry.time;
     this.#recent.push({ time: entry.time, key });
-    if (this.#recent.length >= 2 * RECENT_MAX) this.#recent = this.#recent.slice(-RECENT_MAX);
+    if (this.#recent.length >= 2 * MAX_RECENT_LINES)
+      this.#recent = this.#recent.slice(-MAX_RECENT_LINES);
     for (const text of this.#format.print([entry], [])) await this.#output.line(text);
   }
 

@@ -68,7 +68,7 @@ Examples:
 const PATH = "/loki/api/v1/tail";
 
 /** Maximum consecutive reconnects. */
-const RECONNECTS_MAX = 5;
+const MAX_RECONNECTS = 5;
 
 async function tail(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, {
@@ -116,12 +116,12 @@ export async function follow(flags: Flags, query: string): Promise<number> {
       throw new Error(`Error reading stream: websocket: ${formatClose(closed)}`);
     }
     // The first connection is retried only as often as --retries allows.
-    const retriesMax = hasConnected ? RECONNECTS_MAX : client.retries;
+    const maxRetries = hasConnected ? MAX_RECONNECTS : client.retries;
     const reason = closed.opened ? formatClose(closed) : await diagnoseConnection(client, target);
-    if (failures++ >= retriesMax) {
+    if (failures++ >= maxRetries) {
       throw new Error(
         hasConnected
-          ? `no connection after ${RECONNECTS_MAX} attempts: ${reason}`
+          ? `no connection after ${MAX_RECONNECTS} attempts: ${reason}`
           : `Tailing logs failed: ${reason}`,
       );
     }

@@ -1,6 +1,11 @@
 /**
  * Authentication between cluster members. A shared secret (`cluster_auth`) signs the tokens sent
- * with calls to other members, and provides the keys that encrypt gossip.
+ * with calls to other members, and provides the keys that encrypt gossip. Calls without a token are
+ * rejected only if the mode is "enforce".
+ *
+ * A single process that authenticates its users but has no cluster secret generates a random
+ * secret, which closes its gRPC and gossip ports to all other processes. The ports open if a peer
+ * is discovered later.
  */
 import { readFile } from "node:fs/promises";
 import type {
@@ -44,7 +49,7 @@ const instances = new WeakMap<Config, Promise<ClusterAuth>>();
  * Returns the ClusterAuth for a configuration. All listeners and clients must share one instance,
  * because its secret may be randomly generated.
  */
-export function clusterAuth(config: Config): Promise<ClusterAuth> {
+export function getClusterAuth(config: Config): Promise<ClusterAuth> {
   if (!instances.has(config))
     instances.set(
       config,
@@ -54,7 +59,7 @@ export function clusterAuth(config: Config): Promise<ClusterAuth> {
 }
 
 async function createClusterAuth(config: Config): Promise<ClusterAuth> {
-  const usesRandomSecret = closedWhileSingle(config);
+  const usesRandomSecret = closesPortsWhileAlone(config);
   if (!usesRandomSecret && !hasClusterSecret(config)) return NO_SECRET;
   // A random secret locks out all other processes, while this process can still call itself.
   const text = usesRandomSecret ? toHex(runtime.random.bytes(32)) : await readSecret(config);
@@ -87,7 +92,7 @@ async function readSecret(config: Config): Promise<string> {
  * Consul or etcd. This is the default for `-target=all` with authentication but without a cluster
  * secret.
  */
-export function closedWhileSingle(config: Config): boolean {
+export function closesPortsWhileAlone(config: Config): boolean {
   return (
     hasAuthentication(config) &&
     !hasClusterSecret(config) &&

@@ -44,7 +44,7 @@ export class CredentialLoader {
     this.#deps = deps;
   }
 
-  async settings(read: ReadText): Promise<AuthenticatorSettings> {
+  async loadSettings(read: ReadText): Promise<AuthenticatorSettings> {
     const config = this.#config;
     const users = config.items("auth.users");
     const tokens = config.items("auth.tokens");
@@ -95,22 +95,22 @@ async function readUser(item: Item, index: number, read: ReadText): Promise<User
   if (!isPasswordHash(hash)) {
     throw new Error(`auth.users[${index}].password_hash_file ${file} has no bcrypt or argon2 hash`);
   }
-  return { name: String(item["name"]), passwordHash: hash, grants: itemGrants(item) };
+  return { name: String(item["name"]), passwordHash: hash, grants: readItemGrants(item) };
 }
 
 /** Tokens are stored as a fast digest, which is safe only if they are too long to guess. */
-const TOKEN_LENGTH_MIN = 20;
+const MIN_TOKEN_LENGTH = 20;
 
 async function readToken(item: Item, index: number, read: ReadText): Promise<StoredToken> {
   const hex = String(item["sha256"]);
   const file = String(item["token_file"]);
-  const grants = itemGrants(item);
+  const grants = readItemGrants(item);
   const name = String(item["name"]) || `tokens[${index}]`;
   if (hex !== "") return { name, digest: fromHex(hex), grants };
   const token = (await read(file)).trim();
-  if (token.length < TOKEN_LENGTH_MIN) {
+  if (token.length < MIN_TOKEN_LENGTH) {
     throw new Error(
-      `auth.tokens[${index}].token_file ${file} has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`,
+      `auth.tokens[${index}].token_file ${file} has ${token.length} characters, want ${MIN_TOKEN_LENGTH}`,
     );
   }
   return { name, digest: await sha256(token), grants };
@@ -119,10 +119,10 @@ async function readToken(item: Item, index: number, read: ReadText): Promise<Sto
 function readCertificate(item: Item, index: number): KnownCertificate {
   const by = CERTIFICATE_FIELDS.find((field) => item[field] !== "")!;
   const name = String(item["name"]) || `certificates[${index}]`;
-  return { name, by, value: String(item[by]), grants: itemGrants(item) };
+  return { name, by, value: String(item[by]), grants: readItemGrants(item) };
 }
 
-function itemGrants(item: Item): Grants {
+function readItemGrants(item: Item): Grants {
   const list = (key: string) => item[key] as readonly string[];
   return createGrants({
     read: list("read"),

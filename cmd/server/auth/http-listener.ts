@@ -33,7 +33,7 @@ import { withKeysInError } from "../../platform/error-keys.ts";
 import { listen } from "../../platform/listen.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth } from "./cluster-auth.ts";
+import { getClusterAuth } from "./cluster-auth.ts";
 import { CredentialLoader } from "./credentials.ts";
 import { describeTlsSettings, isTlsEnabled, readTls } from "./listener-tls.ts";
 import { passwords } from "./passwords.ts";
@@ -60,6 +60,10 @@ export interface ListenerSetup {
   listen(options: ListenOptions, pathPrefix?: string): Promise<HttpListener>;
 }
 
+/**
+ * Loads the credentials and builds the authentication middleware. No port is opened until `listen`
+ * is called on the result.
+ */
 export async function createHttpListener(
   config: Config,
   deps: HttpListenerDeps,
@@ -72,7 +76,7 @@ export async function createHttpListener(
   const authenticator = hasAuthentication(config)
     ? await openAuthenticator(config, reload, reloaders)
     : undefined;
-  const memberAuth = await clusterAuth(config);
+  const memberAuth = await getClusterAuth(config);
   const address = config.text("server.http_listen_address");
   const isLocalOnly =
     deps.zeroConfig &&
@@ -96,7 +100,7 @@ export async function createHttpListener(
   });
   const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
     isTlsEnabled(config, block)
-      ? openTls(config, block, { options, reload, groups: reloaders })
+      ? openTlsListener(config, block, { options, reload, groups: reloaders })
       : withKeysInError(describeListenSettings(config, block), () => listen(options));
   return {
     gate,
@@ -105,7 +109,10 @@ export async function createHttpListener(
       let internal: HttpListener | undefined;
       try {
         if (config.bool("internal_server.enable"))
-          internal = await open("internal_server", internalOptions(config, options, pathPrefix));
+          internal = await open(
+            "internal_server",
+            createInternalListenOptions(config, options, pathPrefix),
+          );
       } catch (error) {
         await server.stop(0);
         throw error;
@@ -123,8 +130,15 @@ export async function createHttpListener(
   };
 }
 
-/** The internal listener usually requires no client certificate, so it serves nothing but the readiness check. */
-function internalOptions(config: Config, main: ListenOptions, pathPrefix: string): ListenOptions {
+/**
+ * Returns the options of the internal listener (`internal_server`), a second port for health
+ * probes. That port usually requires no client certificate, so it serves only /ready.
+ */
+function createInternalListenOptions(
+  config: Config,
+  main: ListenOptions,
+  pathPrefix: string,
+): ListenOptions {
   const address = config.text("internal_server.http_listen_address");
   return {
     ...main,
@@ -143,7 +157,10 @@ function internalOptions(config: Config, main: ListenOptions, pathPrefix: string
   };
 }
 
-/** Names by which containers reach their host's loopback address. Nobody can register them. */
+/**
+ * The host names by which containers reach their host's loopback address. A local-only server can
+ * safely accept them in the Host header, because they cannot be registered in public DNS.
+ */
 const CONTAINER_HOSTS = [
   "host.docker.internal",
   "host.containers.internal",
@@ -154,12 +171,12 @@ const CONTAINER_HOSTS = [
 /**
  * Each rejected path is logged once. The number of paths is bounded because clients choose them.
  */
-const LOGGED_PATHS_MAX = 100;
+const MAX_LOGGED_PATHS = 100;
 
 function logOncePerPath(logger: Logger): (path: string, peer: string) => void {
   const logged = new Set<string>();
   return (path, peer) => {
-    if (logged.has(path) || logged.size >= LOGGED_PATHS_MAX) return;
+    if (logged.has(path) || logged.size >= MAX_LOGGED_PATHS) return;
     logged.add(path);
     const why = "server.admin_routes allows it only from this machine";
     logger.log("warn", "rejected a request for an admin route from another machine", {
@@ -187,7 +204,7 @@ async function openAuthenticator(
   const reloader = new FileReloader(
     "sign-in",
     async (read) => {
-      const settings = await source.settings(read);
+      const settings = await source.loadSettings(read);
       const salt = toHex(runtime.random.bytes(16));
       if (authenticator !== undefined) authenticator.replace(settings);
       else authenticator = new Authenticator(settings, { clock, logger, meter, passwords, salt });
@@ -199,7 +216,7 @@ async function openAuthenticator(
   return authenticator!;
 }
 
-async function openTls(
+async function openTlsListener(
   config: Config,
   block: ListenerBlock,
   {

@@ -13,7 +13,7 @@ import { findRingBackend } from "../../../core/server/settings/ring-settings.ts"
 import { joinHost } from "../cluster/member-address.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import { bindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
-import { closedWhileSingle, hasGossipMtls, hasGrpcMtls } from "./cluster-auth.ts";
+import { closesPortsWhileAlone, hasGossipMtls, hasGrpcMtls } from "./cluster-auth.ts";
 
 export interface OpenPort {
   readonly protocol: "HTTP" | "gRPC" | "gossip";
@@ -53,7 +53,7 @@ export async function openPortWarnings(config: Config): Promise<string[]> {
   const warning = memberPortsWarning(config);
   if (warning === undefined) return [];
   if (await runsAloneWithClosedPorts(config)) return closedSeedWarnings(config);
-  return [closedWhileSingle(config) ? `once this process has peers, ${warning}` : warning];
+  return [closesPortsWhileAlone(config) ? `once this process has peers, ${warning}` : warning];
 }
 
 /**
@@ -78,7 +78,7 @@ export function memberPortsWarning(config: Config): string | undefined {
 }
 
 async function runsAloneWithClosedPorts(config: Config): Promise<boolean> {
-  if (!closedWhileSingle(config) || findRingBackend(config, "ingester")?.store !== "memberlist")
+  if (!closesPortsWhileAlone(config) || findRingBackend(config, "ingester")?.store !== "memberlist")
     return false;
   const { addresses, failures } = await resolveSeeds(config);
   return failures.length === 0 && !(await includesPeer(config, addresses));

@@ -5,7 +5,7 @@
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ServerCallContext } from "../../../core/ports/rpc.ts";
-import { clusterAuth, hasGrpcMtls } from "./cluster-auth.ts";
+import { getClusterAuth, hasGrpcMtls } from "./cluster-auth.ts";
 
 export class RpcCaller {
   /** The sender's network address, if known. */
@@ -30,7 +30,7 @@ export async function createRpcCallerResolver(
   config: Config,
   { isFrontend }: { readonly isFrontend: boolean },
 ) {
-  const auth = await clusterAuth(config);
+  const auth = await getClusterAuth(config);
   const requiresClientCert = hasGrpcMtls(config);
   const servesRulers = isFrontend || config.text("ruler.evaluation.mode") === "remote";
   return (request: Request, { peer, metadata }: ServerCallContext): RpcCaller => {

@@ -1,4 +1,9 @@
-/** Wires cluster membership: gossip, rings and gRPC connections to other processes. */
+/**
+ * Connects this process to its cluster. A ring is the list of the processes that run one role.
+ * Rings are "shared" if they are stored in memberlist (gossip), Consul or etcd; otherwise the
+ * process is standalone and keeps them in memory. A lifecycler registers this process in one ring
+ * and sends its heartbeats. This file opens the rings and the gRPC connections to their members.
+ */
 
 import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
@@ -14,11 +19,11 @@ import { usesSchedulerRing } from "../../../core/server/settings/queue-config.ts
 import { isSelfContained } from "../../../core/server/settings/ring-settings.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { closedWhileSingle, clusterAuth } from "../auth/cluster-auth.ts";
+import { closesPortsWhileAlone, getClusterAuth } from "../auth/cluster-auth.ts";
 import { memberPortsWarning } from "../auth/open-ports.ts";
 import type { AppSettings } from "../config.ts";
 import type { Gossip } from "./gossip.ts";
-import { grpcDialer, serveGrpc } from "./grpc.ts";
+import { createGrpcDialer, serveGrpc } from "./grpc.ts";
 import { PeerHistory } from "./peer-history.ts";
 import { openRings, type Rings, sharesRings } from "./rings.ts";
 
@@ -52,7 +57,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   const { config } = settings.loaded;
   const { logger, roles } = deps;
   const hasSharedRings = roles.length > 0 && sharesRings(config);
-  const auth = await clusterAuth(config);
+  const auth = await getClusterAuth(config);
   const peersFound = () => {
     const warning = auth.peersFound() && memberPortsWarning(config);
     if (warning) logger.log("warn", `this process has peers, so ${warning}`);
@@ -77,7 +82,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     rings.lifecycler("ingester").id,
     rings.config("ingester").lookup.replicationFactor,
   );
-  if (stores !== undefined && closedWhileSingle(config)) {
+  if (stores !== undefined && closesPortsWhileAlone(config)) {
     watchForPeers(rings, peersFound);
     if (auth.requiresToken())
       logger.log(
@@ -98,7 +103,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   for (const name of peerRings) rings.members(name);
   const peers = new PeerPool({
     dialer: hasSharedRings
-      ? await grpcDialer(config, "ingester_client.grpc_client_config")
+      ? await createGrpcDialer(config, "ingester_client.grpc_client_config")
       : STANDALONE_DIALER,
     clock: runtime.clock,
     checkMs: config.bool("ingester_client.pool_config.health_check_ingesters")

@@ -20,7 +20,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingStore } from "../../../core/ports/ring.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth } from "../auth/cluster-auth.ts";
+import { getClusterAuth } from "../auth/cluster-auth.ts";
 import { joinHost, sortByAdvertisePreference, wildcardHost } from "./member-address.ts";
 import { readMemberTls } from "./member-tls.ts";
 import { includesPeer, resolveSeeds } from "./seeds.ts";
@@ -45,13 +45,14 @@ export interface GossipDeps {
 /** The memberlist protocol versions that Loki uses, followed by its unused delegate versions. */
 const PROTOCOL_VERSIONS = [1, 5, 2, 0, 0, 0] as const;
 
+/** Opens the gossip port and starts joining the members listed in `join_members`. */
 export async function openGossip(config: Config, deps: GossipDeps): Promise<Gossip> {
   const { clock, random } = runtime;
   const { logger, meter } = deps;
   const ms = (key: string) => config.ms(`memberlist.${key}`);
   const codec = ringCodec(clock, ms("left_ingesters_timeout"));
   const store = new KeyValueStore([codec], logger);
-  const auth = await clusterAuth(config);
+  const auth = await getClusterAuth(config);
   const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
     openTransport(config),
   );
@@ -108,8 +109,8 @@ function gossipSettings(config: Config): GossipSettings {
 }
 
 /**
- * The random suffix makes a restarted process a new member, since the old one may still count as
- * alive.
+ * Returns this member's gossip name. An optional random suffix makes a restarted process a new
+ * member, because its peers may still consider the old name alive.
  */
 function nodeName(config: Config): string {
   const name = config.text("memberlist.node_name") || hostname();

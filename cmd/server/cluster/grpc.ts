@@ -15,7 +15,7 @@ import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { meteredHandlers } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
+import { getClusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
 import { wildcardHost } from "./member-address.ts";
 
 /** The health check always returns SERVING. */
@@ -33,7 +33,7 @@ export async function serveGrpc(
 ): Promise<RpcListener> {
   const number = (key: string) => config.number(`server.${key}`);
   const { listenGrpc } = await import("../../../adapters/cluster/grpc/server.ts");
-  const tls = await serverTls(config);
+  const tls = await readGrpcServerTls(config);
   const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
   const authenticate = await createMemberAuthenticator(config, telemetry);
   return await withKeysInError("server.grpc_listen_port", () =>
@@ -57,7 +57,7 @@ async function createMemberAuthenticator(
   config: Config,
   { logger, meter }: Telemetry,
 ): Promise<Authenticate> {
-  const auth = await clusterAuth(config);
+  const auth = await getClusterAuth(config);
   const logThrottle = new Throttle({ failuresMax: 1, windowMs: 60_000 }, runtime.clock);
   return (metadata, peer) => {
     const token = metadata[MEMBER_HEADER];
@@ -73,7 +73,7 @@ async function createMemberAuthenticator(
   };
 }
 
-export async function serverTls(config: Config) {
+export async function readGrpcServerTls(config: Config) {
   const block = "server.grpc_tls_config";
   const read = async (name: string) => {
     const file = config.text(`${block}.${name}_file`);
@@ -93,28 +93,28 @@ export async function serverTls(config: Config) {
 }
 
 /**
- * Creates a dialer from the configuration block at the path `client`, such as
+ * Creates a dialer from the configuration block at the given path, such as
  * `ingester_client.grpc_client_config`.
  */
-export async function grpcDialer(config: Config, client: string): Promise<RpcDialer> {
-  const text = (key: string) => config.text(`${client}.${key}`);
+export async function createGrpcDialer(config: Config, clientBlock: string): Promise<RpcDialer> {
+  const text = (key: string) => config.text(`${clientBlock}.${key}`);
   // Imported lazily, so that a standalone process does not load gRPC.
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
   return new GrpcDialer({
-    receiveBytesMax: config.number(`${client}.max_recv_msg_size`),
-    sendBytesMax: config.number(`${client}.max_send_msg_size`),
+    receiveBytesMax: config.number(`${clientBlock}.max_recv_msg_size`),
+    sendBytesMax: config.number(`${clientBlock}.max_send_msg_size`),
     compression: text("grpc_compression") === "gzip" ? "gzip" : "none",
-    tls: await clientTls(config, client),
-    headers: (await clusterAuth(config)).headers,
+    tls: await readGrpcClientTls(config, clientBlock),
+    headers: (await getClusterAuth(config)).headers,
   });
 }
 
 /** Reads a gRPC client's TLS settings. Returns undefined if `tls_enabled` is off. */
-export async function clientTls(config: Config, client: string) {
-  if (!config.bool(`${client}.tls_enabled`)) return undefined;
-  if (config.text(`${client}.tls_ca_path`) === "") await loadSystemCaCertificates();
+export async function readGrpcClientTls(config: Config, clientBlock: string) {
+  if (!config.bool(`${clientBlock}.tls_enabled`)) return undefined;
+  if (config.text(`${clientBlock}.tls_ca_path`) === "") await loadSystemCaCertificates();
   const read = async (key: string) => {
-    const file = config.text(`${client}.${key}`);
+    const file = config.text(`${clientBlock}.${key}`);
     return file === "" ? undefined : await readFile(file);
   };
   const [ca, cert, key] = await Promise.all(
@@ -124,8 +124,8 @@ export async function clientTls(config: Config, client: string) {
     ca,
     cert,
     key,
-    serverName: config.text(`${client}.tls_server_name`) || undefined,
-    skipVerify: config.bool(`${client}.tls_insecure_skip_verify`),
+    serverName: config.text(`${clientBlock}.tls_server_name`) || undefined,
+    skipVerify: config.bool(`${clientBlock}.tls_insecure_skip_verify`),
   };
 }
 
@@ -135,11 +135,11 @@ export async function clientTls(config: Config, client: string) {
  */
 export async function openPeerPool(
   config: Config,
-  client: string,
+  clientBlock: string,
   signal: AbortSignal,
   checkMs = 0,
 ): Promise<PeerPool> {
-  const dialer = await grpcDialer(config, client);
+  const dialer = await createGrpcDialer(config, clientBlock);
   const pool = new PeerPool({ dialer, clock: runtime.clock, ...POOL_CHECKS, checkMs });
   void pool.run(signal);
   return pool;

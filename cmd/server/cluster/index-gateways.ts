@@ -11,7 +11,7 @@ import { addressLookup } from "../../platform/address-lookup.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 import type { Cluster } from "./cluster.ts";
-import { grpcDialer } from "./grpc.ts";
+import { createGrpcDialer } from "./grpc.ts";
 
 interface IndexDeps {
   readonly buckets: Buckets;
@@ -40,7 +40,7 @@ export async function openIndex(
   const gateways = await discoverGateways(settings, cluster, { client, logger, signal });
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
-  const dialer = await grpcDialer(config, `${client}.grpc_client_config`);
+  const dialer = await createGrpcDialer(config, `${client}.grpc_client_config`);
   const peers = new PeerPool({ dialer, clock, ...HEALTH_CHECKS });
   void peers.run(signal);
   const rotateRandomly = (tenant: Tenant) => {

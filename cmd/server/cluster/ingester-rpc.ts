@@ -1,6 +1,6 @@
 /**
- * Wires the local ingester's gRPC handlers, and the sources through which a querier reads
- * ingesters.
+ * Wires both sides of reading from ingesters: the gRPC handlers that expose this process's
+ * ingester, and the log sources through which a querier reads and tails the ingesters of the ring.
  */
 
 import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
@@ -43,8 +43,9 @@ export function createIngesterHandlers(
 
 /**
  * Returns a function that decides whether sample hashes include the labels, as they do since Loki
- * 3.6. Unless the configuration names a release, it has to guess: a request with a query plan comes
- * from Loki 3, which is assumed to be 3.6 or later.
+ * 3.6. Queriers deduplicate replicas by these hashes, so all ingesters must compute them alike.
+ * Unless the configuration names a Loki release, the function guesses: a request with a query plan
+ * comes from Loki 3, which is assumed to be 3.6 or later.
  */
 function createSampleHashPolicy(config: Config, logger: Logger): (hasPlan: boolean) => boolean {
   const configured = hashesSampleLabels(config);

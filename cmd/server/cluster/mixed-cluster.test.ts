@@ -7,15 +7,17 @@ import { readdir, readFile, rm } from "node:fs/promises";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { callServerStream, callUnary } from "../../../core/cluster/rpc/call.ts";
-import { asTenant, MERGING, OUR_QUERIER } from "../../../core/cluster/rpc/call-metadata.ts";
+import { asTenant, LOKITS_QUERIER_KEY, MERGING } from "../../../core/cluster/rpc/call-metadata.ts";
 import { INDEX_GATEWAY, QUERIER } from "../../../core/cluster/rpc/methods.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { RpcPeer } from "../../../core/ports/rpc.ts";
 import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
 
+/** Call options that make a gRPC request appear to come from a Loki querier. */
 const AS_LOKI = asTenant("fake");
-const AS_LOKITS = asTenant("fake", { metadata: { [OUR_QUERIER]: MERGING } });
+/** Call options that identify the caller as a lokits querier. */
+const AS_LOKITS = asTenant("fake", { metadata: { [LOKITS_QUERIER_KEY]: MERGING } });
 const FIRST_LINE_MS = Date.now() - 120_000;
 const RANGE_MS = { from: FIRST_LINE_MS - 1000, through: FIRST_LINE_MS + 1000 };
 const RANGE_NS = { start: msToNs(RANGE_MS.from), end: msToNs(RANGE_MS.through) };
@@ -43,9 +45,9 @@ function pushTenLines(url: string, app: string, lineLength = 0): Promise<void> {
   return pushLines(
     url,
     { app },
-    Array.from({ length: 10 }, (_, at) => [
-      msToNs(FIRST_LINE_MS) + BigInt(at),
-      `line ${at} plain`.padEnd(lineLength, "."),
+    Array.from({ length: 10 }, (_, lineIndex) => [
+      msToNs(FIRST_LINE_MS) + BigInt(lineIndex),
+      `line ${lineIndex} plain`.padEnd(lineLength, "."),
     ]),
   );
 }
@@ -62,7 +64,11 @@ async function querySamples(peer: RpcPeer, overrides: object = {}) {
   return responses.flatMap(({ series }) => series.flatMap((one) => one.samples));
 }
 
-async function lineCount(peer: RpcPeer, caller = AS_LOKI, overrides: object = {}): Promise<number> {
+async function queryLineCount(
+  peer: RpcPeer,
+  caller = AS_LOKI,
+  overrides: object = {},
+): Promise<number> {
   const responses = await Array.fromAsync(
     callServerStream(
       peer,
@@ -190,22 +196,22 @@ test("an ingester gives Loki queriers the labels and sizes of recently flushed c
   await flush(first);
   await assertIndexed();
   await restart("write");
-  assert.equal(await lineCount(cluster.dial("write")), 0);
+  assert.equal(await queryLineCount(cluster.dial("write")), 0);
   await assertIndexed();
 
   const url = await restart("all");
   const peer = cluster.dial("write");
-  assert.equal(await lineCount(peer), 10);
+  assert.equal(await queryLineCount(peer), 10);
   assert.equal((await querySamples(peer)).length, 10);
-  assert.equal(await lineCount(peer, AS_LOKITS), 0);
+  assert.equal(await queryLineCount(peer, AS_LOKITS), 0);
   assert.equal(
-    await lineCount(peer, AS_LOKI, {
+    await queryLineCount(peer, AS_LOKI, {
       deletes: [{ selector: '{app="a"} |= "line 3"', ...RANGE_NS }],
     }),
     9,
   );
 
-  await assert.rejects(lineCount(peer, AS_LOKI, { selector: "{" }));
+  await assert.rejects(queryLineCount(peer, AS_LOKI, { selector: "{" }));
   const metrics = await (await fetch(`${url}/metrics`)).text();
   const query = 'loki_request_duration_seconds_count{method="gRPC",route="/logproto.Querier/Query"';
   assert.ok(metrics.includes(`${query},status_code="success",ws="false"} 3\n`));

@@ -14,7 +14,7 @@ import { systemFetch } from "../../platform/network.ts";
 import { meteredConsul } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Gossip, type GossipDeps, openGossip } from "./gossip.ts";
-import { clientTls } from "./grpc.ts";
+import { readGrpcClientTls } from "./grpc.ts";
 
 export interface RingStores {
   /** Routes each ring key to its store. */
@@ -116,7 +116,7 @@ async function openEtcd(
   signal: AbortSignal,
 ): Promise<KeyValueStore> {
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
-  const tls = await clientTls(config, `${block}.etcd`);
+  const tls = await readGrpcClientTls(config, `${block}.etcd`);
   const endpoints = config.list(`${block}.etcd.endpoints`);
   if (tls === undefined) for (const url of endpoints) await loadSystemCaCertificates(url);
   const peers = endpoints.map((url) => {

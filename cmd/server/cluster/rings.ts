@@ -43,7 +43,10 @@ export interface Rings {
   lifecyclers(): ReadonlyMap<RingName, Lifecycler>;
 }
 
-/** Without a shared store, this process is the only member of each ring. */
+/**
+ * Creates the ring accessors. If no shared store is given, the rings are kept in memory and this
+ * process is their only member.
+ */
 export function openRings(
   config: Config,
   shared: RingStore | undefined,

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
-import { remoteFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import { createRemoteFlusher } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
 import { findStartProblems } from "../verify-config.ts";
@@ -80,7 +80,7 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   );
   assert.deepEqual(await patternCounts(frontend), { served: 80 });
 
-  await remoteFlush(cluster.dial("pattern-ingester"))([
+  await createRemoteFlusher(cluster.dial("pattern-ingester"))([
     {
       tenant: SINGLE_TENANT,
       id: "1",

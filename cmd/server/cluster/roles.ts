@@ -4,9 +4,9 @@
  */
 import { type Role, rolesOf, targetProblem } from "../../../core/config/targets.ts";
 import {
+  findRingStoreProblem,
   isSelfContained,
   NO_RING_BACKEND,
-  storeProblem,
 } from "../../../core/server/settings/ring-settings.ts";
 import type { CheckedSettings } from "../config.ts";
 import { dropRulerWithoutStorage } from "../ruler/ruler.ts";
@@ -38,5 +38,5 @@ function ringProblem({ loaded: { config, isSet } }: CheckedSettings): string | u
   const isConfigured = blocks.some(
     (block) => isSet(`${block}.store`) || !config.isDefaultBelow(block),
   );
-  return isConfigured ? storeProblem(config) : NO_RING_BACKEND;
+  return isConfigured ? findRingStoreProblem(config) : NO_RING_BACKEND;
 }

@@ -20,7 +20,7 @@ import { runtime } from "../../platform/runtime.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import { createCompactorCodecs } from "./compression-offload.ts";
-import { appliedDeletes } from "./deletes.ts";
+import { listAppliedDeletes } from "./deletes.ts";
 
 export const DEFAULT_CHUNK_MERGE: ChunkMergeSettings = {
   afterMs: 0,
@@ -32,11 +32,11 @@ export const DEFAULT_CHUNK_MERGE: ChunkMergeSettings = {
  * Reads the compactor's settings, including those for merging small chunks and for recompressing
  * old chunks on background threads.
  */
-export function compactorSettings(config: Config): CompactorSettings & {
+export function readCompactorSettings(config: Config): CompactorSettings & {
   readonly chunkMerge: ChunkMergeSettings;
   readonly recompression: RecompressSettings;
 } {
-  const recompression = recompressionAfter(config.ms("compactor.pack_after"));
+  const recompression = createRecompressSettings(config.ms("compactor.pack_after"));
   const chunkMerge = {
     afterMs: config.ms("compactor.join_after"),
     blockSize: config.number("ingester.chunk_block_size"),
@@ -45,10 +45,14 @@ export function compactorSettings(config: Config): CompactorSettings & {
   return { ...settingsOf(config), chunkMerge, recompression };
 }
 
-export function recompressionAfter(afterMs: number): RecompressSettings {
+export function createRecompressSettings(afterMs: number): RecompressSettings {
   return { afterMs, codecs: createCompactorCodecs(runtime.codecs) };
 }
 
+/**
+ * Returns, for each bucket, the stores and key prefix through which the compactor accesses its
+ * index and chunks.
+ */
 export function listIndexLocations({ all }: Buckets): IndexLocation[] {
   return all.map((bucket) => {
     const {
@@ -65,7 +69,7 @@ export function listIndexLocations({ all }: Buckets): IndexLocation[] {
 }
 
 /** Returns a lease holder ID that is unique to this process. */
-export function leaseHolder(instance = hostname()): string {
+export function createLeaseHolderId(instance = hostname()): string {
   return `${instance}-${process.pid}-${runtime.clock.nowMs()}`;
 }
 
@@ -74,16 +78,20 @@ export interface StartCompactorDeps {
   readonly buckets: Buckets;
   /** Undefined when deletes are off. */
   readonly requests: DeleteRequests | undefined;
+  /** Holds back each delete request until the ingesters have flushed the lines that it matches. */
   readonly barrier: FlushBarrier;
   readonly logger: Logger;
   readonly meter: Meter;
 }
 
-/** The caller must stop the compactor before the ingester. */
+/**
+ * Creates and starts the compactor. The caller must stop it before the ingester, because the
+ * compactor asks the ingester to flush.
+ */
 export function startCompactor(settings: AppSettings, deps: StartCompactorDeps): Compactor {
   const { config } = settings.loaded;
   const { buckets, requests, barrier, logger, meter } = deps;
-  const { deletes, ...rest } = compactorSettings(config);
+  const { deletes, ...rest } = readCompactorSettings(config);
   const compactor = new Compactor({
     ...runtime,
     ...rest,
@@ -93,8 +101,8 @@ export function startCompactor(settings: AppSettings, deps: StartCompactorDeps):
     schema: settings.schema,
     tenantLimits: settings.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
-    appliedDeletes: () => appliedDeletes(settings, logger),
-    holder: leaseHolder(settings.instanceId),
+    appliedDeletes: () => listAppliedDeletes(settings, logger),
+    holder: createLeaseHolderId(settings.instanceId),
     isLeader: () => isLeader(deps.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),
     retentionIntervalMs: config.ms("compactor.apply_retention_interval"),

@@ -1,6 +1,7 @@
 /**
- * Offloads block compression to other threads, which saves the push thread about a third of its
- * work.
+ * Wraps the compression codecs so that large chunk blocks are compressed on other threads. In an
+ * ingester, this saves the thread that handles pushes about a third of its work. The `hard` option
+ * asks for slower compression with a better ratio.
  */
 
 import { compressAsync, compressBlock } from "../../../adapters/runtime/bun/codecs.ts";
@@ -10,11 +11,11 @@ import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codec
 import { compressInBackground } from "../../platform/background.ts";
 
 /** A smaller block is faster to compress than to send to a thread. */
-const OFFLOAD_BYTES_MIN = 64 << 10;
+const MIN_OFFLOAD_BYTES = 64 << 10;
 /** The limit on offloaded blocks in flight. Beyond it, the caller compresses inline. */
-const PENDING_MAX = 32;
+const MAX_PENDING_BLOCKS = 32;
 
-/** Other encodings are too fast to gain from offloading. */
+/** The encodings that the compactor offloads. The others are too fast to benefit. */
 const SLOW_ENCODINGS: ReadonlySet<Encoding> = new Set([
   ENCODINGS.gzip,
   ENCODINGS.flate,
@@ -37,11 +38,14 @@ export function createIngesterCodecs(codecs: Codecs): Codecs {
     (options?.hard ? undefined : compressBlock(encoding, bytes)) ??
     codecs.compress(encoding, bytes, options);
   return withOffload({ ...codecs, compress }, (encoding, bytes, hard) =>
-    hard ? undefined : compressAsync(encoding, bytes)?.then(moveToShared),
+    hard ? undefined : compressAsync(encoding, bytes)?.then(moveToSharedMemory),
   );
 }
 
-/** Returns undefined if the block must be compressed inline. */
+/**
+ * Starts compressing a block on another thread, or returns undefined if the caller must compress it
+ * inline.
+ */
 type Offload = (
   encoding: Encoding,
   bytes: Uint8Array,
@@ -53,7 +57,7 @@ function withOffload(codecs: Codecs, offload: Offload): Codecs {
   return {
     ...codecs,
     compress: (encoding, bytes, { hard = false } = {}) => {
-      const shouldOffload = bytes.length >= OFFLOAD_BYTES_MIN && pending < PENDING_MAX;
+      const shouldOffload = bytes.length >= MIN_OFFLOAD_BYTES && pending < MAX_PENDING_BLOCKS;
       const compressed = shouldOffload ? offload(encoding, bytes, hard) : undefined;
       if (compressed === undefined) return codecs.compress(encoding, bytes, { hard });
       pending++;
@@ -62,7 +66,7 @@ function withOffload(codecs: Codecs, offload: Offload): Codecs {
   };
 }
 
-function moveToShared(bytes: Uint8Array): Uint8Array {
+function moveToSharedMemory(bytes: Uint8Array): Uint8Array {
   const copy = takeSharedCopy(bytes);
   if (copy !== bytes) release(bytes);
   return copy;

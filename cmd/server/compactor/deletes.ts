@@ -43,8 +43,9 @@ import { importLokiMarkers } from "./loki-markers.ts";
 
 export interface Deletes {
   /**
-   * The cache generation that queriers report to frontends. Absent if frontends get it from this
-   * process's compactor.
+   * Looks up the cache generation, a value that changes with a tenant's delete requests and so
+   * invalidates cached results. Queriers report it to frontends. Absent if frontends ask this
+   * process's compactor instead.
    */
   readonly generation?: GenerationLookup;
   /** The per-tenant filters that hide deleted lines. Absent when retention is off. */
@@ -81,7 +82,7 @@ export async function openDeletes(
   const { clock } = runtime;
   const { limits } = settings;
   const requests = await openRequestStore(settings, logger);
-  const active = activeDeletes(settings, requests, { logger, meter: metrics });
+  const active = createActiveDeletes(settings, requests, { logger, meter: metrics });
   metrics.onPrint((meter) => updateGauges(meter, active));
   const closing = new AbortController();
   const importOnce = async () => {
@@ -118,7 +119,7 @@ function hasCompactorAddress(config: Config): boolean {
   );
 }
 
-export function activeDeletes(
+export function createActiveDeletes(
   { limits, ingester }: AppSettings,
   requests: DeleteRequests,
   { logger, meter }: { readonly logger: Logger; readonly meter: Meter },
@@ -154,7 +155,7 @@ export async function openBucketRequests(
   settings: AppSettings,
   logger: Logger,
 ): Promise<BucketDeleteRequests> {
-  const { objects } = await deleteRequestStore(settings);
+  const { objects } = await resolveDeleteRequestStore(settings);
   // Failing fast reports an outage to the API client, and the compactor retries in its next run.
   return new BucketDeleteRequests({
     objects: failFastStore(objects),
@@ -206,7 +207,7 @@ async function openSqliteStore(
  * Returns the store named by `compactor.delete_request_store`, or by default the store of the
  * newest schema period.
  */
-export async function deleteRequestStore({
+export async function resolveDeleteRequestStore({
   loaded,
   schema,
   storage,
@@ -222,7 +223,7 @@ export async function deleteRequestStore({
  * Lists the delete requests that lokits or Loki has already applied to the bucket, even if deletes
  * have since been disabled.
  */
-export async function appliedDeletes(
+export async function listAppliedDeletes(
   settings: RequestSources,
   logger: Logger,
 ): Promise<DeleteRequest[]> {
@@ -248,7 +249,7 @@ export async function importFromLoki(
   requests: DeleteRequests,
   logger: Logger,
 ): Promise<boolean> {
-  const objects = failFastStore((await deleteRequestStore(settings)).objects);
+  const objects = failFastStore((await resolveDeleteRequestStore(settings)).objects);
   try {
     return await importLokiDeletes(settings, objects, requests, logger);
   } finally {

@@ -11,9 +11,9 @@ import type { Codecs } from "../../../core/ports/codecs.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { WalDisk } from "../../../core/ports/wal-disk.ts";
 import {
+  createFlushBarrier,
+  createRemoteFlusher,
   type FlushForDeletes,
-  flushBarrier,
-  remoteFlush,
 } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
@@ -27,7 +27,7 @@ import type { LocalIngester } from "../ingest/ingester.ts";
 /**
  * Returns a function that flushes the local ingester's chunks that match the given delete requests.
  */
-export function localFlush({
+export function createLocalFlusher({
   lifecycle,
   patterns,
   logger,
@@ -49,7 +49,7 @@ export function localFlush({
 }
 
 /** Returns a barrier that asks every ingester in the ring to flush. */
-export function serverBarrier(
+export function createServerFlushBarrier(
   settings: CheckedSettings,
   { rings, peers }: Cluster,
   localIngester: LocalIngester | undefined,
@@ -58,18 +58,18 @@ export function serverBarrier(
   const ingesters = () => {
     const flushers = new Map<string, FlushForDeletes>();
     if (localIngester !== undefined)
-      flushers.set(localIngester.lifecycler().id, localFlush(localIngester));
+      flushers.set(localIngester.lifecycler().id, createLocalFlusher(localIngester));
     for (const { id, address } of rings.ring("ingester").instances()) {
-      if (!flushers.has(id)) flushers.set(id, remoteFlush(peers.at(address)));
+      if (!flushers.has(id)) flushers.set(id, createRemoteFlusher(peers.at(address)));
     }
     // Pattern ingesters must drop the lines too, but their acknowledgement does not prove a flush.
     if (flushers.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
       for (const { id, address } of rings.ring("pattern-ingester").instances())
-        flushers.set(`pattern ingester ${id}`, remoteFlush(peers.at(address)));
+        flushers.set(`pattern ingester ${id}`, createRemoteFlusher(peers.at(address)));
     }
     return flushers;
   };
-  return flushBarrier({
+  return createFlushBarrier({
     ingesters,
     flushDelayMs: flushDelayMs(settings),
     clock: runtime.clock,
@@ -82,9 +82,9 @@ export function serverBarrier(
  * this machine, it holds back the requests that match lines in the WAL. Otherwise it holds back
  * requests until the flush delay has passed.
  */
-export function commandBarrier(settings: CheckedSettings, logger: Logger): FlushBarrier {
+export function createCliFlushBarrier(settings: CheckedSettings, logger: Logger): FlushBarrier {
   const { loaded, ingester, schema, walDir } = settings;
-  const delayBarrier = flushBarrier({
+  const delayBarrier = createFlushBarrier({
     ingesters: () => new Map(),
     flushDelayMs: flushDelayMs(settings),
     clock: runtime.clock,

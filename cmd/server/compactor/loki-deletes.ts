@@ -19,7 +19,7 @@ import type { AppSettings } from "../config.ts";
 
 /** Each imported request is recorded as an empty object `<tenant>/<id>` under this prefix. */
 const IMPORTED_PREFIX = `${STATE_PREFIX}deletes-from-loki/`;
-const FILE_BYTES_MAX = 256 << 20;
+const MAX_FILE_BYTES = 256 << 20;
 
 export interface RequestSources extends Pick<AppSettings, "loaded"> {
   readonly storage: Pick<AppSettings["storage"], "stores">;
@@ -50,7 +50,7 @@ export async function readLokiDeleteRequests(
         if (stored === undefined) continue;
         return await withKeysInError(key, async () =>
           decode(
-            await runtime.codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: FILE_BYTES_MAX }),
+            await runtime.codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: MAX_FILE_BYTES }),
           ),
         );
       }
@@ -61,7 +61,8 @@ export async function readLokiDeleteRequests(
   const sqlite = await read("delete_requests.sqlite", (file) => decodeSqlite(file, workingDir));
   // After Loki's move to SQLite the BoltDB file is stale: it may have requests that were cancelled since.
   if (sqlite && config.text("compactor.delete_request_store_db_type") === "sqlite") return sqlite;
-  const bolt = (await read("delete_requests", decodeLokiRequests)) ?? (await readLocal(workingDir));
+  const bolt =
+    (await read("delete_requests", decodeLokiRequests)) ?? (await readLocalBoltFile(workingDir));
   if (sqlite === undefined || bolt === undefined) return sqlite ?? bolt;
   const existingNames = new Set(sqlite.map(requestName));
   return [...sqlite, ...bolt.filter((request) => !existingNames.has(requestName(request)))];
@@ -115,7 +116,7 @@ function requestName({ tenant, id }: DeleteRequest): string {
   return `${tenant}/${id}`;
 }
 
-async function readLocal(workingDir: string): Promise<DeleteRequest[] | undefined> {
+async function readLocalBoltFile(workingDir: string): Promise<DeleteRequest[] | undefined> {
   if (workingDir === "") return undefined;
   const path = join(workingDir, "deletion/delete_requests/delete_requests");
   const file = await undefinedOn(["ENOENT"], readFile(path));

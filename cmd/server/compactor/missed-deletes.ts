@@ -30,12 +30,16 @@ export interface MissedDeletesOptions {
   readonly openRequests: () => Promise<DeleteRequests>;
   /** When the previous process last wrote to the WAL. */
   readonly writtenMs: number;
+  /** How long a new delete request can be cancelled. The compactor processes it only afterwards. */
   readonly cancelPeriodMs: number;
   readonly isClustered: boolean;
   readonly signal: AbortSignal;
 }
 
-/** Replays the WAL and starts the ingester. */
+/**
+ * Replays the WAL and starts the ingester. If retention is enabled, it also resubmits the delete
+ * requests that the ingester missed.
+ */
 export async function startWithMissedDeletes(
   settings: AppSettings,
   { lifecycle, ingester }: Pick<MissedDeletesOptions, "lifecycle" | "ingester">,
@@ -54,6 +58,10 @@ export async function startWithMissedDeletes(
   });
 }
 
+/**
+ * Starts the ingester, then resubmits the missed delete requests that match the replayed chunks,
+ * retrying on failure.
+ */
 export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
   const { lifecycle, ingester, signal } = options;
   const { clock, logger } = ingester.deps;
@@ -80,12 +88,12 @@ async function resubmitMissedRequests(
   replayed: readonly ReplayedRange[],
 ): Promise<void> {
   const { clock, logger, limits } = ingester.deps;
-  const dueMs = clock.nowMs() - cancelPeriodMs;
+  const processableBeforeMs = clock.nowMs() - cancelPeriodMs;
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
     if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
     // A compactor in another process may be processing this request right now.
     const deletesPhysically = limits.of(tenant).deletionMode === "filter-and-delete";
-    return isClustered && deletesPhysically && createdMs < dueMs;
+    return isClustered && deletesPhysically && createdMs < processableBeforeMs;
   };
   const requests = await openRequests();
   const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);

@@ -1,6 +1,6 @@
 /**
- * Gets delete requests when the compactor is another process: from the compactor, or else from the
- * bucket.
+ * Provides delete requests to a process that does not run the compactor. They are fetched from the
+ * compactor if its address is configured, and are otherwise read from the bucket.
  */
 
 import type { Config } from "../../../core/config/config.ts";
@@ -8,18 +8,18 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import {
-  compactorByHttp,
-  compactorByRpc,
-  compactorClient,
+  createCompactorClient,
+  createGrpcCompactorTransport,
+  createHttpCompactorTransport,
 } from "../../../core/server/grpc/compactor/compactor-client.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth } from "../auth/cluster-auth.ts";
-import { grpcDialer } from "../cluster/grpc.ts";
+import { getClusterAuth } from "../auth/cluster-auth.ts";
+import { createGrpcDialer } from "../cluster/grpc.ts";
 import type { AppSettings } from "../config.ts";
-import { activeDeletes, type Deletes, openBucketRequests } from "./deletes.ts";
+import { createActiveDeletes, type Deletes, openBucketRequests } from "./deletes.ts";
 
 /** Returns undefined if no compactor address is configured. */
 async function openCompactorClient(
@@ -29,24 +29,29 @@ async function openCompactorClient(
   const transport = await openCompactorTransport(config, signal);
   return (
     transport &&
-    compactorClient({ transport, clock: runtime.clock, search: runtime.search, logger })
+    createCompactorClient({ transport, clock: runtime.clock, search: runtime.search, logger })
   );
 }
 
 async function openCompactorTransport(config: Config, signal: AbortSignal) {
   const address = config.text("common.compactor_grpc_address");
   const url = config.text("common.compactor_address");
-  const { headers } = await clusterAuth(config);
+  const { headers } = await getClusterAuth(config);
   const fetchAsMember = (request: Request) => {
     for (const [name, value] of Object.entries(headers())) request.headers.set(name, value);
     return systemFetch(request.url, { headers: request.headers, signal: request.signal });
   };
-  if (address === "") return url === "" ? undefined : compactorByHttp(url, fetchAsMember);
-  const peer = (await grpcDialer(config, "compactor_grpc_client")).connect(address);
+  if (address === "")
+    return url === "" ? undefined : createHttpCompactorTransport(url, fetchAsMember);
+  const peer = (await createGrpcDialer(config, "compactor_grpc_client")).connect(address);
   signal.addEventListener("abort", () => peer.close(), { once: true });
-  return compactorByRpc(peer);
+  return createGrpcCompactorTransport(peer);
 }
 
+/**
+ * Sets up the filtering of deleted lines at query time. The result has no request store or HTTP
+ * routes, since those belong to the compactor.
+ */
 export async function openRemoteDeletes(
   settings: AppSettings,
   deps: { readonly logger: Logger; readonly metrics: Metrics; readonly signal: AbortSignal },
@@ -57,7 +62,7 @@ export async function openRemoteDeletes(
   const { logger, metrics: meter } = deps;
   const filters =
     (await openCompactorClient(config, deps)) ??
-    activeDeletes(settings, await openBucketRequests(settings, logger), { logger, meter });
+    createActiveDeletes(settings, await openBucketRequests(settings, logger), { logger, meter });
   return {
     ...base,
     filters,
@@ -70,7 +75,7 @@ export async function openRemoteDeletes(
  * Returns a lookup of the cache generation: the part of a frontend's cache keys that changes when
  * delete requests change. Returns undefined if none is needed, as when retention is off.
  */
-export async function cacheGeneration(
+export async function openCacheGenerationLookup(
   settings: AppSettings,
   deps: { readonly logger: Logger; readonly meter: Meter; readonly signal: AbortSignal },
 ): Promise<GenerationLookup | undefined> {
@@ -91,7 +96,7 @@ export async function cacheGeneration(
       hint: "set common.compactor_grpc_address to ask the compactor instead",
     },
   );
-  const active = activeDeletes(settings, await openBucketRequests(settings, logger), deps);
+  const active = createActiveDeletes(settings, await openBucketRequests(settings, logger), deps);
   return (tenants) =>
     active.generation(tenants).catch((err) => {
       logger.log("warn", "failed to read delete requests, bypassing the results cache", { err });

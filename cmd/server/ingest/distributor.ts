@@ -17,7 +17,7 @@ import { teePatterns } from "../../../core/server/grpc/patterns/tee.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
-import { countedPusher, timedPusher } from "../telemetry/metrics.ts";
+import { withAppendCounters, withPushDurations } from "../telemetry/metrics.ts";
 
 export interface DistributorDeps {
   /** The local ingester, if any. */
@@ -30,8 +30,10 @@ export interface DistributorDeps {
   readonly signal: AbortSignal;
 }
 
+/** How the distributor reaches the ingesters. */
 interface Forwarding {
   readonly pusher: Pusher;
+  /** Returns the ingesters to poll for per-stream ingestion rates, which drive stream sharding. */
   readonly rates: () => readonly StreamRateSource[];
   /** The number of distributors that share each tenant's rate limit. */
   readonly distributors: () => number;
@@ -67,23 +69,23 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
 
 function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwarding {
   const { ingester, rings, peers, meter } = deps;
-  const local = ingester && timedPusher(ingester, meter);
-  const direct = local && countedPusher(local, meter);
+  const localPusher = ingester && withPushDurations(ingester, meter);
+  const standalonePusher = localPusher && withAppendCounters(localPusher, meter);
   if (!rings.isShared && ingester !== undefined)
-    return { pusher: direct!, rates: () => [ingester.rates], distributors: () => 1 };
+    return { pusher: standalonePusher!, rates: () => [ingester.rates], distributors: () => 1 };
 
   const { config } = settings.loaded;
   const ring = rings.ring("ingester");
   const lifecycler = ingester && rings.lifecycler("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
-  const replicated = new RingPusher({
+  const ringPusher = new RingPusher({
     ring,
     clock: runtime.clock,
     meter,
     retryMs: timeoutMs,
     pusherAt: ({ id, address }) =>
-      local !== undefined && id === lifecycler?.id
-        ? local
+      localPusher !== undefined && id === lifecycler?.id
+        ? localPusher
         : remotePusher(peers.at(address), timeoutMs),
   });
   // Connects in advance so that the first push does not wait.
@@ -99,16 +101,16 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
   const pusher: Pusher = {
     // A monolith without peers stores one replica instead of failing the quorum.
     push: (tenant, streams) =>
-      direct !== undefined && rings.history?.isStandalone
-        ? direct.push(tenant, streams)
-        : replicated.push(tenant, streams),
+      standalonePusher !== undefined && rings.history?.isStandalone
+        ? standalonePusher.push(tenant, streams)
+        : ringPusher.push(tenant, streams),
   };
   return {
     pusher: config.bool("pattern_ingester.enabled")
       ? teePatterns(pusher, { ring: rings.ring("pattern-ingester"), peers, meter, timeoutMs })
       : pusher,
     rates: () =>
-      settings.limits.someShardStreams
+      settings.limits.anyTenantShardsStreams
         ? ring.healthy("read").map(({ address }) => remoteRates(peers.at(address), ratesTimeoutMs))
         : [],
     distributors: () => Math.max(1, distributors.healthy("reporting").length),

@@ -1,4 +1,9 @@
-/** Wires the ingester module: start, shutdown with or without a flush, and admin actions. */
+/**
+ * Builds this process's ingester and defines how it starts and stops. Three similarly named objects
+ * are involved: the `Ingester` holds recent lines in memory, its `lifecycle` replays the
+ * write-ahead log (WAL) and flushes chunks, and the `lifecycler` (Loki's term) maintains its entry
+ * in the hash ring. The admin actions for flushing and shutting down are implemented here too.
+ */
 
 import { hostname } from "node:os";
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
@@ -58,9 +63,11 @@ export interface LocalIngester {
   readonly lifecycle: IngesterLifecycle;
   /** Reads in-memory lines once the WAL is replayed. */
   readonly source: LogSource;
+  /** Tracks the recently flushed chunks, which queriers may not yet see in the index. */
   readonly uploaded: UploadedChunks;
   readonly patterns: PatternStore | undefined;
   readonly buckets: Buckets;
+  /** The marker file that makes the next shutdown flush, if a path for it is configured. */
   readonly marker: ShutdownMarker | undefined;
   readonly logger: Logger;
   /** The ring lifecycler. Call it only after the ring is open. */
@@ -127,7 +134,8 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
 }
 
 /**
- * LEAVING stops pushes at once. The ingester stays in the ring for queries until it has stopped.
+ * Stops the ingester and leaves the ring. The ring state first changes to LEAVING, so that
+ * distributors stop sending pushes while queriers can still read from the ingester.
  */
 async function stopAndLeaveRing(
   local: LocalIngester,
@@ -174,14 +182,14 @@ export function createIngesterModule(
       await local.lifecycler().join();
     },
     stop: async () => {
-      const flush = await flushesAtStop(settings, local);
+      const flush = await shouldFlushOnStop(settings, local);
       await stopAndLeaveRing(local, { flush, keepsTokens: true });
     },
     unready: createReadinessCheck({
       phase: () => lifecycle.phase,
       clock: runtime.clock,
       waitMs,
-      inRing: () => checkRingReady(rings().members("ingester"), ringCheck(config, rings())),
+      inRing: () => checkRingReady(rings().members("ingester"), createRingCheck(config, rings())),
     }),
     state: () => STATE_BY_PHASE[lifecycle.phase.name],
   };
@@ -208,7 +216,7 @@ async function loadRecentUploads(settings: AppSettings, local: LocalIngester): P
   }
 }
 
-function ringCheck(config: Config, rings: Rings): RingCheck {
+function createRingCheck(config: Config, rings: Rings): RingCheck {
   const { heartbeatTimeoutMs } = rings.config("ingester").lookup;
   return {
     id: rings.lifecycler("ingester").id,
@@ -225,10 +233,10 @@ export async function isCoveredByWal(
 ): Promise<boolean> {
   if (!settings.ingester.wal.enabled) return false;
   // A shutdown request that is in progress also expects the lines to reach the store.
-  return local.lifecycle.phase.name === "running" && !(await flushesAtStop(settings, local));
+  return local.lifecycle.phase.name === "running" && !(await shouldFlushOnStop(settings, local));
 }
 
-async function flushesAtStop(
+async function shouldFlushOnStop(
   { ingester }: AppSettings,
   { marker, logger }: LocalIngester,
 ): Promise<boolean> {
@@ -236,7 +244,7 @@ async function flushesAtStop(
 }
 
 /** Implements the admin routes. `requestStop` ends the process. */
-export function ingesterAdmin(local: LocalIngester, requestStop: () => void): IngesterAdmin {
+export function createIngesterAdmin(local: LocalIngester, requestStop: () => void): IngesterAdmin {
   const { lifecycle, marker } = local;
   return {
     ...(marker === undefined ? {} : { shutdownMarker: marker }),

@@ -5,7 +5,7 @@
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { startCompactor } from "../compactor/compactor.ts";
-import { serverBarrier } from "../compactor/flush-barrier.ts";
+import { createServerFlushBarrier } from "../compactor/flush-barrier.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import type { ModuleContext } from "./context.ts";
 
@@ -21,7 +21,7 @@ export function compactorModule(
     needs: ["grpc", "deletes", hasRole("ingester") ? "ingester" : "store"],
     open: () => {
       const { rings } = cluster.instance;
-      const barrier = serverBarrier(settings, cluster.instance, ingester, logger);
+      const barrier = createServerFlushBarrier(settings, cluster.instance, ingester, logger);
       return startCompactor(settings, {
         rings,
         buckets,

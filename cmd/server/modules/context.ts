@@ -10,7 +10,7 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
-import { reloadLimits } from "../../../core/server/settings/reload-limits.ts";
+import { runLimitsReloadLoop } from "../../../core/server/settings/reload-limits.ts";
 import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { StoreCallTracker } from "../../../core/storage/store/objects/shutdown-timeout.ts";
@@ -25,7 +25,7 @@ import type { AppSettings } from "../config.ts";
 import { initDataFolder } from "../data-folder.ts";
 import { instanceName } from "../ingest/ingester.ts";
 import { Patterns } from "../query/patterns.ts";
-import { queryMemory } from "../query/query-memory.ts";
+import { createQueryMemory } from "../query/query-memory.ts";
 import { makeChunkFolder } from "../storage/chunk-folder.ts";
 import { ServedStore } from "../storage/served-store.ts";
 import { openMetrics } from "../telemetry/metrics.ts";
@@ -89,7 +89,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   const patterns = config.bool("pattern_ingester.enabled")
     ? new Patterns(config, roles, () => cluster.instance)
     : undefined;
-  const queryBudget = queryMemory(config, metrics);
+  const queryBudget = createQueryMemory(config, metrics);
   return {
     settings,
     storage,
@@ -117,7 +117,7 @@ export function sharedModules(context: ModuleContext): Module[] {
       name: "limits",
       needs: [],
       start: (signal) => {
-        void reloadLimits(limits, { everyMs, clock: runtime.clock, ...telemetry, signal });
+        void runLimitsReloadLoop(limits, { everyMs, clock: runtime.clock, ...telemetry, signal });
       },
     },
     { name: "runtime-config", needs: ["limits"] },

@@ -16,7 +16,7 @@ import { createQuerySources, createTailSource } from "../cluster/ingester-rpc.ts
 import type { Server } from "../http-server.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import { createWorkerModule } from "../query/query-queue.ts";
-import { fetchBounds } from "../storage/served-store.ts";
+import { readFetchBounds } from "../storage/served-store.ts";
 import type { ModuleContext } from "./context.ts";
 
 export function querierModule(
@@ -53,7 +53,7 @@ export function querierModule(
         clock,
         workers: runtime.workers,
         memory: queryBudget,
-        fetch: fetchBounds(config),
+        fetch: readFetchBounds(config),
       });
     },
   });

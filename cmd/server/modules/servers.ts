@@ -21,7 +21,7 @@ import { ringsToJoin } from "../cluster/cluster.ts";
 import { createIngesterHandlers } from "../cluster/ingester-rpc.ts";
 import { ringPages } from "../cluster/ring-pages.ts";
 import { sharesRings } from "../cluster/rings.ts";
-import { localFlush } from "../compactor/flush-barrier.ts";
+import { createLocalFlusher } from "../compactor/flush-barrier.ts";
 import { wireRetentionRoutes } from "../compactor/retention.ts";
 import { openServer, type Server, type ServerDeps } from "../http-server.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
@@ -94,7 +94,7 @@ export function httpModule(
         requestStop,
         ingester,
         tracer: tracing.instance,
-        patterns: patterns?.source(
+        patterns: patterns?.createSource(
           hasRole("query-frontend") ? frontend.instance?.patterns : undefined,
         ),
         routes: hasRole("ruler") ? [...routes, ...rules.instance.routes] : routes,
@@ -135,8 +135,8 @@ export function grpcModule(
         ...(serves("index-gateway") && serveIndex(buckets.source, settings.schema)),
         ...(hasRole("compactor") &&
           serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
-        ...(ingester && serveFlush(localFlush(ingester))),
-        ...patterns?.handlers(),
+        ...(ingester && serveFlush(createLocalFlusher(ingester))),
+        ...patterns?.createHandlers(),
         ...(hasRole("ruler") && rules.instance.handlers),
       }),
     close: (instance) => instance?.stop(GRPC_STOP_MS),

@@ -7,9 +7,9 @@ import type { QueryService } from "../../../core/ports/query-service.ts";
 import { QuerierApi } from "../../../core/query/frontend/querier-api.ts";
 import { createFrontend } from "../../../core/query/frontend/service.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth } from "../auth/cluster-auth.ts";
+import { getClusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { cacheGeneration } from "../compactor/remote-deletes.ts";
+import { openCacheGenerationLookup } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
 import { type CacheDeps, openCache } from "../storage/caches.ts";
 import { type FrontendQueue, openFrontendQueue } from "./query-queue.ts";
@@ -37,7 +37,7 @@ export async function openFrontend(
   const queue = await openFrontendQueue(config, cluster, deps);
   const triesMax = Math.max(1, config.number("query_range.max_retries"));
   const { querier } = deps;
-  const generation = await cacheGeneration(settings, deps);
+  const generation = await openCacheGenerationLookup(settings, deps);
   const tailUrl = config.text("frontend.tail_proxy_url");
   const api = new QuerierApi({ queriers: queue.queriers, triesMax });
   const frontend = createFrontend({
@@ -51,7 +51,9 @@ export async function openFrontend(
   });
   const service = {
     ...frontend,
-    ...(tailUrl !== "" && { tail: createTailProxy(tailUrl, (await clusterAuth(config)).headers) }),
+    ...(tailUrl !== "" && {
+      tail: createTailProxy(tailUrl, (await getClusterAuth(config)).headers),
+    }),
     ...(querier && { tail: querier.tail.bind(querier), lines: querier.lines.bind(querier) }),
   };
   return { ...queue, service, patterns: api, close: () => shutdown.abort() };

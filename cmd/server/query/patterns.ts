@@ -1,4 +1,9 @@
-/** Wires the storing, serving and querying of patterns when `pattern_ingester.enabled` is set. */
+/**
+ * Wires log pattern detection when `pattern_ingester.enabled` is set. A pattern is a template
+ * shared by similar log lines. Dedicated pattern ingesters detect the patterns if the cluster has
+ * any; otherwise the ordinary ingesters do. This class owns the local pattern store, and provides
+ * the query source, gRPC handlers and server module that suit this process's roles.
+ */
 
 import { PatternStore } from "../../../core/analysis/patterns/pattern-store.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -47,7 +52,7 @@ export class Patterns {
    * Returns the source for the patterns HTTP API. The argument is the source of this process's
    * query frontend, if it has one.
    */
-  source(frontendSource: PatternSource | undefined): PatternSource {
+  createSource(frontendSource: PatternSource | undefined): PatternSource {
     const { rings, peers } = this.#cluster();
     if (!this.#roles.includes("querier")) return frontendSource ?? this.store;
     const clusterSource = clusterPatterns({
@@ -63,7 +68,7 @@ export class Patterns {
     };
   }
 
-  handlers(): RpcHandlers {
+  createHandlers(): RpcHandlers {
     if (this.#roles.includes("ingester")) return serveIngesterPatterns(this.store, runtime.clock);
     if (!this.#roles.includes("pattern-ingester")) return {};
     return {

@@ -13,7 +13,7 @@ import { runtime } from "../../platform/runtime.ts";
  */
 const QUERY_MEMORY_SHARE = 1 / 6;
 
-export function queryMemory(config: Config, meter: Meter): QueryMemory {
+export function createQueryMemory(config: Config, meter: Meter): QueryMemory {
   const process = processMemory();
   const bytes = config.bytes("querier.max_inflight_query_bytes");
   const pool = new MemoryPool(bytes > 0 ? bytes : QUERY_MEMORY_SHARE * process.limit);

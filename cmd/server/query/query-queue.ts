@@ -1,4 +1,9 @@
-/** Wires the query queue: the frontend's side, the scheduler and the querier's worker. */
+/**
+ * Wires the queue that carries queries from frontends to queriers. Depending on the configuration,
+ * a frontend queues queries itself, hands them to a query scheduler, or sends them straight to a
+ * querier's URL. In the first two cases, a worker in each querier pulls the queries over gRPC. This
+ * file builds the frontend's side, the scheduler and the worker.
+ */
 
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
@@ -17,12 +22,15 @@ import type { QueueLimits } from "../../../core/query/scheduler/request-queue.ts
 import { Scheduler } from "../../../core/query/scheduler/scheduler.ts";
 import { SchedulerClient } from "../../../core/query/scheduler/scheduler-client.ts";
 import type { Module } from "../../../core/server/lifecycle/module.ts";
-import { frontendQueue, querierQueue } from "../../../core/server/settings/queue-config.ts";
+import {
+  readFrontendQueueConfig,
+  readQuerierQueueConfig,
+} from "../../../core/server/settings/queue-config.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { clusterAuth } from "../auth/cluster-auth.ts";
+import { getClusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { openPeerPool } from "../cluster/grpc.ts";
 import { firstAddress, joinHost } from "../cluster/member-address.ts";
@@ -39,8 +47,8 @@ const RING_POLL_MS = 3000;
 function discoverSchedulers(addresses: string | "ring", { rings }: Cluster, logger: Logger) {
   if (addresses !== "ring") return addressLookup(addresses, logger);
   const ring = rings.ring("query-scheduler");
-  // Loki's schedulers are active only while they own token 0, and its queriers connect to no
-  // others.
+  // Use only the schedulers that the ring assigns to token 0. Loki treats those as the active
+  // schedulers, and its queriers connect to no others.
   return async () =>
     ring.instances().length === 0
       ? []
@@ -59,10 +67,10 @@ export async function openFrontendQueue(
   cluster: Cluster,
   { limits, logger, signal }: QueueDeps & { readonly limits: LimitsProvider },
 ): Promise<FrontendQueue> {
-  const queue = frontendQueue(config);
+  const queue = readFrontendQueueConfig(config);
   if (queue.kind === "http") {
     return {
-      queriers: httpQueriers(queue.url, (await clusterAuth(config)).headers, systemFetch),
+      queriers: httpQueriers(queue.url, (await getClusterAuth(config)).headers, systemFetch),
       handlers: {},
       unready: () => undefined,
     };
@@ -172,7 +180,7 @@ async function startWorker(
   cluster: Cluster,
   { logger, signal, fetch }: QueueDeps & { readonly fetch: Fetch },
 ): Promise<{ readonly done: Promise<void> } | undefined> {
-  const queue = querierQueue(config);
+  const queue = readQuerierQueueConfig(config);
   if (queue.kind === "http" || queue.addresses === "") return undefined;
   const { addresses } = queue;
   const shutdown = new AbortController();

@@ -20,7 +20,10 @@ type Opener = (telemetry: StoreTelemetry) => Promise<RuleStorage>;
 
 const BUCKET_TYPES = ["s3", "gcs", "azure"];
 
-/** Returns undefined if no supported storage is configured. */
+/**
+ * Returns a function that opens the rule storage, or undefined if no supported storage is
+ * configured.
+ */
 export function ruleStorageOpener(config: Config): Opener | undefined {
   const thanosStorage = config.bool("storage_config.use_thanos_objstore")
     ? thanosOpener(config)

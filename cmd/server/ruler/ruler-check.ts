@@ -69,7 +69,11 @@ function includesRuler(config: Config): boolean {
   return rolesOf(targets, { legacy: config.bool("legacy_read_target") }).includes("ruler");
 }
 
-/** The first release had no ruler and ignored its block, so a single process without rules must still start. */
+/**
+ * Whether the server may start despite an invalid `ruler` block, which it may with `-target=all`
+ * and no rules. The first lokits release ignored that block, and such configurations must keep
+ * working.
+ */
 async function canServeWithoutRuler(config: Config): Promise<boolean> {
   if (config.text("target") !== "all") return false;
   try {

@@ -25,7 +25,7 @@ import { rulerNetwork } from "./ruler-network.ts";
  * Loads the given `ruler` block, which must configure one receiver, and posts to that receiver.
  * Returns the failure, or undefined on success.
  */
-async function post(ruler: object) {
+async function postToReceiver(ruler: object) {
   const { alertTargets, writeTargets } = readTenantSettings(
     (
       await loadRulerConfig({
@@ -69,7 +69,7 @@ test("each authentication method sets its Authorization header", () =>
           "AWS4-HMAC-SHA256 Credential=K/",
         ],
       ] as const) {
-        assert.equal(await post(ruler), undefined);
+        assert.equal(await postToReceiver(ruler), undefined);
         assert.equal(requests.at(-1)!.headers["authorization"]?.slice(0, header.length), header);
       }
     }),
@@ -77,7 +77,7 @@ test("each authentication method sets its Authorization header", () =>
 
 test("a redirect is neither followed nor retried", () =>
   withWebhook(async ({ url, requests }) => {
-    assert.deepEqual(await post({ webhook_url: `${url}/moved` }), {
+    assert.deepEqual(await postToReceiver({ webhook_url: `${url}/moved` }), {
       status: 307,
       text: "bad response status 307: redirects are not followed",
       isRetryable: false,
@@ -113,8 +113,10 @@ test(
       await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
       const alertmanager_url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
       const isAccepted = async (keys: string[][]) =>
-        (await post({ alertmanager_url, alertmanager_client: Object.fromEntries(keys) })) ===
-        undefined;
+        (await postToReceiver({
+          alertmanager_url,
+          alertmanager_client: Object.fromEntries(keys),
+        })) === undefined;
       try {
         assert.deepEqual(
           [
@@ -131,7 +133,8 @@ test(
     }),
 );
 
-const postRemoteWrite = (client: object) => post({ remote_write: { enabled: true, client } });
+const postRemoteWrite = (client: object) =>
+  postToReceiver({ remote_write: { enabled: true, client } });
 
 test("sigv4 signs with the keys of the default chain or of a role, in the region of the environment", async () => {
   await using server = await startTokenServer(({ fields }) =>

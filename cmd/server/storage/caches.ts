@@ -18,13 +18,13 @@ import { type ConfiguredStore, wrapStores } from "../../stores/store-config.ts";
 
 export const MEMCACHED_PORT = 11211;
 /** The send buffer limit per server. */
-const WAITING_BYTES_MAX = 32 << 20;
+const MAX_SEND_BUFFER_BYTES = 32 << 20;
 /** memcached interprets a larger expiration as a Unix timestamp. */
-const EXPIRATION_SECONDS_MAX = 30 * 86_400;
+const MAX_EXPIRATION_SECONDS = 30 * 86_400;
 /** The retry interval after a failed server lookup. */
 const LOOKUP_RETRY_MS = 5000;
 
-const DEFAULT_BUDGET_MAX = 512 << 20;
+const MAX_DEFAULT_BUDGET_BYTES = 512 << 20;
 const CACHE_SIZE_KEYS = [
   "chunk_cache_bytes",
   "index_segment_cache_bytes",
@@ -41,7 +41,7 @@ const RESULTS_CACHES = [
 const memoryCaches = new WeakMap<Config, MemoryCache>();
 
 /** Returns the server's in-process cache. There is one instance per configuration. */
-export function memoryCache(config: Config): MemoryCache {
+export function getMemoryCache(config: Config): MemoryCache {
   let cache = memoryCaches.get(config);
   if (cache === undefined) {
     const budget = config.bytes("storage_config.memory_cache_bytes") || defaultBudget(config);
@@ -55,7 +55,7 @@ export function memoryCache(config: Config): MemoryCache {
  * plus every individual cache size that is configured explicitly.
  */
 function defaultBudget(config: Config): number {
-  let bytes = Math.min(DEFAULT_BUDGET_MAX, Math.floor(memoryLimit() / 4));
+  let bytes = Math.min(MAX_DEFAULT_BUDGET_BYTES, Math.floor(memoryLimit() / 4));
   for (const name of CACHE_SIZE_KEYS) {
     const key = `storage_config.${name}`;
     if (!config.isDefault(key)) bytes += config.bytes(key);
@@ -84,7 +84,7 @@ export function withMemcached(
   deps: CacheDeps & { readonly compacts: boolean },
 ): ConfiguredStore {
   const openIfMemcached = (block: string) =>
-    serverNames(config, block) === "" ? undefined : openCache(config, block, deps);
+    readMemcachedAddresses(config, block) === "" ? undefined : openCache(config, block, deps);
   const chunks = openIfMemcached("chunk_store_config.chunk_cache_config");
   const written = openIfMemcached("chunk_store_config.write_dedupe_cache_config");
   // A compactor does not cache index files, because it must notice when they are deleted.
@@ -118,12 +118,12 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
   const client = `${block}.memcached_client`;
   const number = (key: string) => config.number(`${client}.${key}`);
   const ms = (key: string) => config.ms(`${client}.${key}`);
-  const names = serverNames(config, block);
+  const names = readMemcachedAddresses(config, block);
   if (names === "") {
     const megabytes = config.number(`${block}.embedded_cache.max_size_mb`);
     const ttlMs = config.ms(`${block}.embedded_cache.ttl`);
     return new EmbeddedCache({
-      memory: memoryCache(config),
+      memory: getMemoryCache(config),
       bytesMax: megabytes * 2 ** 20,
       ttlMs,
       clock: runtime.clock,
@@ -150,27 +150,30 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
   const cache = new MemcachedCache({
     servers: () => servers,
     tls,
-    expirationSeconds: Math.min(EXPIRATION_SECONDS_MAX, Math.ceil(expirationMs / 1000)),
+    expirationSeconds: Math.min(MAX_EXPIRATION_SECONDS, Math.ceil(expirationMs / 1000)),
     timeoutMs: ms("timeout"),
     itemBytesMax: number("max_item_size"),
     batchKeys: Math.max(1, config.number(`${block}.memcached.batch_size`)),
     failuresMax: Math.max(1, number("circuit_breaker_consecutive_failures")),
     pauseMs: ms("circuit_breaker_timeout"),
-    waitingBytesMax: WAITING_BYTES_MAX,
+    waitingBytesMax: MAX_SEND_BUFFER_BYTES,
   });
   signal.addEventListener("abort", () => cache.close(), { once: true });
   return meteredMemcached(cache, block, meter);
 }
 
 /** Returns the configured addresses, or an SRV name built from host and service. */
-export function serverNames(config: Config, block: string): string {
+export function readMemcachedAddresses(config: Config, block: string): string {
   const [addresses, host, service] = ["addresses", "host", "service"].map((key) =>
     config.text(`${block}.memcached_client.${key}`),
   );
   return addresses || (host === "" ? "" : `dnssrv+_${service}._tcp.${host}`);
 }
 
-/** Throws when a file cannot be read. */
+/**
+ * Reads a memcached client's TLS options, or returns undefined if TLS is off. Throws if a
+ * certificate or key file cannot be read.
+ */
 export function memcachedTls(config: Config, block: string): ConnectionOptions | undefined {
   const client = `${block}.memcached_client`;
   if (!config.bool(`${client}.tls_enabled`)) return undefined;

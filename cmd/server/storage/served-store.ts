@@ -1,6 +1,8 @@
 /**
- * Sets up a server's access to its buckets, with chunk and index caches and request metrics, and
- * runs the background sync of cached index files.
+ * Sets up a server's access to its buckets, with chunk and index caches and request metrics. Index
+ * files of a remote bucket are cached on local disk and kept current by a background sync. The
+ * index tables of the last `query_ready_num_days` days, called query-ready, are downloaded at
+ * startup. "Shipper" is Loki's name for the configuration block of an index type (TSDB or BoltDB).
  */
 
 import { resolve } from "node:path";
@@ -27,7 +29,7 @@ import { serverSegments } from "../../stores/segments.ts";
 import type { ConfiguredStore, PeriodStore } from "../../stores/store-config.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import { ActiveIndex } from "./active-index.ts";
-import { memoryCache, withMemcached } from "./caches.ts";
+import { getMemoryCache, withMemcached } from "./caches.ts";
 
 export interface ServedStoreDeps {
   readonly config: Config;
@@ -73,11 +75,11 @@ export class ServedStore {
     const days = config.number(`${newestShipperBlock}.query_ready_num_days`);
     this.#queryReadyDays = {
       of: (tenant) => Math.max(days, limits.of(tenant as Tenant).queryReadyIndexDays),
-      max: () => Math.max(days, limits.queryReadyIndexDaysMax),
+      max: () => Math.max(days, limits.maxQueryReadyIndexDays),
     };
     const indexCacheSettings = storage.stores.map((store): IndexCacheSettings => {
       const location = config.text(`${shipperBlock(store)}.cache_location`);
-      const folder = cacheFolder(location, store, storage);
+      const folder = openIndexCacheFolder(location, store, storage);
       const ttlMs = config.ms(`${shipperBlock(store)}.cache_ttl`);
       return {
         ...(keepsCopies && { onUpload: this.#activeIndex.saveLocalCopy.bind(this.#activeIndex) }),
@@ -104,7 +106,7 @@ export class ServedStore {
       uploader,
       keepings: indexCacheSettings,
       segments: serverSegments(config, storage.stores.length),
-      memory: memoryCache(config),
+      memory: getMemoryCache(config),
       cacheBytes: chunkCacheBytes(config, storage) / storage.stores.length,
       impatient: true,
     });
@@ -136,9 +138,10 @@ export class ServedStore {
 }
 
 /**
- * The prefetch limits of one query. Low concurrency suffices for any store and is quick to cancel.
+ * Returns how many bytes and concurrent reads (`spans`) one query may have in flight. Concurrency
+ * is capped, because a low value suffices for any store and keeps cancellation fast.
  */
-export function fetchBounds(config: Config): FetchBounds {
+export function readFetchBounds(config: Config): FetchBounds {
   const parallel = config.number("storage_config.max_parallel_get_chunk");
   return {
     bytes: config.bytes("storage_config.max_bytes_in_flight"),
@@ -146,8 +149,11 @@ export function fetchBounds(config: Config): FetchBounds {
   };
 }
 
-/** Returns undefined if no location is configured or the store is already local. */
-function cacheFolder(
+/**
+ * Opens the local folder that caches a store's index files. Returns undefined if no location is
+ * configured or the store is already local.
+ */
+function openIndexCacheFolder(
   location: string,
   store: PeriodStore,
   { stores }: ConfiguredStore,

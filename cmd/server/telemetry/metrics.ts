@@ -16,7 +16,7 @@ import { FAMILIES } from "../../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { BUILD } from "../../platform/version.ts";
-import { memoryCache } from "../storage/caches.ts";
+import { getMemoryCache } from "../storage/caches.ts";
 
 export function openMetrics(config: Config): Metrics {
   const metrics = new Metrics(FAMILIES);
@@ -41,8 +41,8 @@ export function openMetrics(config: Config): Metrics {
   const protocol = { protocol: "http" };
   const limit = config.number("server.http_listen_conn_limit");
   metrics.gauge("loki_tcp_connections_limit", limit, protocol);
-  metrics.onPrint(gaugeProcess);
-  metrics.onPrint((meter) => memoryCache(config).report(meter));
+  metrics.onPrint(reportProcessMetrics);
+  metrics.onPrint((meter) => getMemoryCache(config).report(meter));
   return metrics;
 }
 
@@ -86,7 +86,7 @@ function reportStandaloneRing(meter: Meter, { phase }: IngesterLifecycle): void 
 const PUSH_METHOD = "/logproto.Pusher/Push";
 
 /** Counts pushes to the local ingester that bypass the ring. `RingPusher` counts its own. */
-export function countedPusher(pusher: Pusher, meter: Meter): Pusher {
+export function withAppendCounters(pusher: Pusher, meter: Meter): Pusher {
   const labels = { ingester: "self" };
   meter.count("loki_distributor_ingester_appends_total", 0, labels);
   meter.count("loki_distributor_ingester_append_failures_total", 0, labels);
@@ -108,7 +108,7 @@ export function countedPusher(pusher: Pusher, meter: Meter): Pusher {
 }
 
 /** Gives pushes to the local ingester the duration metrics of a remote push. */
-export function timedPusher(pusher: Pusher, meter: Meter): Pusher {
+export function withPushDurations(pusher: Pusher, meter: Meter): Pusher {
   return {
     ...(pusher.returnsRows && { returnsRows: true }),
     async push(tenant, streams) {
@@ -143,7 +143,7 @@ function observePush(meter: Meter, { status, seconds }: { status: number; second
 const STARTED_SECONDS = Date.now() / 1000 - process.uptime();
 let cpuSeconds = 0;
 
-export function gaugeProcess(meter: Meter): void {
+export function reportProcessMetrics(meter: Meter): void {
   const { user, system } = process.cpuUsage();
   const seconds = (user + system) / 1e6;
   meter.count("process_cpu_seconds_total", seconds - cpuSeconds);

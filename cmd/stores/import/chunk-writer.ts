@@ -24,11 +24,11 @@ export interface ChunkWriterDeps {
 }
 
 /** Above this total size of open chunks, the largest are flushed early. */
-const OPEN_BYTES_MAX = 64 << 20;
+const MAX_OPEN_BYTES = 64 << 20;
 /** The limit of concurrent uploads. */
-const PUTS_MAX = 4;
+const MAX_CONCURRENT_UPLOADS = 4;
 /** The index is uploaded after this many chunks. */
-const UNINDEXED_MAX = 50_000;
+const MAX_UNINDEXED_CHUNKS = 50_000;
 
 interface OpenChunk {
   readonly stream: StreamId;
@@ -39,8 +39,8 @@ interface OpenChunk {
 
 export class ChunkWriter {
   readonly #deps: ChunkWriterDeps;
-  readonly #open = new Map<StreamId, OpenChunk>();
-  readonly #puts = new Set<Promise<void>>();
+  readonly #openChunks = new Map<StreamId, OpenChunk>();
+  readonly #uploads = new Set<Promise<void>>();
   /** An estimate of open chunks' memory; background compression may reduce the real figure. */
   #openBytes = 0;
   #failure: unknown;
@@ -55,7 +55,7 @@ export class ChunkWriter {
   /** Appends rows, which must not be older than the stream's previous rows. */
   async write(stream: StreamId, block: Block): Promise<void> {
     for (let row = 0; row < block.rows; ) {
-      const open = this.#openFor(stream, block.times[row]!);
+      const open = this.#getOrOpenChunk(stream, block.times[row]!);
       const { builder } = open;
       const end = rowsWithin(block, block.times[row]!, open.end).end;
       const before = builder.memoryBytes;
@@ -65,13 +65,13 @@ export class ChunkWriter {
       this.#openBytes += builder.memoryBytes - before;
       if (row < block.rows) await this.#finish(open);
     }
-    if (this.#openBytes > OPEN_BYTES_MAX) await this.#flushLargest();
+    if (this.#openBytes > MAX_OPEN_BYTES) await this.#flushLargest();
   }
 
   /** Uploads all open chunks. Rows written afterwards may be older. */
   async flush(): Promise<void> {
-    for (const open of [...this.#open.values()]) await this.#finish(open);
-    await Promise.all(this.#puts);
+    for (const open of [...this.#openChunks.values()]) await this.#finish(open);
+    await Promise.all(this.#uploads);
     this.#throwIfFailed();
   }
 
@@ -89,8 +89,8 @@ export class ChunkWriter {
    * and whether indexing succeeded.
    */
   async salvage(): Promise<{ chunks: number; isIndexed: boolean }> {
-    this.#open.clear();
-    await Promise.allSettled(this.#puts);
+    this.#openChunks.clear();
+    await Promise.allSettled(this.#uploads);
     const chunks = this.#stored;
     if (chunks === 0) return { chunks, isIndexed: true };
     const isIndexed = await this.#uploadIndex().then(
@@ -106,8 +106,8 @@ export class ChunkWriter {
     this.#stored = 0;
   }
 
-  #openFor(stream: StreamId, time: bigint): OpenChunk {
-    const existing = this.#open.get(stream);
+  #getOrOpenChunk(stream: StreamId, time: bigint): OpenChunk {
+    const existing = this.#openChunks.get(stream);
     if (existing !== undefined) return existing;
     const repeated = stream.labels.find(([name], index) => name === stream.labels[index - 1]?.[0]);
     if (repeated !== undefined) throw new Error(`a stream has the label ${repeated[0]} twice`);
@@ -124,36 +124,36 @@ export class ChunkWriter {
     });
     const end = msToNs((Math.floor(nsToMs(time) / tableMs) + 1) * tableMs);
     const open = { stream, builder, end };
-    this.#open.set(stream, open);
+    this.#openChunks.set(stream, open);
     return open;
   }
 
   async #flushLargest(): Promise<void> {
-    const sizes = Array.from(this.#open.values(), (open) => ({
+    const sizes = Array.from(this.#openChunks.values(), (open) => ({
       open,
       bytes: open.builder.memoryBytes,
     }));
     this.#openBytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
     for (const { open } of sizes.sort((a, b) => b.bytes - a.bytes)) {
-      if (this.#openBytes <= OPEN_BYTES_MAX / 2) return;
+      if (this.#openBytes <= MAX_OPEN_BYTES / 2) return;
       await this.#finish(open);
     }
   }
 
   async #finish(open: OpenChunk): Promise<void> {
-    this.#open.delete(open.stream);
+    this.#openChunks.delete(open.stream);
     this.#openBytes -= open.builder.memoryBytes;
     if (open.builder.rows === 0) return;
-    while (this.#puts.size >= PUTS_MAX) await Promise.race(this.#puts);
+    while (this.#uploads.size >= MAX_CONCURRENT_UPLOADS) await Promise.race(this.#uploads);
     this.#throwIfFailed();
     const put: Promise<void> = this.#put(open)
       .catch((error) => {
         this.#failure ??= error;
       })
-      .finally(() => this.#puts.delete(put));
-    this.#puts.add(put);
-    if (++this.#unindexed < UNINDEXED_MAX) return;
-    await Promise.all(this.#puts);
+      .finally(() => this.#uploads.delete(put));
+    this.#uploads.add(put);
+    if (++this.#unindexed < MAX_UNINDEXED_CHUNKS) return;
+    await Promise.all(this.#uploads);
     this.#throwIfFailed();
     await this.#uploadIndex();
   }

@@ -1,10 +1,13 @@
 /**
- * Storage treats entries with equal timestamp and text as one entry that was sent twice. In an imported log they are
- * separate lines, so each repeat moves to the next free nanosecond. The result depends only on the input: importing
- * the same files again adds nothing.
+ * Keeps repeated lines from being lost on import. Storage deduplicates entries with equal timestamp
+ * and text, so each repeat is moved to the next free nanosecond. The result depends only on the
+ * input, so importing the same files again adds nothing.
  *
- * A stream arrives in sorted passes, and a later pass may repeat any earlier entry. So a 53-bit key of every entry is
- * kept, in pages by time range. A key collision moves a line needlessly, but never loses one.
+ * A stream arrives as one or more "passes", each sorted by time, and a later pass may repeat any
+ * earlier entry. Every entry is therefore remembered as a 53-bit key of its timestamp and text. New
+ * keys collect in an "open" set, which is "sealed" into a page when full: a sorted array with a
+ * time range. A lookup searches only the pages that cover its timestamp. A key collision moves a
+ * line needlessly, but never loses one.
  */
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,14 +23,14 @@ import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/dedupli
 const PAGE_KEYS = 8192;
 // The following limits are multiples of the number of keys in a page.
 /** The limit on keys, across all streams, that have not been sealed into a page yet. */
-const OPEN_PAGES_MAX = 32;
+const MAX_OPEN_PAGES = 32;
 /** The limit on pages in memory. Further pages are written to a temporary file. */
-const MEMORY_PAGES_MAX = 128;
+const MAX_MEMORY_PAGES = 128;
 /**
  * The limit on entries with the same timestamp, after which the timestamp is advanced even without
  * a duplicate. This bounds the number of pages that a lookup searches.
  */
-const TIED_PAGES_MAX = 8;
+const MAX_SAME_TIME_PAGES = 8;
 
 export interface DistinctOptions {
   /**
@@ -48,7 +51,7 @@ export class DistinctEntries {
   constructor({ comparesMetadata, pageKeys = PAGE_KEYS }: DistinctOptions) {
     this.#comparesMetadata = comparesMetadata;
     this.#pageKeys = pageKeys;
-    this.#store = new KeyStore(MEMORY_PAGES_MAX * pageKeys);
+    this.#store = new KeyStore(MAX_MEMORY_PAGES * pageKeys);
   }
 
   /** Returns the sorted rows in the same order, with timestamps that make each entry unique in its stream. */
@@ -62,7 +65,7 @@ export class DistinctEntries {
       times[row] = history.place(block.times[row]!, this.#hash(block, row));
     history.unload();
     this.#openKeys += history.openKeys;
-    if (this.#openKeys > OPEN_PAGES_MAX * this.#pageKeys) {
+    if (this.#openKeys > MAX_OPEN_PAGES * this.#pageKeys) {
       for (const stream of this.#streams.values()) stream.seal();
       this.#openKeys = 0;
     }
@@ -101,7 +104,7 @@ class StreamHistory {
   #open: { keys: Set<number>; minTime: bigint; maxTime: bigint } | undefined;
   #lastInput: bigint | undefined;
   #lastPlaced = 0n;
-  #ties = 0;
+  #sameTimeCount = 0;
 
   constructor(store: KeyStore, pageKeys: number) {
     this.#store = store;
@@ -112,16 +115,21 @@ class StreamHistory {
     return this.#open?.keys.size ?? 0;
   }
 
-  /** Records an entry at its first free timestamp, and not before the previous entry of the pass. */
-  place(input: bigint, hash: number): bigint {
-    let time = input;
-    if (this.#lastInput === undefined || input < this.#lastInput) this.#beginPass(input);
-    else if (input <= this.#lastPlaced)
-      time = this.#lastPlaced + (this.#ties < TIED_PAGES_MAX * this.#pageKeys ? 0n : 1n);
+  /**
+   * Records an entry and returns its new timestamp: the first at which it is unique, and not before
+   * the previous entry of the pass.
+   */
+  place(originalTime: bigint, hash: number): bigint {
+    let time = originalTime;
+    if (this.#lastInput === undefined || originalTime < this.#lastInput)
+      this.#beginPass(originalTime);
+    else if (originalTime <= this.#lastPlaced)
+      time =
+        this.#lastPlaced + (this.#sameTimeCount < MAX_SAME_TIME_PAGES * this.#pageKeys ? 0n : 1n);
     let key = computeKey(time, hash);
     while (this.#has(time, key)) key = computeKey(++time, hash);
-    this.#ties = time === this.#lastPlaced ? this.#ties + 1 : 1;
-    this.#lastInput = input;
+    this.#sameTimeCount = time === this.#lastPlaced ? this.#sameTimeCount + 1 : 1;
+    this.#lastInput = originalTime;
     this.#lastPlaced = time;
     const open = (this.#open ??= { keys: new Set(), minTime: time, maxTime: time });
     open.keys.add(key);
@@ -151,7 +159,10 @@ class StreamHistory {
       .sort((a, b) => Number(b.minTime - a.minTime));
   }
 
-  /** Within a pass, `time` never decreases. */
+  /**
+   * Returns whether the key was seen before. Pages that end before `time` are dropped from the
+   * search, since `time` never decreases within a pass.
+   */
   #has(time: bigint, key: number): boolean {
     if (this.#open?.keys.has(key)) return true;
     const upcoming = this.#upcoming;

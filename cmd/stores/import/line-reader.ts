@@ -1,6 +1,8 @@
 /**
- * Reads a log in batches for import, and converts its lines to entries by assigning each a
- * timestamp and a stream.
+ * Reads a log for `lokits ingest`. `readLineBatches` decodes the lines and detects their
+ * timestamps. `LineReader` then converts them to entries grouped by stream; it accepts plain lines,
+ * or the JSON objects of an export. An "untimed" line has no readable timestamp, and is placed one
+ * nanosecond after the previous line.
  */
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -66,19 +68,19 @@ interface JsonLine {
 export class LineReader {
   readonly #options: LineReaderOptions;
   readonly #duplicates = new DuplicateSeparator();
-  #last: bigint;
+  #previousTime: bigint;
   #isFirst = true;
   /** The number of lines whose timestamp could not be parsed. */
   untimed = 0;
   firstUntimed = "";
   /** The number of untimed lines before the first timestamp. */
   untimedAhead = 0;
-  /** Whether any line had its time in the field. */
+  /** Whether any line so far had a readable timestamp. */
   hasTimed = false;
 
   constructor(options: LineReaderOptions) {
     this.#options = options;
-    this.#last = msToNs(Math.floor(options.modifiedMs));
+    this.#previousTime = msToNs(Math.floor(options.modifiedMs));
   }
 
   read({ lines, times, own: hasOwnTime, metadata }: TimedLines): Batch {
@@ -102,36 +104,44 @@ export class LineReader {
     hasTimestamp: boolean,
     found: Labels,
   ): { labels: Labels; entry: Entry } {
-    this.#last = this.#resolveTimestamp(line, time, hasTimestamp);
+    this.#previousTime = this.#resolveTimestamp(line, time, hasTimestamp);
     this.#isFirst = false;
     const { labels } = this.#options;
     const metadata =
       found.length === 0
         ? found
         : createLabels(found.filter(([name]) => labelValue(labels, name) === ""));
-    return { labels, entry: { time: this.#last, line, metadata } };
+    return { labels, entry: { time: this.#previousTime, line, metadata } };
   }
 
   #resolveTimestamp(line: string, time: bigint, hasTimestamp: boolean): bigint {
-    const { time: wanted } = this.#options;
-    if (wanted?.field === undefined) {
+    const { time: timeField } = this.#options;
+    if (timeField?.field === undefined) {
       this.hasTimed ||= hasTimestamp;
       if (hasTimestamp) return this.#duplicates.separate(time, line);
       // Header lines are placed before the first timestamp, and a continuation right after its
       // predecessor.
-      const before = this.#isFirst ? time - HEADER_OFFSET_NS : this.#last;
-      return CONTINUATION.test(line) ? before + 1n : this.#untimed(line, before);
+      const before = this.#isFirst ? time - HEADER_OFFSET_NS : this.#previousTime;
+      return CONTINUATION.test(line) ? before + 1n : this.#placeUntimedLine(line, before);
     }
     const text =
-      readLineField(line, wanted.field) ?? readLineField(unwrap(line).message, wanted.field);
-    const found = text === undefined ? undefined : wanted.read(text);
+      readLineField(line, timeField.field) ?? readLineField(unwrap(line).message, timeField.field);
+    const found = text === undefined ? undefined : timeField.read(text);
     if (found !== undefined) this.hasTimed = true;
     // Blank lines are not counted as untimed.
-    return found ?? (line.trim() === "" ? this.#last + 1n : this.#untimed(line, this.#last));
+    return (
+      found ??
+      (line.trim() === ""
+        ? this.#previousTime + 1n
+        : this.#placeUntimedLine(line, this.#previousTime))
+    );
   }
 
-  /** Like promtail, uses one nanosecond after the previous line. */
-  #untimed(line: string, before: bigint): bigint {
+  /**
+   * Counts a line without a timestamp, and returns one nanosecond after the previous line, as
+   * Promtail does.
+   */
+  #placeUntimedLine(line: string, before: bigint): bigint {
     if (this.untimed++ === 0) this.firstUntimed = line;
     if (!this.hasTimed) this.untimedAhead++;
     return before + 1n;
@@ -148,9 +158,9 @@ export class LineReader {
     const stamp =
       time?.field === undefined ? (json.timestamp ?? json.ts) : readLineField(text, time.field);
     if (typeof json.line !== "string" || stamp === undefined) {
-      const wanted = time?.field ?? "timestamp";
+      const timeField = time?.field ?? "timestamp";
       throw new Error(
-        `an object with "line" and "${wanted}" is required, not ${text.slice(0, 80)}`,
+        `an object with "line" and "${timeField}" is required, not ${text.slice(0, 80)}`,
       );
     }
     const found =
@@ -158,7 +168,7 @@ export class LineReader {
         ? parseTime("timestamp", String(stamp), PARSE_CONTEXT)
         : time.read(String(stamp));
     if (found !== undefined) this.hasTimed = true;
-    this.#last = found ?? this.#untimed(text, this.#last);
+    this.#previousTime = found ?? this.#placeUntimedLine(text, this.#previousTime);
     const { labels: overrides, defaultLabels = overrides } = this.#options;
     const stream = labelMap(json.labels, text);
     const metadata = labelMap(json.structuredMetadata, text);
@@ -170,7 +180,7 @@ export class LineReader {
       throw new Error(`a line has no labels, add a --label: ${text.slice(0, 80)}`);
     return {
       labels,
-      entry: { time: this.#last, line: json.line, metadata: createLabels(metadata) },
+      entry: { time: this.#previousTime, line: json.line, metadata: createLabels(metadata) },
     };
   }
 }
@@ -194,11 +204,12 @@ const CONTINUATION = /^(\s|\}|$)/;
 /** The time reserved for header lines before the first timestamp. */
 const HEADER_OFFSET_NS = 1_000_000n;
 /** The most lines remembered for one timestamp. */
-const REPEATS_MAX = 10_000;
+const MAX_LINES_PER_TIMESTAMP = 10_000;
 
 /**
- * Moves a repeat within a run of equal timestamps one nanosecond later. Doing so before the sort lets its continuation
- * lines move with it. All other repeats are separated after the sort, by DistinctEntries.
+ * Moves a line one nanosecond later if it repeats the text and timestamp of a recent line, because
+ * storage would drop it as a duplicate. This happens before sorting, so that its stack trace moves
+ * with it. DistinctEntries handles all other repeats after sorting.
  */
 class DuplicateSeparator {
   #timestamp: bigint | undefined;
@@ -210,7 +221,7 @@ class DuplicateSeparator {
       this.#timestamp = timestamp;
       this.#time = timestamp;
       this.#lines = new Set();
-    } else if (this.#lines.has(line) || this.#lines.size >= REPEATS_MAX) {
+    } else if (this.#lines.has(line) || this.#lines.size >= MAX_LINES_PER_TIMESTAMP) {
       this.#time += 1n;
       this.#lines = new Set();
     }
@@ -219,7 +230,7 @@ class DuplicateSeparator {
   }
 }
 
-// Reads a log in batches of about a megabyte of decoded, timestamped lines.
+// A batch of decoded lines, with the number of input bytes that it covers.
 
 export interface LineBatch extends TimedLines {
   readonly bytes: number;

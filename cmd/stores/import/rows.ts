@@ -1,4 +1,8 @@
-/** Builds, slices and sorts columnar blocks of entries. */
+/**
+ * Builds, slices and sorts blocks, the columnar form of log entries. Row `i` has the timestamp
+ * `times[i]` and the line `text[starts[i]..ends[i]]`. Its metadata is the pairs from `firsts[i]` up
+ * to `firsts[i + 1]`, each stored in `pairs` as a name index and a value index into `symbols`.
+ */
 
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";

@@ -68,6 +68,10 @@ export class MetadataFallback {
   }
 }
 
+/**
+ * Sorts entries and writes them to a bucket as chunks. Chunk formats before version 4 cannot store
+ * structured metadata.
+ */
 export class StoreSink implements Sink {
   readonly #sorter: LineSorter;
   readonly #chunks: ChunkWriter;
@@ -118,9 +122,9 @@ export class StoreSink implements Sink {
   }
 
   send(batch: Batch): Promise<void> {
-    const lacksMetadata = ({ time }: Entry) =>
+    const cannotStoreMetadata = ({ time }: Entry) =>
       getChunkFormat(periodAt(this.#deps.schema, nsToMs(time))) < 4;
-    return this.#sorter.send(this.#fallback.apply(batch, lacksMetadata));
+    return this.#sorter.send(this.#fallback.apply(batch, cannotStoreMetadata));
   }
 
   close(): Promise<void> {

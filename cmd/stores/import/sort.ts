@@ -25,6 +25,10 @@ interface StreamBuffer {
   readonly id: StreamId;
   readonly number: number;
   blocks: Block[];
+  /**
+   * Rows held back until `close`: those older than what was already written, or all rows in strict
+   * mode.
+   */
   late: Block[];
   /** The timestamp of the newest line written. */
   written: bigint | undefined;
@@ -45,10 +49,10 @@ export interface SorterOptions {
 }
 
 export class LineSorter {
-  readonly #chunks: SortedWriter;
+  readonly #writer: SortedWriter;
   readonly #distinct: DistinctEntries | undefined;
   readonly #isStrict: boolean;
-  readonly #bufferBytesMax: number;
+  readonly #maxBufferBytes: number;
   readonly #streams = new Map<string, StreamBuffer>();
   #runs: RunFile | undefined;
   #bufferedBytes = 0;
@@ -56,9 +60,9 @@ export class LineSorter {
 
   constructor(chunks: SortedWriter, options: SorterOptions = {}) {
     this.#isStrict = options.isStrict ?? false;
-    this.#chunks = chunks;
+    this.#writer = chunks;
     this.#distinct = options.distinct;
-    this.#bufferBytesMax = options.heldBytes ?? BUFFER_BYTES;
+    this.#maxBufferBytes = options.heldBytes ?? BUFFER_BYTES;
   }
 
   async send({ streams }: Batch): Promise<void> {
@@ -77,17 +81,17 @@ export class LineSorter {
     }
     buffer.blocks.push(rows);
     this.#bufferedBytes += estimateBytes(rows);
-    if (this.#bufferedBytes >= this.#bufferBytesMax) await this.#writeOldest(0.5);
+    if (this.#bufferedBytes >= this.#maxBufferBytes) await this.#writeOldest(0.5);
   }
 
   async close(): Promise<void> {
     try {
       await this.#writeOldest(1);
       // Flush the open chunks first, because the late lines are older than their content.
-      await this.#chunks.flush();
+      await this.#writer.flush();
       if (this.#runs === undefined) await this.#writeLate();
       else await this.#writeRuns(this.#runs);
-      await this.#chunks.close();
+      await this.#writer.close();
     } finally {
       await this.#runs?.close();
     }
@@ -120,12 +124,12 @@ export class LineSorter {
       buffer.blocks.push(rest);
       this.#bufferedBytes += estimateBytes(rest);
     }
-    if (this.#lateBytes >= this.#bufferBytesMax) await this.#spill();
+    if (this.#lateBytes >= this.#maxBufferBytes) await this.#spill();
   }
 
   #write(stream: StreamId, block: Block): Promise<void> {
     const rows = this.#distinct?.separate(stream.labels, block) ?? deduplicate(block);
-    return this.#chunks.write(stream, rows);
+    return this.#writer.write(stream, rows);
   }
 
   async #spill(): Promise<void> {

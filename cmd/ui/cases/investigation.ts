@@ -1,6 +1,8 @@
 /**
- * Browser tests of reading logs: find a cause, share it, compare periods, trace a request,
- * download.
+ * Browser tests of reading logs: finding a cause, sharing it, comparing periods, tracing a request
+ * and downloading. They use a generated hour of logs from an online shop, whose payments fail for a
+ * few minutes. A `taskTest` runs twice, by mouse and by keyboard. `user.activate(name, key)`
+ * operates the named control, or presses the shortcut `key` in the keyboard run.
  */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";

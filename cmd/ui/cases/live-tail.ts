@@ -1,4 +1,7 @@
-/** Browser tests of live tail. */
+/**
+ * Browser tests of live tail. A `taskTest` runs twice against the same server, by mouse and by
+ * keyboard, so each run pushes to its own stream.
+ */
 import assert from "node:assert/strict";
 import type { WebSocketRoute } from "playwright-core";
 import { checkAccessibility } from "../testing/accessibility.ts";

@@ -1,4 +1,7 @@
-/** Browser tests of operator tasks: disk usage, deletes, rejected lines, and first use. */
+/**
+ * Browser tests of operator tasks: disk usage, deletes, rejected lines, and first use. A `taskTest`
+ * runs twice, by mouse and by keyboard. `user.activate` operates the control with the given name.
+ */
 import assert from "node:assert/strict";
 import { run } from "../../testing/external-programs.ts";
 import { inFolder, startServer } from "../../testing/process.ts";

@@ -1,4 +1,8 @@
-/** Browser tests of writing queries: cost estimates, completion, metric queries, saved searches. */
+/**
+ * Browser tests of writing queries: cost estimates, completion, metric queries and saved searches.
+ * The expected counts come from the generated logs of an online shop. A `taskTest` runs twice, by
+ * mouse and by keyboard.
+ */
 import assert from "node:assert/strict";
 import { run } from "../../testing/external-programs.ts";
 import { lokits } from "../../testing/process.ts";

@@ -5,14 +5,14 @@
 import type { Signal } from "@preact/signals";
 import uPlot from "uplot";
 
-export type Shape = "Line" | "Bars" | "Stacked";
+export type ChartType = "Line" | "Bars" | "Stacked";
 type Values = (number | null)[];
 
 export interface ChartOptions {
   /** Unix seconds. */
   readonly times: number[];
   readonly series: readonly Values[];
-  readonly shape: Shape;
+  readonly shape: ChartType;
   readonly zone: string;
   /** Names of theme colours, assigned to the series cyclically. */
   readonly colours: readonly string[];
@@ -118,13 +118,16 @@ export function drawChart(
 function findIsolatedPoints({ data }: uPlot, series: number): number[] {
   const values = data[series] as Values;
   return [...values.keys()].filter(
-    (at) => values[at] !== null && (values[at - 1] ?? values[at + 1] ?? null) === null,
+    (pointIndex) =>
+      values[pointIndex] !== null &&
+      (values[pointIndex - 1] ?? values[pointIndex + 1] ?? null) === null,
   );
 }
 
 function stackSeries(series: readonly Values[]): Values[] {
   let below: number[] = [];
   return series.map(
-    (values) => (below = values.map((value, at) => (value ?? 0) + (below[at] ?? 0))),
+    (values) =>
+      (below = values.map((value, pointIndex) => (value ?? 0) + (below[pointIndex] ?? 0))),
   );
 }

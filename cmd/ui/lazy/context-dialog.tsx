@@ -3,10 +3,10 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { errorMessage } from "../state/api.ts";
 import { contextTarget } from "../state/dialog.ts";
 import {
-  CONTEXT_LINES_MAX,
   type ContextRequest,
   countLinesSinceStartup,
   fetchContext,
+  MAX_CONTEXT_LINES,
 } from "../state/line-context.ts";
 import { matchesLineRef } from "../state/line-ref.ts";
 import { notify } from "../state/notice.ts";
@@ -38,11 +38,11 @@ export function ContextDialog() {
     [line === undefined],
   );
   const widen = (side: "before" | "after") =>
-    setRequest({ ...request, [side]: Math.min(CONTEXT_LINES_MAX, request[side] + EXPAND_LINES) });
+    setRequest({ ...request, [side]: Math.min(MAX_CONTEXT_LINES, request[side] + EXPAND_LINES) });
   const expandToStartup = async () => {
     const before = await countLinesSinceStartup(request, searchSignal());
     if (before === undefined)
-      notify(`no restart found in the previous ${formatCount(CONTEXT_LINES_MAX)} lines`);
+      notify(`no restart found in the previous ${formatCount(MAX_CONTEXT_LINES)} lines`);
     else setRequest({ ...request, before });
   };
   return (

@@ -1,6 +1,6 @@
 /** Downloads every line of the search. Closing the dialog cancels the download. */
 import { useSignal } from "@preact/signals";
-import { DOWNLOAD_BYTES_MAX, download } from "../state/download.ts";
+import { download, MAX_DOWNLOAD_BYTES } from "../state/download.ts";
 import { formatCommand } from "../state/export-query.ts";
 import { extractSelector } from "../state/query-edit.ts";
 import { activeSearch } from "../state/search.ts";
@@ -44,10 +44,10 @@ export function DownloadDialog() {
   const amount = `${pluralize(received.value.lines, "line")}, ${formatBytes(received.value.bytes)}`;
   return (
     <Dialog title="Download">
-      {bytes > DOWNLOAD_BYTES_MAX ? (
+      {bytes > MAX_DOWNLOAD_BYTES ? (
         <>
           <p role="alert">
-            More than {formatBytes(DOWNLOAD_BYTES_MAX)} is too large to download in a browser. This
+            More than {formatBytes(MAX_DOWNLOAD_BYTES)} is too large to download in a browser. This
             command saves all of it:
           </p>
           <Snippet

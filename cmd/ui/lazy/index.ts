@@ -25,6 +25,7 @@ import { CountsDialog, DifferenceDialog } from "./volume-dialogs.tsx";
 
 export { getSuggestions } from "../state/suggestions.ts";
 
+/** The components that can be rendered on demand, by name. The lower-case keys are screen names. */
 export const COMPONENTS = {
   ContextDialog,
   ColumnsDialog,

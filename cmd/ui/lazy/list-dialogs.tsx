@@ -17,9 +17,9 @@ import { Form } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
 import { Patterns } from "./patterns.tsx";
 
-const PLAIN_LINES = 5000;
-const WIDTH_MIN = 3;
-const WIDTH_MAX = 120;
+const MAX_PLAIN_TEXT_LINES = 5000;
+const MIN_COLUMN_WIDTH = 3;
+const MAX_COLUMN_WIDTH = 120;
 
 const SHORTCUTS: readonly (readonly [keys: string, text: string])[] = [
   ["/", "Edit the query"],
@@ -84,8 +84,8 @@ export function ColumnsDialog() {
             Width
             <input
               type="number"
-              min={WIDTH_MIN}
-              max={WIDTH_MAX}
+              min={MIN_COLUMN_WIDTH}
+              max={MAX_COLUMN_WIDTH}
               value={column.width}
               required
               onChange={({ currentTarget: field }) =>
@@ -115,7 +115,7 @@ export function ColumnsDialog() {
  * Renders lines without virtualization: browser search and screen readers see only rendered rows.
  */
 export function PlainDialog() {
-  const shown = lines.peek().slice(0, PLAIN_LINES);
+  const shown = lines.peek().slice(0, MAX_PLAIN_TEXT_LINES);
   return (
     <Dialog title={`${pluralize(shown.length, "line")} as plain text`} kind="wide-dialog">
       <pre tabIndex={0}>

@@ -1,4 +1,9 @@
-/** Shows the result of a metric query as a chart and a table. */
+/**
+ * Shows the result of a metric query as a chart and a table. Each entry of `columns` is one series,
+ * with a value for every timestamp in `times`. The user selects a timestamp with a click or the
+ * slider. The table shows each series' value at that time, and links to the log lines behind the
+ * value.
+ */
 
 import { signal, useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
@@ -24,21 +29,21 @@ import { COLOURS } from "../view/bar-geometry.ts";
 import { Button, ErrorMessage, SegmentedControl } from "../view/controls.tsx";
 import { StepSelect } from "../view/step-select.tsx";
 import { useAsync } from "../view/use-async.ts";
-import type { Shape } from "./chart.ts";
+import type { ChartType } from "./chart.ts";
 import { Card, Table } from "./components.tsx";
 
-const CHART_SERIES_MAX = 24;
-const TABLE_SERIES_MAX = 500;
-const TOOLTIP_SERIES = 8;
+const MAX_CHART_SERIES = 24;
+const MAX_TABLE_SERIES = 500;
+const MAX_TOOLTIP_SERIES = 8;
 const AGGREGATES = ["min", "max", "last", "sum"] as const;
-const shape = signal<Shape>("Line");
+const chartType = signal<ChartType>("Line");
 
 export function MetricResult() {
   const { series, step } = metricResult.peek()!;
   const request = activeSearch.peek()!;
   const { times, columns } = useMemo(() => buildSeriesTable(series, request, step), [series]);
   // Select the peak initially, since it is usually the point of interest.
-  const point = useSignal(Math.max(0, columns[0]?.values.indexOf(columns[0].max) ?? 0));
+  const selectedIndex = useSignal(Math.max(0, columns[0]?.values.indexOf(columns[0].max) ?? 0));
   const order = useSignal<(typeof AGGREGATES)[number]>("max");
   const aggregates = AGGREGATES.filter((name) => name !== "sum" || isSummable(request.query, step));
   const container = useRef<HTMLDivElement>(null);
@@ -47,26 +52,26 @@ export function MetricResult() {
     if (container.current === null) return;
     return chart.value?.drawChart(container.current, {
       times,
-      shape: shape.value,
+      shape: chartType.value,
       zone: zone.value.name,
       colours: COLOURS,
-      point,
-      series: columns.slice(0, CHART_SERIES_MAX).map(({ values }) => values),
-      tooltip: (at) =>
+      point: selectedIndex,
+      series: columns.slice(0, MAX_CHART_SERIES).map(({ values }) => values),
+      tooltip: (timeIndex) =>
         [
-          displayTime(secondsToNs(times[at]!)),
+          displayTime(secondsToNs(times[timeIndex]!)),
           ...columns
-            .filter(({ values }) => values[at] !== null)
-            .sort((a, b) => b.values[at]! - a.values[at]!)
-            .slice(0, TOOLTIP_SERIES)
+            .filter(({ values }) => values[timeIndex] !== null)
+            .sort((a, b) => b.values[timeIndex]! - a.values[timeIndex]!)
+            .slice(0, MAX_TOOLTIP_SERIES)
             .map(
               ({ labels, values }) =>
-                `${formatNumber(values[at])}  ${abbreviate(Object.values(labels).join(" "), 60)}`,
+                `${formatNumber(values[timeIndex])}  ${abbreviate(Object.values(labels).join(" "), 60)}`,
             ),
         ].join("\n"),
       zoom: (start, end) => zoom({ start: secondsToNs(start), end: secondsToNs(end) }),
     });
-  }, [chart.value, columns, shape.value, theme.value, zone.value]);
+  }, [chart.value, columns, chartType.value, theme.value, zone.value]);
   if (columns.length === 0)
     return (
       <section class="card empty">
@@ -74,34 +79,38 @@ export function MetricResult() {
       </section>
     );
 
-  const selectedTime = displayTime(secondsToNs(times[point.value]!));
+  const selectedTime = displayTime(secondsToNs(times[selectedIndex.value]!));
   const showLines = ({ labels }: SeriesColumn) => {
-    const source = buildSourceQuery(request.query, labels, times[point.value]!);
+    const source = buildSourceQuery(request.query, labels, times[selectedIndex.value]!);
     if (source === undefined) return notify("this query has no log selector");
     updateView({ range: toTimeRange(source), query: source.query });
     setQuery(source.query);
   };
   const saveCsv = () => {
-    const rows = times.map((time, at) => [
+    const rows = times.map((time, timeIndex) => [
       formatRfc3339(secondsToNs(time)),
-      ...columns.map(({ values }) => String(values[at] ?? "")),
+      ...columns.map(({ values }) => String(values[timeIndex] ?? "")),
     ]);
     saveFile([["time", ...columns.map(({ name }) => name)], ...rows].map(csvRow).join(""), "csv");
   };
-  const listed = [...columns.entries()]
+  const tableRows = [...columns.entries()]
     .sort(([, a], [, b]) => b[order.value] - a[order.value])
-    .slice(0, TABLE_SERIES_MAX);
+    .slice(0, MAX_TABLE_SERIES);
   return (
     <Card
       title={pluralize(columns.length, "series", "series")}
       actions={
         <>
           <small>
-            {columns.length > CHART_SERIES_MAX && `showing the top ${CHART_SERIES_MAX} · `}
+            {columns.length > MAX_CHART_SERIES && `showing the top ${MAX_CHART_SERIES} · `}
             {formatDuration(tookMs.value)}
           </small>
           <StepSelect step={step} reload={() => runSearch({ fromUrl: true, ignoreCost: true })} />
-          <SegmentedControl name="Chart type" state={shape} options={["Line", "Bars", "Stacked"]} />
+          <SegmentedControl
+            name="Chart type"
+            state={chartType}
+            options={["Line", "Bars", "Stacked"]}
+          />
           <Button icon="download" onClick={saveCsv}>
             CSV
           </Button>
@@ -122,9 +131,9 @@ export function MetricResult() {
             class="grow"
             type="range"
             max={times.length - 1}
-            value={point.value}
+            value={selectedIndex.value}
             aria-valuetext={selectedTime}
-            onInput={({ currentTarget }) => (point.value = currentTarget.valueAsNumber)}
+            onInput={({ currentTarget }) => (selectedIndex.value = currentTarget.valueAsNumber)}
           />
         </label>
         <small>Order by</small>
@@ -140,10 +149,10 @@ export function MetricResult() {
           "_Lines",
         ]}
       >
-        {listed.map(([rank, column]) => (
+        {tableRows.map(([rank, column]) => (
           <tr key={rank}>
             <td>
-              {rank < CHART_SERIES_MAX && (
+              {rank < MAX_CHART_SERIES && (
                 <i class={`dot ansi-${COLOURS[rank % COLOURS.length]}`} />
               )}
               <code>{abbreviate(column.name)}</code>
@@ -154,7 +163,7 @@ export function MetricResult() {
               </td>
             ))}
             <td class="number" data-label={`at ${selectedTime}`}>
-              <b>{formatNumber(column.values[point.value])}</b>
+              <b>{formatNumber(column.values[selectedIndex.value])}</b>
             </td>
             <td class="number">
               <Button kind="link" onClick={() => showLines(column)}>

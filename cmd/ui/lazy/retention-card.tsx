@@ -16,7 +16,8 @@ const useRetention = (query: string) =>
   useAsync((signal) => getJson<Retention>(`loki/api/v1/retention?${query}`, signal), []);
 const formatPeriod = (seconds: number) =>
   seconds > 0 ? formatDuration(1000 * seconds) : "forever";
-const size = (bytes: number | undefined) => bytes !== undefined && formatBytes(bytes);
+const formatOptionalBytes = (bytes: number | undefined) =>
+  bytes !== undefined && formatBytes(bytes);
 
 export function RetentionCard() {
   const policy = useRetention("");
@@ -46,10 +47,10 @@ export function RetentionCard() {
             <Stats
               values={{
                 "Retention period": formatPeriod(enabled ? period_seconds : 0),
-                "Tenant size": view.value.tenant !== "" && size(sizes?.tenant_bytes),
-                "Total size": size(sizes?.store_bytes),
-                "Size limit": size(retention_size || undefined),
-                "Free disk space": size(sizes?.free_bytes),
+                "Tenant size": view.value.tenant !== "" && formatOptionalBytes(sizes?.tenant_bytes),
+                "Total size": formatOptionalBytes(sizes?.store_bytes),
+                "Size limit": formatOptionalBytes(retention_size || undefined),
+                "Free disk space": formatOptionalBytes(sizes?.free_bytes),
               }}
             />
             {!hasRetention && (
@@ -61,7 +62,7 @@ export function RetentionCard() {
             )}
             {enabled && period_seconds > 0 && Boolean(dailyBytes) && (
               <p>
-                At {size(dailyBytes)} per day, the projected size after{" "}
+                At {formatOptionalBytes(dailyBytes)} per day, the projected size after{" "}
                 {formatPeriod(period_seconds)} is{" "}
                 <b>{formatBytes((dailyBytes! * period_seconds) / 86_400)}</b> before compression.
               </p>

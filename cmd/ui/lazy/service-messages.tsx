@@ -1,4 +1,9 @@
-/** An expanded row of the overview: the service's most frequent errors and warnings, or its last lines. */
+/**
+ * The expanded part of a service's row on the overview screen. It shows the service's most frequent
+ * errors and warnings, sampled around its incident (a spike of errors or warnings) if it has one.
+ * For a service that has no errors or warnings, or whose logs have stopped, it shows the last lines
+ * instead.
+ */
 import { quote } from "../../../core/lib/go/quote.ts";
 import { compareWindow } from "../state/comparison.ts";
 import { fetchLines } from "../state/fetch-lines.ts";
@@ -41,13 +46,16 @@ function TopMessages({ service, overview }: Props) {
   // Otherwise they would crowd out the errors.
   const includesWarnings = incident !== undefined || !errors.some(Boolean);
   const query = withLevels(selector, includesWarnings ? ["error", "warn"] : ["error"]);
-  const window = incident
+  const sampleRange = incident
     ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
     : overview;
-  const result = useAsync((signal) => compareWindow(query, window, window, signal), [service]);
+  const result = useAsync(
+    (signal) => compareWindow(query, sampleRange, sampleRange, signal),
+    [service],
+  );
   return (
     <AsyncContent result={result}>
-      {({ here, patterns }) => (
+      {({ here: sampledLines, patterns }) => (
         <>
           {patterns
             .patterns()
@@ -66,7 +74,7 @@ function TopMessages({ service, overview }: Props) {
               </a>
             ))}
           <small>
-            The most frequent messages in a sample of {pluralize(here.length, "line")}.{" "}
+            The most frequent messages in a sample of {pluralize(sampledLines.length, "line")}.{" "}
             <a href={searchUrl(query)}>All errors{includesWarnings && " and warnings"}</a>
           </small>
         </>

@@ -1,4 +1,8 @@
-/** The storage screen: bytes by label value, and retention. */
+/**
+ * The storage screen. It shows the bytes ingested for each value of a chosen label, and the
+ * retention policy. The user can drill down into one value, which splits that value's streams by
+ * another label.
+ */
 import { useSignal } from "@preact/signals";
 import { postJson } from "../state/api.ts";
 import { fetchLabelNames } from "../state/label-names.ts";
@@ -15,7 +19,7 @@ import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Card, Meter, Sparkline, Table } from "./components.tsx";
 import { RetentionCard } from "./retention-card.tsx";
 
-const SPANS = { "24h": "24 hours", "7d": "7 days", "30d": "30 days" };
+const PERIOD_NAMES = { "24h": "24 hours", "7d": "7 days", "30d": "30 days" };
 const HIGH_CARDINALITY = 1000;
 
 export function StorageScreen() {
@@ -46,10 +50,10 @@ export function StorageScreen() {
 }
 
 function UsageCard() {
-  const span = useSignal<keyof typeof SPANS>("7d");
+  const period = useSignal<keyof typeof PERIOD_NAMES>("7d");
   const selectedLabel = useSignal("");
   const drilldownLabels = useSignal<LabelMap>({});
-  const range = { from: `now-${span.value}`, to: "now" };
+  const range = { from: `now-${period.value}`, to: "now" };
   const result = useAsync(
     async (signal) => {
       const bounds = resolveRange(range, nowNs());
@@ -65,16 +69,16 @@ function UsageCard() {
         usages: label ? await fetchUsageByLabel(label, drilldownLabels.value, bounds, signal) : [],
       };
     },
-    [span.value, selectedLabel.value, drilldownLabels.value],
+    [period.value, selectedLabel.value, drilldownLabels.value],
   );
   const detected = useAsync(
     (signal) =>
       postJson<{ detectedLabels?: { label: string; cardinality: number }[] }>(
         "loki/api/v1/detected_labels",
-        { since: span.value },
+        { since: period.value },
         { signal },
       ),
-    [span.value],
+    [period.value],
   );
   const highCardinality =
     detected.value?.detectedLabels?.filter(({ cardinality }) => cardinality > HIGH_CARDINALITY) ??
@@ -100,9 +104,9 @@ function UsageCard() {
           </select>
           <SegmentedControl
             name="Time"
-            state={span}
+            state={period}
             options={["24h", "7d", "30d"]}
-            format={(item) => SPANS[item]}
+            format={(item) => PERIOD_NAMES[item]}
           />
         </>
       }
@@ -165,7 +169,7 @@ function UsageCard() {
       ))}
       <small>
         The largest {VALUES_SHOWN} at most. Sizes are the index's estimates, before compression.
-        Growth compares with the {SPANS[span.value]} before.
+        Growth compares with the {PERIOD_NAMES[period.value]} before.
       </small>
     </Card>
   );

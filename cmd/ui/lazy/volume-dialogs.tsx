@@ -1,4 +1,8 @@
-/** Dialogs of the volume chart: compare a selection with the rest, and show the bars as a table. */
+/**
+ * The two dialogs of the volume chart (the histogram of lines over time). `DifferenceDialog` lists
+ * the patterns and field values whose frequency differs between the bars that the user selected
+ * (`here`) and the rest of the time range (`elsewhere`). `CountsDialog` shows the bars as a table.
+ */
 
 import type { ComponentChildren } from "preact";
 import { quote } from "../../../core/lib/go/quote.ts";
@@ -20,6 +24,7 @@ const FIELDS_SHOWN = 20;
 const PATTERNS_SHOWN = 8;
 
 interface Row {
+  /** The prefix shown before `text`: the field's name, or how the pattern's frequency changed. */
   readonly kind: string;
   readonly text: string;
   /** The fraction of sampled lines inside the selection that match this row. */
@@ -30,7 +35,7 @@ interface Row {
 }
 
 export function DifferenceDialog() {
-  const result = useAsync(compare, []);
+  const result = useAsync(compareSelectionWithRest, []);
   return (
     <Dialog title="What is different here?" kind="wide-dialog">
       <AsyncContent result={result}>
@@ -88,7 +93,7 @@ function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
   );
 }
 
-async function compare(signal: AbortSignal) {
+async function compareSelectionWithRest(signal: AbortSignal) {
   const request = activeSearch.value!;
   const selected = selectedBounds.value!;
   const { here, elsewhere, patterns } = await compareWindow(

@@ -79,6 +79,10 @@ export async function runSearch({
   }
 }
 
+/**
+ * Translates the search box's text to LogQL. A `name=value` term becomes a stream matcher only if
+ * the server confirms that every selected stream has that label.
+ */
 export async function toLogQl(text: string, signal?: AbortSignal): Promise<string> {
   const input = splitInput(text, view.value.query);
   const bounds = resolveRange(view.value.range, nowNs());

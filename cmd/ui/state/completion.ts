@@ -1,6 +1,8 @@
 /**
- * Determines which completions are valid at the caret in the query box. It uses the same LogQL
- * parser table as the server's syntax error messages.
+ * Determines which completions are valid at the caret in the query box. The text before the current
+ * word is tokenized, and the LogQL parser table gives the token kinds that may follow. Keywords and
+ * operators are returned directly. Names and values depend on the logs, so the result only
+ * describes what the caller should fetch.
  */
 
 import { quote } from "../../../core/lib/go/quote.ts";
@@ -26,8 +28,9 @@ export interface CompletionContext {
   /** The LogQL keywords and operators that are valid here. */
   readonly words: readonly string[];
   /**
-   * What to look up in the logs: label or field names, or the values of `name`. `selector` narrows
-   * the streams.
+   * What the caller should fetch. `of` is "labels" inside a stream selector and "fields" elsewhere.
+   * If `name` is set, its values are needed; otherwise the names are. `selector` narrows the
+   * streams.
    */
   readonly wanted?: {
     readonly of: "labels" | "fields";
@@ -51,21 +54,21 @@ export function getCompletionContext(text: string, caret: number): CompletionCon
   const from = openString?.index ?? before.search(/\[?\w*$/);
   const to = caret + (openString ? /^([^",}=|]*")?/ : /^\w*\]?/).exec(text.slice(caret))![0].length;
   const tokens = lex(text.slice(0, from)).tokens.filter(({ kind }) => kind !== END);
-  const kinds = parserTable.following(tokens);
+  const nextTokenKinds = parserTable.following(tokens);
   const context = { from, to, typedPrefix: before.slice(openString ? from + 1 : from), words: [] };
-  const brace = tokens.findLastIndex((token) => ["{", "}"].includes(tokenName(token)));
-  const of = tokenName(tokens[brace]) === "{" ? "labels" : "fields";
-  const selector = of === "labels" ? buildSelector(tokens.slice(brace + 1)) : "";
+  const lastBraceIndex = tokens.findLastIndex((token) => ["{", "}"].includes(tokenName(token)));
+  const lookupKind = tokenName(tokens[lastBraceIndex]) === "{" ? "labels" : "fields";
+  const selector = lookupKind === "labels" ? buildSelector(tokens.slice(lastBraceIndex + 1)) : "";
   const name = tokens.at(-2);
   const operator = tokens.at(-1);
   if (name?.kind === IDENTIFIER && MATCH_OPERATORS.includes(tokenName(operator))) {
-    return { ...context, wanted: { of, name: name.text, selector } };
+    return { ...context, wanted: { of: lookupKind, name: name.text, selector } };
   }
   if (openString) return context;
   return {
     ...context,
-    words: kinds.flatMap(keywordsForToken),
-    ...(kinds.includes(IDENTIFIER) && { wanted: { of, selector } }),
+    words: nextTokenKinds.flatMap(keywordsForToken),
+    ...(nextTokenKinds.includes(IDENTIFIER) && { wanted: { of: lookupKind, selector } }),
   };
 }
 
@@ -77,9 +80,9 @@ function keywordsForToken(kind: number): readonly string[] {
 
 /** Builds a selector from the complete matchers; "" if none of them is positive. */
 function buildSelector(tokens: readonly Token[]): string {
-  const matchers = tokens.flatMap(({ kind, text }, at) =>
-    kind === STRING && at >= 2
-      ? tokens[at - 2]!.text + tokenName(tokens[at - 1]) + quote(text)
+  const matchers = tokens.flatMap(({ kind, text }, index) =>
+    kind === STRING && index >= 2
+      ? tokens[index - 2]!.text + tokenName(tokens[index - 1]) + quote(text)
       : [],
   );
   return matchers.some((matcher) => /^\w+=/.test(matcher)) ? `{${matchers.join(", ")}}` : "";

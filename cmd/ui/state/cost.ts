@@ -14,7 +14,7 @@ export interface Cost {
 export const highCost = signal<Cost | undefined>(undefined);
 
 /** Smaller reads are dominated by latency and do not indicate throughput. */
-const THROUGHPUT_SAMPLE_BYTES_MIN = 20e6;
+const MIN_THROUGHPUT_SAMPLE_BYTES = 20e6;
 let bytesPerMs: number | undefined;
 
 export async function estimateCost(
@@ -36,7 +36,7 @@ export async function estimateCost(
  * its estimated bytes.
  */
 export function recordThroughput({ bytes }: Cost, ms: number): void {
-  if (bytes >= THROUGHPUT_SAMPLE_BYTES_MIN) bytesPerMs = bytes / ms;
+  if (bytes >= MIN_THROUGHPUT_SAMPLE_BYTES) bytesPerMs = bytes / ms;
 }
 
 /** Formats an estimate, for example `3 streams, 3.8 GB, about 12 s`. */

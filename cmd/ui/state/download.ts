@@ -7,7 +7,7 @@ import { streamLines } from "./fetch-lines.ts";
 import { LineReader } from "./line.ts";
 import type { SearchRequest } from "./search.ts";
 
-export const DOWNLOAD_BYTES_MAX = 500e6;
+export const MAX_DOWNLOAD_BYTES = 500e6;
 
 export interface DownloadOptions {
   readonly format: FileFormat;
@@ -40,7 +40,7 @@ export async function download(
     const part = new Blob([lines.map((line) => print(line, columns)).join("")]);
     parts.push(part);
     progress((count += lines.length), (bytes += part.size));
-    if (bytes > DOWNLOAD_BYTES_MAX) throw new Error("nothing was saved");
+    if (bytes > MAX_DOWNLOAD_BYTES) throw new Error("nothing was saved");
   }
   const whole = new Blob(parts);
   const file = gzip

@@ -40,8 +40,8 @@ export function shellQuote(text: string): string {
 }
 
 /**
- * Follows Grafana's "Generate Explore URLs from external tools". Returns undefined for a non-HTTP
- * URL.
+ * Builds a link that opens the query in Grafana Explore. `grafana` is Grafana's base URL,
+ * optionally with a `datasource` parameter. Returns undefined if it is not an HTTP URL.
  */
 export function grafanaLink(
   grafana: string,

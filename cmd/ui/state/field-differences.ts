@@ -1,4 +1,8 @@
-/** Finds field values whose frequency differs significantly between two sets of lines. */
+/**
+ * Finds field values whose frequency differs significantly between the lines of a selected time
+ * window (`here`) and the lines outside it (`elsewhere`). Also splits time ranges into the slices
+ * from which those lines are sampled.
+ */
 import type { Line } from "./line.ts";
 import type { Field } from "./line-fields.ts";
 import { summarizeFields } from "./loaded-fields.ts";
@@ -17,7 +21,7 @@ export interface Difference extends Field {
  * The threshold of the two-proportion z-test. It is high because, among hundreds of values, some
  * reach a score of 2 or 3 by chance.
  */
-const Z_SCORE_MIN = 3.5;
+const MIN_Z_SCORE = 3.5;
 
 /** Values that are more frequent in `here` come first, ordered by the size of the difference. */
 export function findDifferences(here: readonly Line[], elsewhere: readonly Line[]): Difference[] {
@@ -34,7 +38,7 @@ export function findDifferences(here: readonly Line[], elsewhere: readonly Line[
       const standardError = Math.sqrt(
         pooled * (1 - pooled) * (1 / here.length + 1 / elsewhere.length),
       );
-      if (total > 2 && Math.abs(shares.here - shares.elsewhere) > Z_SCORE_MIN * standardError)
+      if (total > 2 && Math.abs(shares.here - shares.elsewhere) > MIN_Z_SCORE * standardError)
         found.push({ name, origin, value, ...shares });
     }
   }

@@ -4,15 +4,19 @@ import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
 import { assessHealth, type Health, sum } from "./health.ts";
 
+/**
+ * Assesses a simulated service over 60 time steps. The callbacks give each step's number of lines
+ * and the probability that a line is an error.
+ */
 function simulateService(
   seed: number,
-  volume: (step: number) => number,
-  share: (step: number) => number,
+  linesPerStep: (step: number) => number,
+  errorProbability: (step: number) => number,
 ): Health {
   const random = new Random(seed);
-  const lines = Array.from({ length: 60 }, (_, step) => volume(step));
+  const lines = Array.from({ length: 60 }, (_, step) => linesPerStep(step));
   const errors = lines.map((length, step) =>
-    sum(Array.from({ length }, () => Number(random.chance(share(step))))),
+    sum(Array.from({ length }, () => Number(random.chance(errorProbability(step))))),
   );
   return assessHealth({ lines, errors, warnings: lines.map(() => 0) });
 }

@@ -27,15 +27,15 @@ export interface Health {
  * The log-likelihood ratio that a spike must exceed. Random noise rarely reaches it, even with 100
  * services and 2,000 candidate windows each.
  */
-const LOG_LIKELIHOOD_RATIO_MIN = 14;
+const MIN_LOG_LIKELIHOOD_RATIO = 14;
 /** The rate inside a spike must be at least this many times the rate outside it. */
-const RATE_RATIO_MIN = 2;
+const MIN_RATE_RATIO = 2;
 const INCIDENT_BONUS = 0.25;
 /**
  * The number of empty steps after which a service counts as silent. It allows for the incomplete
  * last step and for shipper lag.
  */
-const SILENT_STEPS_MIN = 4;
+const MIN_SILENT_STEPS = 4;
 
 export const sum = (counts: readonly number[]) => counts.reduce((a, b) => a + b, 0);
 
@@ -59,8 +59,8 @@ export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines
     };
   const from = lines.findLastIndex(Boolean) + 1;
   // A job that runs only occasionally is not reported as silent.
-  const wasSteady = from >= 2 * SILENT_STEPS_MIN && lines.filter(Boolean).length >= 0.95 * from;
-  return wasSteady && to - from >= SILENT_STEPS_MIN
+  const wasSteady = from >= 2 * MIN_SILENT_STEPS && lines.filter(Boolean).length >= 0.95 * from;
+  return wasSteady && to - from >= MIN_SILENT_STEPS
     ? { severity: share + INCIDENT_BONUS, incident: { from, to, kind: "silence" } }
     : { severity: share };
 }
@@ -72,24 +72,24 @@ export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines
 function findSpike(hits: readonly number[], lines: readonly number[]) {
   const allHits = sum(hits);
   const allLines = sum(lines);
-  let best = logLikelihood(allHits, allLines) + LOG_LIKELIHOOD_RATIO_MIN;
+  let best = logLikelihood(allHits, allLines) + MIN_LOG_LIKELIHOOD_RATIO;
   let spike: { steps: { from: number; to: number }; share: number } | undefined;
   for (let from = 0; from < hits.length; from++) {
     let windowHits = 0;
     let windowLines = 0;
-    for (let at = from; at < hits.length && hits[from]; at++) {
-      windowHits += hits[at]!;
-      windowLines += lines[at]!;
+    for (let step = from; step < hits.length && hits[from]; step++) {
+      windowHits += hits[step]!;
+      windowLines += lines[step]!;
       const evidence =
         logLikelihood(windowHits, windowLines) +
         logLikelihood(allHits - windowHits, allLines - windowLines);
       if (
         evidence > best &&
         windowHits * (allLines - windowLines) >=
-          RATE_RATIO_MIN * (allHits - windowHits) * windowLines
+          MIN_RATE_RATIO * (allHits - windowHits) * windowLines
       ) {
         best = evidence;
-        spike = { steps: { from, to: at + 1 }, share: smoothedShare(windowHits, windowLines) };
+        spike = { steps: { from, to: step + 1 }, share: smoothedShare(windowHits, windowLines) };
       }
     }
   }

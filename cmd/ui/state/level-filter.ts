@@ -12,16 +12,20 @@ const SUBSETS = Array.from({ length: 2 ** SHOWN_LEVELS.length - 2 }, (_, index) 
   SHOWN_LEVELS.filter((_, bit) => (index + 1) & (1 << bit)),
 );
 
-/** The levels that the query's level filter lets through. */
+/**
+ * Returns the levels that the query's level filter lets through, or all levels if it has none. The
+ * filter is recognized by generating the stages for every subset of levels and looking for that
+ * text in the query.
+ */
 export function selectedLevels(query: string): readonly Level[] {
-  return SUBSETS.find((levels) => query.includes(filterStages(levels))) ?? SHOWN_LEVELS;
+  return SUBSETS.find((levels) => query.includes(buildFilterStages(levels))) ?? SHOWN_LEVELS;
 }
 
 /** Replaces the query's level filter. Passing all levels or no levels removes the filter. */
 export function withLevels(query: string, levels: readonly Level[]): string {
-  const bare = query.replace(` ${filterStages(selectedLevels(query))}`, "");
-  if (levels.length === 0 || levels.length === SHOWN_LEVELS.length) return bare;
-  return withStage(bare, filterStages(levels));
+  const unfilteredQuery = query.replace(` ${buildFilterStages(selectedLevels(query))}`, "");
+  if (levels.length === 0 || levels.length === SHOWN_LEVELS.length) return unfilteredQuery;
+  return withStage(unfilteredQuery, buildFilterStages(levels));
 }
 
 /**
@@ -29,13 +33,13 @@ export function withLevels(query: string, levels: readonly Level[]): string {
  * and the final filter. Detection is included even if all lines on screen have a stored level,
  * because the query may later be run on other lines.
  */
-function filterStages(levels: readonly Level[]): string {
+function buildFilterStages(levels: readonly Level[]): string {
   // The level "none" stands for any unrecognized value, so a selection that includes it is written
   // as an exclusion of the unselected levels.
   const excludes = levels.includes("none");
-  const names = (all: Iterable<string>) =>
+  const joinLevelNames = (all: Iterable<string>) =>
     [...all].filter((name) => levels.includes(parseLevel(name)) !== excludes).join("|");
   const filter = `| ${DETECTED_LEVEL}${excludes ? "!~" : "=~"}`;
-  const stored = `${filter}"(?i)(${names(LEVEL_NAMES.keys())})${excludes ? "" : "?"}"`;
-  return `${stored} ${DETECT_LEVEL_STAGE} ${filter}"${names(LEVELS)}"`;
+  const storedLevelFilter = `${filter}"(?i)(${joinLevelNames(LEVEL_NAMES.keys())})${excludes ? "" : "?"}"`;
+  return `${storedLevelFilter} ${DETECT_LEVEL_STAGE} ${filter}"${joinLevelNames(LEVELS)}"`;
 }

@@ -20,7 +20,7 @@ export interface ContextRequest {
 }
 
 /** The maximum number of lines on each side. */
-export const CONTEXT_LINES_MAX = 1000;
+export const MAX_CONTEXT_LINES = 1000;
 const DAY = 86_400_000_000_000n;
 
 export async function fetchContext(
@@ -39,7 +39,7 @@ export async function fetchContext(
   return [
     ...(await fetchRange(time - DAY, time, "backward", before)).reverse(),
     // Many lines may have exactly this timestamp.
-    ...(await fetchRange(time, time + 1n, "forward", CONTEXT_LINES_MAX)),
+    ...(await fetchRange(time, time + 1n, "forward", MAX_CONTEXT_LINES)),
     ...(await fetchRange(time + 1n, time + DAY, "forward", after)),
   ];
 }
@@ -52,7 +52,7 @@ export async function countLinesSinceStartup(
   request: ContextRequest,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const lines = await fetchContext({ ...request, before: CONTEXT_LINES_MAX }, signal);
+  const lines = await fetchContext({ ...request, before: MAX_CONTEXT_LINES }, signal);
   const earlier = lines.slice(
     0,
     lines.findIndex((line) => matchesLineRef(request.place, line)),

@@ -16,8 +16,8 @@ export interface Field {
 }
 
 /** Longer lines are not parsed automatically. */
-export const PARSED_LENGTH_MAX = 50_000;
-const FIELDS_MAX = 200;
+export const MAX_PARSED_LENGTH = 50_000;
+const MAX_FIELDS = 200;
 
 /** Returns the line's labels, followed by the fields parsed from its text. */
 export function extractFields(line: Line): readonly Field[] {
@@ -38,9 +38,9 @@ function labelsToFields(set: Readonly<Record<string, string>>, origin: Origin): 
 }
 
 export function parseFields(text: string): readonly Field[] {
-  if (text.length > PARSED_LENGTH_MAX) return [];
+  if (text.length > MAX_PARSED_LENGTH) return [];
   if (isJson(text)) return parseJsonFields(text);
-  const pairs = [...new Map(scanLogfmtPairs(text))].slice(0, FIELDS_MAX);
+  const pairs = [...new Map(scanLogfmtPairs(text))].slice(0, MAX_FIELDS);
   return pairs.map(([name, value]) => ({ name: sanitizeName(name), value, origin: "logfmt" }));
 }
 
@@ -58,7 +58,7 @@ export function parseJsonLossless(text: string): unknown {
 function parseJsonFields(text: string): readonly Field[] {
   const fields: Field[] = [];
   const walk = (value: unknown, name: string): void => {
-    if (fields.length >= FIELDS_MAX || value === null || Array.isArray(value)) return;
+    if (fields.length >= MAX_FIELDS || value === null || Array.isArray(value)) return;
     if (typeof value === "object") {
       for (const [key, inner] of Object.entries(value)) walk(inner, joinNames(name, key));
     } else if (name !== "") fields.push({ name, value: String(value), origin: "json" });

@@ -37,7 +37,7 @@ export interface Trailer {
  */
 const LINE_START = '},"line":"';
 const TIME_START = ',"timestamp":"';
-const LABEL_CACHE_MAX = 10_000;
+const MAX_CACHED_LABEL_SETS = 10_000;
 
 /** Parses `{"labels":{…},"line":"…","timestamp":"…"}` records and the trailer after them. */
 export class LineReader {
@@ -45,16 +45,20 @@ export class LineReader {
   readonly #labels = new Map<string, LineLabels>();
   trailer: Trailer = {};
 
+  /**
+   * Parses one JSON record. A record that is not a log line is merged into `trailer`, and undefined
+   * is returned.
+   */
   read(json: string): Line | undefined {
-    const at = json.indexOf(LINE_START) + 1;
-    if (at === 0) {
+    const labelsEnd = json.indexOf(LINE_START) + 1;
+    if (labelsEnd === 0) {
       if (json !== "") this.trailer = { ...this.trailer, ...(JSON.parse(json) as Trailer) };
       return undefined;
     }
     const end = json.lastIndexOf(TIME_START);
-    const line: string = JSON.parse(json.slice(at + LINE_START.length - 2, end));
+    const line: string = JSON.parse(json.slice(labelsEnd + LINE_START.length - 2, end));
     const timestamp = json.slice(end + TIME_START.length, -2);
-    const labels = this.#parseLabels(json.slice(0, at));
+    const labels = this.#parseLabels(json.slice(0, labelsEnd));
     return new LazyLevelLine(parseTimestamp(timestamp), line, labels);
   }
 
@@ -68,7 +72,7 @@ export class LineReader {
       };
       cached = splitLabels(labels, structuredMetadata ?? {}, parsed ?? {});
       // Bound the cache, because parsed labels may be different on every line.
-      if (this.#labels.size >= LABEL_CACHE_MAX) this.#labels.clear();
+      if (this.#labels.size >= MAX_CACHED_LABEL_SETS) this.#labels.clear();
       this.#labels.set(json, cached);
     }
     return cached;

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { findDifferences } from "./field-differences.ts";
 import { type Line, LineReader } from "./line.ts";
 import { RowHeights } from "./row-heights.ts";
-import { LIVE_LINES_MAX, TailBuffer } from "./tail-buffer.ts";
+import { MAX_LIVE_LINES, TailBuffer } from "./tail-buffer.ts";
 
 const labels = { stream: {}, metadata: {}, parsed: {} };
 const createLines = (length: number, text: (index: number) => string): Line[] =>
@@ -35,7 +35,7 @@ test("RowHeights matches a plain array while it grows and shrinks", () => {
         heights.set(row, height);
         const top = plain.slice(0, row).reduce((a, b) => a + b, 0);
         assert.deepEqual(
-          [heights.top(row), heights.at(top), heights.at(top + height - 1)],
+          [heights.getRowTop(row), heights.findRowAt(top), heights.findRowAt(top + height - 1)],
           [top, row, row],
         );
       }
@@ -45,7 +45,7 @@ test("RowHeights matches a plain array while it grows and shrinks", () => {
 });
 
 test("TailBuffer deduplicates lines and evicts the oldest by count and by size", () => {
-  const many = createLines(LIVE_LINES_MAX + 1, () => "x");
+  const many = createLines(MAX_LIVE_LINES + 1, () => "x");
   const large = "x".repeat(1e6);
   for (const lines of [many, createLines(100, () => large)]) {
     const buffer = new TailBuffer();

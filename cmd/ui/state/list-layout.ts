@@ -1,6 +1,6 @@
 /**
- * Derives the list's annotations: long gaps, whether to show dates, and the label that
- * distinguishes streams.
+ * Computes layout details of the log line list: where to mark a long pause between lines, whether
+ * timestamps need a date, and which label to show so that streams can be told apart.
  */
 import { computed } from "@preact/signals";
 import { formatDate } from "../text/format-time.ts";
@@ -9,10 +9,10 @@ import { lineTimeMs } from "./line.ts";
 import { folded, rows } from "./rows.ts";
 import { activeSearch, lines, SAMPLE_LINES } from "./search.ts";
 
-const GAP_MS_MIN = 60_000;
+const MIN_GAP_MS = 60_000;
 /** A gap is shown if it spans at least this fraction of the range. */
-const GAP_SHARE = 1 / 20;
-const SOURCE_WIDTH_MAX = 24;
+const MIN_GAP_FRACTION = 1 / 20;
+const MAX_SOURCE_WIDTH = 24;
 
 /** Returns the milliseconds without lines before a row, or 0 if the gap is too short to show. */
 export function gapBefore(row: number): number {
@@ -21,8 +21,8 @@ export function gapBefore(row: number): number {
   if (request === undefined || before === undefined || folded.value.repeats.has(before)) return 0;
   const ms = Math.abs(lineTimeMs(rows.value[row]!) - lineTimeMs(before));
   const thresholdMs = Math.max(
-    GAP_MS_MIN,
-    GAP_SHARE * Number((request.end - request.start) / 1_000_000n),
+    MIN_GAP_MS,
+    MIN_GAP_FRACTION * Number((request.end - request.start) / 1_000_000n),
   );
   return ms >= thresholdMs ? ms : 0;
 }
@@ -40,7 +40,7 @@ export const showsDay = computed(() => {
  * The list's source column, which tells streams apart. It shows the label with the most distinct
  * values among the first lines. The name is "" if no label varies; the width is in characters.
  */
-export const source = computed(() => {
+export const sourceColumn = computed(() => {
   const values = new Map<string, Set<string>>();
   for (const stream of new Set(
     lines.value.slice(0, SAMPLE_LINES).map(({ labels }) => labels.stream),
@@ -55,6 +55,6 @@ export const source = computed(() => {
   const [name, seen] = differing.sort(([, a], [, b]) => b.size - a.size)[0] ?? ["", []];
   return {
     name,
-    width: Math.min(SOURCE_WIDTH_MAX, Math.max(0, ...[...seen].map(({ length }) => length))),
+    width: Math.min(MAX_SOURCE_WIDTH, Math.max(0, ...[...seen].map(({ length }) => length))),
   };
 });

@@ -1,6 +1,10 @@
 /**
- * Live tail over a WebSocket. It reconnects and backfills the gap; dropped lines can be fetched on
- * request.
+ * Live tail: receives new log lines over a WebSocket. Lines go into a deduplicating buffer, which a
+ * timer (the render tick) copies to the displayed list unless the user has paused.
+ *
+ * After a disconnect, the tail reconnects and "backfills" the gap with an ordinary range query. The
+ * server drops lines if the client is too slow. Their time range is collected in `dropped`, and is
+ * backfilled when the user asks for it.
  */
 import { batch, signal } from "@preact/signals";
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
@@ -13,10 +17,13 @@ import { notify } from "./notice.ts";
 import { isPaused, lines, RENDER_INTERVAL_MS, SAMPLE_LINES, sample } from "./search.ts";
 import { loadSession } from "./session.ts";
 import { flattenStreams, type Stream } from "./streams.ts";
-import { LIVE_LINES_MAX, TailBuffer } from "./tail-buffer.ts";
+import { MAX_LIVE_LINES, TailBuffer } from "./tail-buffer.ts";
 import { type Bounds, nowNs } from "./time-range.ts";
 import { serverUrl, view } from "./view.ts";
 
+/**
+ * One WebSocket message. `dropped_more` counts dropped lines that `dropped_entries` does not list.
+ */
 interface Frame {
   readonly streams?: readonly Stream[];
   readonly dropped_entries?: readonly { timestamp: string }[];
@@ -76,6 +83,7 @@ export class Tail {
     isPaused.value = false;
   }
 
+  /** Appends a visual marker to the list, so that the user can see which lines arrive after it. */
   mark(): void {
     const labels = { stream: {}, metadata: {}, parsed: {} };
     this.#buffer.add([
@@ -95,7 +103,7 @@ export class Tail {
     const { signal } = this.#controller;
     try {
       const found = await fetchLines(
-        { query: this.#query, start, end, limit: LIVE_LINES_MAX },
+        { query: this.#query, start, end, limit: MAX_LIVE_LINES },
         signal,
       );
       this.#recordAdded(this.#buffer.add(found.reverse(), { areLate: true }));

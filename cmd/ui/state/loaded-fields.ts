@@ -18,7 +18,7 @@ export interface FieldSummary {
 }
 
 /** The limit on distinct values tracked per field. Further values only add to its count. */
-const VALUES_MAX = 1000;
+const MAX_VALUES = 1000;
 
 interface FieldCounts {
   origin: Field["origin"];
@@ -41,7 +41,7 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
       field.count++;
       const valueCount = field.values.get(value);
       if (valueCount === undefined) field.type = mergeFieldTypes(field.type, inferFieldType(value));
-      if (valueCount !== undefined || field.values.size < VALUES_MAX) {
+      if (valueCount !== undefined || field.values.size < MAX_VALUES) {
         field.values.set(value, (valueCount ?? 0) + 1);
       }
     }
@@ -60,8 +60,9 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
 }
 
 /**
- * Returns the origin to filter by when lines differ. A filter after a parser also sees stream
- * labels.
+ * Combines the origins (stream label, metadata, JSON or logfmt) of a field that comes from
+ * different places in different lines. An origin in the line text wins, because a filter after a
+ * parser stage also sees labels and metadata.
  */
 function mergeOrigins(a: Field["origin"], b: Field["origin"]): Field["origin"] {
   if (a === b) return a;

@@ -18,6 +18,7 @@ export interface Service extends StepCounts, Health {
 
 export interface Overview extends Bounds {
   readonly labels: readonly string[];
+  /** The time range of each step. A service's count arrays have one entry per step. */
   readonly steps: readonly Bounds[];
   /** The services, ordered by descending severity. */
   readonly services: readonly Service[];
@@ -35,7 +36,7 @@ const SERVICE_LABELS = [
 ];
 /** What ingestion puts in `service_name` when it finds no name. */
 const UNNAMED = "unknown_service";
-const STEPS_MAX = 72;
+const MAX_STEPS = 72;
 
 /**
  * Runs one count query per service label, each excluding the streams that an earlier label covers,
@@ -49,7 +50,7 @@ export async function loadOverview(
   const labels = await fetchLabelNames(bounds, signal);
   const serviceLabels = SERVICE_LABELS.filter((name) => labels.includes(name));
   const names = by ? [by] : serviceLabels.length > 0 ? serviceLabels : labels.slice(0, 1);
-  const step = stepSeconds(bounds, STEPS_MAX);
+  const step = stepSeconds(bounds, MAX_STEPS);
   const steps = createBars(bounds, secondsToNs(step));
   const firstStep = Number(bounds.start / secondsToNs(step));
   const groups = [...names, ""].map(async (name, index) => {
@@ -88,13 +89,14 @@ export async function loadOverview(
   const counted = (await Promise.all(groups)).flat();
   // Trailing steps in which no service has any lines must not count as one service going silent.
   const activeStepCount =
-    steps.findLastIndex((_, at) => counted.some(({ lines }) => lines[at])) + 1;
+    steps.findLastIndex((_, stepIndex) => counted.some(({ lines }) => lines[stepIndex])) + 1;
   const services = counted
     .map((service) => ({ ...service, ...assessHealth(service, activeStepCount) }))
     .sort((a, b) => b.severity - a.severity || sum(b.lines) - sum(a.lines));
   return { ...bounds, labels, steps, services };
 }
 
+/** Converts the step indexes [from, to) to a time range. */
 export function incidentBounds(
   { steps }: Overview,
   { from, to }: { from: number; to: number },

@@ -7,7 +7,7 @@ import { Drain } from "../../../core/analysis/patterns/drain.ts";
 import { Tokens } from "../../../core/analysis/patterns/tokens.ts";
 import { fetchData } from "./api.ts";
 import { type Line, lineTimeMs } from "./line.ts";
-import { PARSED_LENGTH_MAX } from "./line-fields.ts";
+import { MAX_PARSED_LENGTH } from "./line-fields.ts";
 import { extractSelector } from "./query-edit.ts";
 import type { SearchRequest } from "./search.ts";
 import { settingToEnable } from "./session.ts";
@@ -51,7 +51,7 @@ function detectPatterns(lines: readonly Line[]): PatternSamples[] {
   const encoder = new TextEncoder();
   const assignments: [Cluster, Line][] = [];
   for (const line of lines) {
-    if (line.isMark || line.text === "" || line.text.length > PARSED_LENGTH_MAX) continue;
+    if (line.isMark || line.text === "" || line.text.length > MAX_PARSED_LENGTH) continue;
     const text = encoder.encode(line.text);
     tokens.read(text, 0, text.length);
     assignments.push([drain.add(tokens, text, { start: 0, end: text.length }).cluster, line]);

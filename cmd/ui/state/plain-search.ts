@@ -34,7 +34,7 @@ const TERM =
 /** Adjacent pairs of operators negate each other, so `index ^ 1` finds the opposite. */
 const OPPOSITES = ["=", "!=", "=~", "!~", ">", "<=", "<", ">="];
 /** Limits the split positions that are tried, because each one requires parsing the query. */
-const BOUNDARIES_MAX = 50;
+const MAX_SPLIT_POSITIONS = 50;
 
 /**
  * Returns whether the text has no LogQL in it. For example, `connect()` is a search term, whereas
@@ -65,11 +65,11 @@ export function splitInput(input: string, previous = ""): SearchInput {
     : [];
   const boundaries = [
     ...(extendsPrevious ? [previous.length] : []),
-    ...splitOffsets.slice(-BOUNDARIES_MAX).reverse(),
+    ...splitOffsets.slice(-MAX_SPLIT_POSITIONS).reverse(),
   ];
-  for (const at of isLogQuery(text) ? boundaries : []) {
-    const logql = text.slice(0, at);
-    const words = text.slice(at).trim();
+  for (const splitOffset of isLogQuery(text) ? boundaries : []) {
+    const logql = text.slice(0, splitOffset);
+    const words = text.slice(splitOffset).trim();
     const looksLikeLogql = /^([,[#(!=<>]|(and|or)\b)|[|{}]|\s![=~>]\s*""/i.test(
       words.replace(STRINGS, '""'),
     );

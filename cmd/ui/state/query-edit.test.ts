@@ -15,15 +15,23 @@ import { checkQuery } from "./query-syntax.ts";
 import { expandVariables } from "./query-variables.ts";
 import { isSummable } from "./series.ts";
 
-const ALL = '{app="a"}';
+const SELECTOR = '{app="a"}';
+/**
+ * Queries that match every line, with comments, strings and parentheses that could mislead a text
+ * edit.
+ */
 const QUERIES = [
-  ALL,
+  SELECTOR,
   '{app=~".+" # all\n}',
-  `${ALL} # note`,
-  `${ALL} != "#)}" | json other="x"`,
-  `(${ALL})`,
+  `${SELECTOR} # note`,
+  `${SELECTOR} != "#)}" | json other="x"`,
+  `(${SELECTOR})`,
 ];
 
+/**
+ * Starts a server that holds these lines in one stream. Returns a function that runs a query and
+ * returns the matching lines.
+ */
 async function startServerWithLines(
   lines: readonly string[],
 ): Promise<(query: string) => Promise<string[]>> {
@@ -64,13 +72,13 @@ test("withFilter() selects the line with the field, and its negation all other l
       "on=1",
     ],
   ];
-  const find = await startServerWithLines(lines);
+  const queryLines = await startServerWithLines(lines);
   for (const line of lines) {
     for (const query of QUERIES) {
       const field = parseFields(line)[0]!;
-      assert.deepEqual(await find(withFilter(query, field)), [line]);
+      assert.deepEqual(await queryLines(withFilter(query, field)), [line]);
       assert.deepEqual(
-        await find(withFilter(query, field, { without: true })),
+        await queryLines(withFilter(query, field, { without: true })),
         lines.filter((item) => item !== line),
       );
       assert.notEqual(parseQuery(buildCountQuery(query, field, "1m")).kind, "log");
@@ -88,9 +96,15 @@ test("withFilter() adds a stream label to the selector, and other fields before 
 
 test("withLevels() filters lines both with and without a detected_level label", async () => {
   const texts = ["detected_level=ERR a", "error b", "error detected_level=info", "info c"];
-  const find = await startServerWithLines(texts);
-  assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["error"])), texts.slice(0, 2));
-  assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["info", "none"])), texts.slice(2));
+  const queryLines = await startServerWithLines(texts);
+  assert.deepEqual(
+    await queryLines(withLevels(`${SELECTOR} | logfmt`, ["error"])),
+    texts.slice(0, 2),
+  );
+  assert.deepEqual(
+    await queryLines(withLevels(`${SELECTOR} | logfmt`, ["info", "none"])),
+    texts.slice(2),
+  );
 });
 
 test("withLevels() selects by the displayed level and can be undone", async () => {
@@ -103,16 +117,16 @@ test("withLevels() selects by the displayed level and can be undone", async () =
     "INFO b",
     "terror",
   ];
-  const find = await startServerWithLines(texts);
+  const queryLines = await startServerWithLines(texts);
   for (const level of SHOWN_LEVELS) {
     for (const levels of [[level], SHOWN_LEVELS.filter((item) => item !== level)]) {
-      const query = withLevels(ALL, levels);
+      const query = withLevels(SELECTOR, levels);
       assert.deepEqual(
-        await find(query),
+        await queryLines(query),
         texts.filter((text) => levels.includes(detectLevel(text))),
       );
       assert.deepEqual(selectedLevels(query), levels);
-      assert.equal(withLevels(query, SHOWN_LEVELS), ALL);
+      assert.equal(withLevels(query, SHOWN_LEVELS), SELECTOR);
     }
   }
 });
@@ -128,8 +142,8 @@ test("the search box takes words, alternatives, comparisons and stages", async (
     "status=none List<String>",
     "status=200 failed (a.b)",
   ];
-  const find = await startServerWithLines(texts);
-  const previous = `${ALL} | app="a"`;
+  const queryLines = await startServerWithLines(texts);
+  const previous = `${SELECTOR} | app="a"`;
   for (const [text, ...expected] of [
     ["*", 0, 1, 2, 3, 4],
     ["failed password", 0],
@@ -137,8 +151,8 @@ test("the search box takes words, alternatives, comparisons and stages", async (
     ['failed AND NOT "failed pass"', 4],
     ["(a.b)", 4],
     ["List<String>", 3],
-    [`${ALL} timeout`, 1],
-    [`${ALL} | drop x -status`, 0],
+    [`${SELECTOR} timeout`, 1],
+    [`${SELECTOR} | drop x -status`, 0],
     ['|= "timeout"', 1],
     ["timeout OR expired", 1, 2],
     ["list OR Failed", 0, 3],
@@ -153,12 +167,12 @@ test("the search box takes words, alternatives, comparisons and stages", async (
     [`${previous} or app="b"`, 0, 1, 2, 3, 4],
   ] as const) {
     assert.deepEqual(
-      await find(await toLogql(text, previous)),
+      await queryLines(await toLogql(text, previous)),
       expected.map((at) => texts[at]),
       text,
     );
   }
-  assert.equal(await toLogql("app=a"), ALL);
+  assert.equal(await toLogql("app=a"), SELECTOR);
   await assert.rejects(toLogql("a OR b=c"), /OR joins/);
 });
 
@@ -169,12 +183,15 @@ test("arbitrary search terms translate to valid LogQL", async () => {
 });
 
 test("typos get a suggestion, Grafana variables expand, and overlapping windows are not summable", () => {
-  assert.match(checkQuery(`${ALL} | jsn`).problem, /did you mean json\?/);
-  assert.match(checkQuery(`cont_over_time(${ALL}[1m])`).problem, /did you mean count_over_time/);
-  const pasted = `sum(count_over_time(${ALL} |= "$__auto" [$__auto]))`;
+  assert.match(checkQuery(`${SELECTOR} | jsn`).problem, /did you mean json\?/);
+  assert.match(
+    checkQuery(`cont_over_time(${SELECTOR}[1m])`).problem,
+    /did you mean count_over_time/,
+  );
+  const pasted = `sum(count_over_time(${SELECTOR} |= "$__auto" [$__auto]))`;
   assert.equal(checkQuery(pasted).problem, "");
   const query = expandVariables(pasted, 60, 3600);
-  assert.equal(query, `sum(count_over_time(${ALL} |= "$__auto" [60s]))`);
+  assert.equal(query, `sum(count_over_time(${SELECTOR} |= "$__auto" [60s]))`);
   assert.deepEqual([isSummable(query, 60), isSummable(query, 30)], [true, false]);
 });
 
@@ -202,8 +219,8 @@ test("highlighting preserves any input, and completion accepts it", () => {
 test("getCompletionContext() lists what is valid at the caret", () => {
   const at = (text: string) => getCompletionContext(text, text.length);
   assert.deepEqual(at('{a="b", c="d').wanted, { of: "labels", name: "c", selector: '{a="b"}' });
-  assert.ok(at(`${ALL} | `).words.includes("distinct"));
+  assert.ok(at(`${SELECTOR} | `).words.includes("distinct"));
   assert.ok(at("sum(").words.includes("rate("));
-  assert.ok(at(`rate(${ALL} [`).words.includes("[5m]"));
-  assert.deepEqual(at(`${ALL} |= "js`).words, []);
+  assert.ok(at(`rate(${SELECTOR} [`).words.includes("[5m]"));
+  assert.deepEqual(at(`${SELECTOR} |= "js`).words, []);
 });

@@ -1,4 +1,11 @@
-/** Edits the text of a query, such as adding a filter, and preserves the rest as typed. */
+/**
+ * Edits the text of a LogQL query, for example to add a filter, and leaves the rest as the user
+ * typed it. The lexer locates the first stream selector and its pipeline stages, and new text is
+ * spliced in at their offsets.
+ *
+ * A field's `origin` decides how it is filtered. A stream label becomes a matcher in the selector.
+ * Any other field becomes a label filter, after the parser stages that extract it.
+ */
 
 import { quote } from "../../../core/lib/go/quote.ts";
 import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
@@ -107,7 +114,7 @@ export function withStage(query: string, stage: string): string {
   // After `| drop name`, `!= "x"` would be read as a condition on that name.
   const isAmbiguous =
     stage.startsWith("!") && pipeline.tokens[pipeline.end - 1]!.kind === IDENTIFIER;
-  return insert(query, pipeline, `${isAmbiguous ? ' |= ""' : ""} ${stage}`);
+  return appendToPipeline(query, pipeline, `${isAmbiguous ? ' |= ""' : ""} ${stage}`);
 }
 
 export function withoutStages(query: string): string {
@@ -187,7 +194,7 @@ function hasStage({ tokens, close, end }: Pipeline, stage: string): boolean {
     .some((token, at, all) => tokenName(token) === stage && all[at + 1]?.kind !== IDENTIFIER);
 }
 
-function insert(query: string, { tokens, end }: Pipeline, text: string): string {
+function appendToPipeline(query: string, { tokens, end }: Pipeline, text: string): string {
   const before = textBefore(query, tokens[end]!.offset);
   if (before.endsWith(text.trim())) return query;
   const after = query.slice(tokens[end]!.offset);

@@ -40,19 +40,19 @@ const NUMBERS = [NUMBER, DURATION, BYTES, RANGE];
 
 export function checkQuery(text: string): QueryCheck {
   const { tokens, error } = lex(maskVariables(text));
-  const stop = parserTable.run(tokens);
-  const badToken = stop === undefined ? undefined : tokens[stop.index];
+  const parseFailure = parserTable.run(tokens);
+  const badToken = parseFailure === undefined ? undefined : tokens[parseFailure.index];
   const problemAt = badToken?.offset ?? error?.offset ?? -1;
   const expected =
-    stop === undefined
+    parseFailure === undefined
       ? []
       : parserTable
-          .following(tokens.slice(0, stop.index))
+          .following(tokens.slice(0, parseFailure.index))
           .filter((kind) => kind !== END)
           .map(describeToken);
   const problem =
     badToken !== undefined
-      ? (suggestSpelling(tokens, stop!.index) ?? formatSyntaxError(badToken, expected))
+      ? (suggestSpelling(tokens, parseFailure!.index) ?? formatSyntaxError(badToken, expected))
       : error === undefined
         ? ""
         : error.reason;
@@ -63,12 +63,12 @@ export function checkQuery(text: string): QueryCheck {
  * Suggests the keyword closest to a misspelled word. The token before the error is checked too,
  * because a misspelled stage parses as a label name and fails one token later.
  */
-function suggestSpelling(tokens: readonly Token[], stop: number): string | undefined {
-  for (const at of [stop - 1, stop]) {
-    const token = tokens[at];
+function suggestSpelling(tokens: readonly Token[], errorIndex: number): string | undefined {
+  for (const index of [errorIndex - 1, errorIndex]) {
+    const token = tokens[index];
     if (token?.kind !== IDENTIFIER) continue;
     const keywords = parserTable
-      .following(tokens.slice(0, at))
+      .following(tokens.slice(0, index))
       .map(describeToken)
       .filter((word) => /^\w+$/.test(word));
     const suggestion = nearest(token.text, keywords);
@@ -81,15 +81,13 @@ function suggestSpelling(tokens: readonly Token[], stop: number): string | undef
 function formatSyntaxError({ kind, text }: Token, expected: readonly string[]): string {
   const what = kind === END ? "unexpected end of query" : `unexpected ${text}`;
   const listed =
-    expected.length > EXPECTED_LISTED_MAX
-      ? [...expected.slice(0, EXPECTED_LISTED_MAX), "…"]
-      : expected;
+    expected.length > MAX_LISTED_TOKENS ? [...expected.slice(0, MAX_LISTED_TOKENS), "…"] : expected;
   return expected.length === 0
     ? what
     : `${what}, expecting ${listed.join(expected.length > 2 ? " · " : " or ")}`;
 }
 
-const EXPECTED_LISTED_MAX = 7;
+const MAX_LISTED_TOKENS = 7;
 const TOKEN_DESCRIPTIONS: Readonly<Record<number, string>> = {
   [STRING]: 'a "text"',
   [IDENTIFIER]: "a name",
@@ -109,10 +107,10 @@ function highlight(
   { tokens, problemAt }: { tokens: readonly Token[]; problemAt: number },
 ): readonly HighlightSpan[] {
   const pieces: HighlightSpan[] = [];
-  let at = 0;
+  let position = 0;
   const push = (end: number, kind: HighlightKind) => {
-    if (end > at) pieces.push({ text: text.slice(at, end), kind });
-    at = Math.max(at, end);
+    if (end > position) pieces.push({ text: text.slice(position, end), kind });
+    position = Math.max(position, end);
   };
   for (const [index, { kind, offset }] of tokens.entries()) {
     push(offset, "plain");
@@ -122,7 +120,7 @@ function highlight(
     const end = offset + written.trimEnd().length;
     push(end, offset === problemAt ? "invalid" : highlightKind(kind));
   }
-  push(text.length, problemAt >= at && problemAt < text.length ? "invalid" : "plain");
+  push(text.length, problemAt >= position && problemAt < text.length ? "invalid" : "plain");
   return pieces;
 }
 

@@ -1,4 +1,8 @@
-/** Offsets of rows with variable heights. A Fenwick tree makes updates and lookups O(log n). */
+/**
+ * Converts between row indexes and pixel offsets for a virtualized list whose rows vary in height.
+ * Only each row's difference from the default height is stored. A Fenwick tree (binary indexed
+ * tree) over those differences makes updates and lookups O(log n).
+ */
 export class RowHeights {
   #defaultHeight: number;
   #count = 0;
@@ -18,7 +22,7 @@ export class RowHeights {
   }
 
   get total(): number {
-    return this.top(this.#count);
+    return this.getRowTop(this.#count);
   }
 
   /** Sets the number of rows. New rows have the default height. */
@@ -42,18 +46,19 @@ export class RowHeights {
     const change = height - this.height(row);
     if (change === 0) return;
     this.#deltas[row]! += change;
-    for (let at = row + 1; at < this.#tree.length; at += at & -at) this.#tree[at]! += change;
+    for (let node = row + 1; node < this.#tree.length; node += node & -node)
+      this.#tree[node]! += change;
   }
 
   /** The sum of the heights before a row. */
-  top(row: number): number {
+  getRowTop(row: number): number {
     let sum = row * this.#defaultHeight;
-    for (let at = row; at > 0; at -= at & -at) sum += this.#tree[at]!;
+    for (let node = row; node > 0; node -= node & -node) sum += this.#tree[node]!;
     return sum;
   }
 
   /** Returns the row at offset `y`, or the last row if `y` is past the end. */
-  at(y: number): number {
+  findRowAt(y: number): number {
     let row = 0;
     let remaining = y;
     for (let step = 2 ** Math.floor(Math.log2(this.#tree.length - 1)); step >= 1; step /= 2) {
@@ -70,10 +75,10 @@ export class RowHeights {
 
 function buildTree(deltas: Float64Array): Float64Array<ArrayBuffer> {
   const tree = new Float64Array(deltas.length + 1);
-  for (let at = 1; at < tree.length; at++) {
-    tree[at]! += deltas[at - 1]!;
-    const parent = at + (at & -at);
-    if (parent < tree.length) tree[parent]! += tree[at]!;
+  for (let node = 1; node < tree.length; node++) {
+    tree[node]! += deltas[node - 1]!;
+    const parent = node + (node & -node);
+    if (parent < tree.length) tree[parent]! += tree[node]!;
   }
   return tree;
 }

@@ -14,8 +14,8 @@ import { view } from "./view.ts";
 
 /** Lines per request, and the limits on lines and characters held in memory. */
 const PAGE_LINES = 1000;
-export const LINES_MAX = 500_000;
-const CHARACTERS_MAX = 400e6;
+export const MAX_LOADED_LINES = 500_000;
+const MAX_LOADED_CHARACTERS = 400e6;
 /** The interval at which incoming lines are rendered. */
 export const RENDER_INTERVAL_MS = 100;
 /** The number of lines sampled for fields and patterns. */
@@ -48,7 +48,9 @@ export const warnings = signal<readonly string[]>([]);
 export const tookMs = signal(0);
 /** Where the next page begins; undefined after the last line. */
 export const cursor = signal<string | undefined>(undefined);
-export const hasMore = computed(() => cursor.value !== undefined && lines.value.length < LINES_MAX);
+export const hasMore = computed(
+  () => cursor.value !== undefined && lines.value.length < MAX_LOADED_LINES,
+);
 export const isLive = computed(() => activeSearch.value?.kind === "live");
 /** Whether the tail's display is paused. Lines are still buffered. */
 export const isPaused = signal(false);
@@ -94,7 +96,7 @@ export async function loadMore(count = PAGE_LINES): Promise<void> {
   const { signal } = controller;
   phase.value = "more";
   try {
-    await loadLines(activeSearch.value!, Math.min(count, LINES_MAX - lines.value.length));
+    await loadLines(activeSearch.value!, Math.min(count, MAX_LOADED_LINES - lines.value.length));
     phase.value = "ready";
   } catch (error) {
     if (!signal.aborted) failSearch(errorMessage(error));
@@ -123,7 +125,7 @@ async function loadLines(
   const parameters = { query, start, end, direction, limit, cursor: cursor.value ?? true };
   const pending: Line[][] = [];
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const draw = () => {
+  const publishPending = () => {
     clearTimeout(timer);
     timer = undefined;
     if (!signal.aborted) lines.value = lines.value.concat(...pending.splice(0));
@@ -131,13 +133,14 @@ async function loadLines(
   try {
     for await (const received of streamLines(parameters, signal, reader)) {
       pending.push(received);
-      if (lines.value.length === 0) draw();
-      else timer ??= setTimeout(draw, RENDER_INTERVAL_MS);
+      if (lines.value.length === 0) publishPending();
+      else timer ??= setTimeout(publishPending, RENDER_INTERVAL_MS);
       for (const { text } of received) loadedLength += text.length;
-      if (loadedLength > CHARACTERS_MAX) throw new Error("line limit reached; narrow the search");
+      if (loadedLength > MAX_LOADED_CHARACTERS)
+        throw new Error("line limit reached; narrow the search");
     }
   } finally {
-    draw();
+    publishPending();
   }
   cursor.value = reader.trailer.cursor;
   warnings.value = [...new Set([...warnings.value, ...(reader.trailer.warnings ?? [])])];
@@ -159,9 +162,9 @@ async function loadMetrics(request: SearchRequest): Promise<void> {
  * Returns the seconds between chart points: the step that the user chose if it is allowed for this
  * range, or else an automatic step.
  */
-export function chartStep(bounds: Bounds, stepsMax = 200): number {
+export function chartStep(bounds: Bounds, maxSteps = 200): number {
   const { step } = view.value;
-  return allowedSteps(bounds).includes(step) ? step : stepSeconds(bounds, stepsMax);
+  return allowedSteps(bounds).includes(step) ? step : stepSeconds(bounds, maxSteps);
 }
 
 /** Expands variables, giving the query that is sent to the server. */

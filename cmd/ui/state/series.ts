@@ -35,7 +35,8 @@ export function buildSeriesTable(
   { start, end }: Bounds,
   step: number,
 ): SeriesTable {
-  // The server may align steps to round times, so derive the time grid from a returned point.
+  // The server may align steps to round times, so derive the time grid from a returned point. The 2
+  // ms of slack absorb rounding of the timestamps.
   const anchor = series[0]?.values[0]?.[0] ?? 0;
   const first = anchor - step * Math.ceil((anchor - Number(start) / 1e9 - 0.002) / step);
   const length = Math.ceil((Number(end) / 1e9 - first - 0.002) / step) + 1;
@@ -80,19 +81,21 @@ export function buildSourceQuery(
   seconds: number,
 ): (Bounds & { query: string }) | undefined {
   const { tokens } = lex(query);
-  const at = tokens.findIndex(({ kind }) => kind === RANGE);
-  const lines = extractLogQuery(query);
-  if (lines === undefined || at < 0) return undefined;
-  const hasOffset = TOKEN_NAMES[tokens[at + 1]!.kind] === "offset";
+  const rangeIndex = tokens.findIndex(({ kind }) => kind === RANGE);
+  const logQuery = extractLogQuery(query);
+  if (logQuery === undefined || rangeIndex < 0) return undefined;
+  const hasOffset = TOKEN_NAMES[tokens[rangeIndex + 1]!.kind] === "offset";
   try {
     // A metric window is (start, end], whereas a log search is [start, end).
     const end =
-      secondsToNs(seconds) + 1n - (hasOffset ? parsePromDuration(tokens[at + 2]!.text) : 0n);
+      secondsToNs(seconds) +
+      1n -
+      (hasOffset ? parsePromDuration(tokens[rangeIndex + 2]!.text) : 0n);
     const narrowed = Object.entries(labels).reduce(
       (text, [name, value]) => withStage(text, `| ${name}=${quote(value)}`),
-      lines,
+      logQuery,
     );
-    return { query: narrowed, start: end - parsePromDuration(tokens[at]!.text), end };
+    return { query: narrowed, start: end - parsePromDuration(tokens[rangeIndex]!.text), end };
   } catch {
     return undefined;
   }

@@ -57,6 +57,10 @@ export function settingToEnable(
   return session.value?.parts.find((part) => part.name === name && !part.on)?.setting;
 }
 
+/**
+ * Whether the user has this permission for the selected tenant. "fake" is Loki's tenant ID when
+ * multi-tenancy is off.
+ */
 export function hasAccess(access: Access): boolean {
   const tenants = session.value?.tenants[access] ?? [];
   return tenants.includes("*") || tenants.includes(view.value.tenant || "fake");
@@ -67,6 +71,6 @@ export function hasMultipleTenants(): boolean {
 }
 
 /** Whether a query may run without the user's consent. */
-export function isWithinBudget({ bytes }: { bytes: number }, bytesMax = Infinity): boolean {
-  return bytes <= Math.min(bytesMax, session.value?.ask_above_bytes ?? Infinity);
+export function isWithinBudget({ bytes }: { bytes: number }, maxBytes = Infinity): boolean {
+  return bytes <= Math.min(maxBytes, session.value?.ask_above_bytes ?? Infinity);
 }

@@ -12,25 +12,25 @@ export interface Suggestions extends CompletionContext {
   readonly items: readonly { readonly text: string; readonly kind: string }[];
 }
 
-const SUGGESTIONS_MAX = 50;
+const MAX_SUGGESTIONS = 50;
 const CACHE_TTL_MS = 30_000;
 /** Caches the last lookup, so that typing one word sends one request. */
 let cachedLookup: { key: string; untilMs: number; found: Promise<readonly string[]> } | undefined;
 
 export async function getSuggestions(text: string, caret: number): Promise<Suggestions> {
   const context = getCompletionContext(text, caret);
-  const { wanted } = context;
-  const streamSelector = wanted?.of === "fields" ? extractSelector(text) : undefined;
-  const key = JSON.stringify([wanted, streamSelector, view.value.tenant, view.value.range]);
+  const { wanted: lookup } = context;
+  const streamSelector = lookup?.of === "fields" ? extractSelector(text) : undefined;
+  const key = JSON.stringify([lookup, streamSelector, view.value.tenant, view.value.range]);
   if (cachedLookup?.key !== key || cachedLookup.untilMs < Date.now()) {
     // A partly typed query is often invalid, so errors are ignored.
     cachedLookup = {
       key,
       untilMs: Date.now() + CACHE_TTL_MS,
-      found: fetchCandidates(wanted, streamSelector).catch(() => []),
+      found: fetchCandidates(lookup, streamSelector).catch(() => []),
     };
   }
-  const kind = wanted?.name ? "value" : wanted?.of === "labels" ? "label" : "field";
+  const kind = lookup?.name ? "value" : lookup?.of === "labels" ? "label" : "field";
   const prefix = context.typedPrefix.toLowerCase();
   const matchIndex = (word: string) => word.toLowerCase().indexOf(prefix);
   const found = (await cachedLookup.found)
@@ -41,20 +41,25 @@ export async function getSuggestions(text: string, caret: number): Promise<Sugge
       .filter((word) => matchIndex(word) === 0)
       .map((text) => ({ text, kind: "LogQL" })),
     ...found
-      .slice(0, SUGGESTIONS_MAX)
-      .map((word) => ({ text: wanted?.name ? quote(word) : word, kind })),
+      .slice(0, MAX_SUGGESTIONS)
+      .map((word) => ({ text: lookup?.name ? quote(word) : word, kind })),
   ];
   return { ...context, items: items.filter((item) => item.text !== context.typedPrefix) };
 }
 
+/**
+ * Returns label or field names or, if the lookup has a `name`, the values of that label or field.
+ * Fields are taken from the loaded lines if those have the same stream selector, and from the
+ * server otherwise.
+ */
 async function fetchCandidates(
-  wanted: CompletionContext["wanted"],
+  lookup: CompletionContext["wanted"],
   streamSelector: string | undefined,
 ): Promise<readonly string[]> {
-  if (wanted === undefined) return [];
-  const { of, name, selector } = wanted;
+  if (lookup === undefined) return [];
+  const { of: lookupKind, name, selector } = lookup;
   const bounds = resolveRange(view.value.range, nowNs());
-  if (of === "labels" || streamSelector === undefined) {
+  if (lookupKind === "labels" || streamSelector === undefined) {
     const path = name ? `label/${encodeURIComponent(name)}/values` : "labels";
     return (await fetchData<string[] | undefined>(path, { ...bounds, query: selector })) ?? [];
   }

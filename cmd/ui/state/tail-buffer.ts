@@ -4,8 +4,8 @@
  */
 import { compareByTime, type Line } from "./line.ts";
 
-export const LIVE_LINES_MAX = 50_000;
-const CHARACTERS_MAX = 40e6;
+export const MAX_LIVE_LINES = 50_000;
+const MAX_CHARACTERS = 40e6;
 /**
  * Eviction trims to this fraction of a limit, because each eviction lays out the whole list again.
  */
@@ -21,11 +21,14 @@ export class TailBuffer {
     return this.#lines.slice();
   }
 
-  /** Returns the lines that were new. With `areLate` the buffer is sorted again. */
+  /**
+   * Appends the lines that are not buffered yet, and returns them. Set `areLate` if they may be
+   * older than the buffered lines, so that the buffer is sorted again.
+   */
   add(lines: readonly Line[], { areLate = false } = {}): Line[] {
     const added = lines.filter((line) => this.#addIfNew(line));
     if (areLate) this.#lines.sort(compareByTime);
-    if (this.#lines.length > LIVE_LINES_MAX || this.#characterCount > CHARACTERS_MAX) this.#trim();
+    if (this.#lines.length > MAX_LIVE_LINES || this.#characterCount > MAX_CHARACTERS) this.#trim();
     return added;
   }
 
@@ -44,8 +47,8 @@ export class TailBuffer {
     let evicted = 0;
     while (
       evicted < count - 1 &&
-      (count - evicted > TRIM_RATIO * LIVE_LINES_MAX ||
-        this.#characterCount > TRIM_RATIO * CHARACTERS_MAX)
+      (count - evicted > TRIM_RATIO * MAX_LIVE_LINES ||
+        this.#characterCount > TRIM_RATIO * MAX_CHARACTERS)
     ) {
       const { time, text } = this.#lines[evicted++]!;
       this.#byTime.delete(time);

@@ -187,19 +187,22 @@ const STEP_SECONDS = [
   1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200,
 ];
 
-/** Returns the smallest round step that gives at most `stepsMax` steps. */
-export function stepSeconds({ start, end }: Bounds, stepsMax: number): number {
-  const minimum = Number(end - start) / 1e9 / stepsMax;
+/**
+ * Returns the smallest round step, in seconds, that divides the range into at most the given number
+ * of steps.
+ */
+export function stepSeconds({ start, end }: Bounds, maxSteps: number): number {
+  const minimum = Number(end - start) / 1e9 / maxSteps;
   return STEP_SECONDS.find((step) => step >= minimum) ?? 86_400 * Math.ceil(minimum / 86_400);
 }
 
-const CHOSEN_STEPS_MAX = 1500;
+const MAX_CHOSEN_STEPS = 1500;
 
 /** The steps that the user can choose for a range, in seconds. */
 export function allowedSteps({ start, end }: Bounds): number[] {
   const seconds = Number(end - start) / 1e9;
   return [...STEP_SECONDS, 86_400].filter(
-    (step) => step <= seconds && seconds / step <= CHOSEN_STEPS_MAX,
+    (step) => step <= seconds && seconds / step <= MAX_CHOSEN_STEPS,
   );
 }
 

@@ -1,6 +1,8 @@
 /**
- * Data for the volume chart: line counts by level if counting is cheap or requested, otherwise
- * bytes from the index.
+ * Loads the data of the volume chart, the histogram above the search results. If every matching
+ * line is already loaded, the bars are counted in the browser. Otherwise they start as byte
+ * estimates from the index, and the server then counts the lines if that is cheap or the user asks
+ * for it.
  */
 
 import { computed, signal } from "@preact/signals";
@@ -26,6 +28,10 @@ export interface Volume {
   readonly bars: readonly Bar[];
   /** The width of a bar in seconds. */
   readonly step: number;
+  /**
+   * "bytes": the bars hold only byte estimates. "counting": line counts are being fetched.
+   * "counted": the bars hold line counts.
+   */
   readonly state: "bytes" | "counting" | "counted";
   /** The grouping label; "" groups by level. */
   readonly by: string;
@@ -33,9 +39,9 @@ export interface Volume {
 }
 
 /** Lines are counted automatically up to this size. */
-export const AUTO_COUNT_BYTES_MAX = 300e6;
+export const MAX_AUTO_COUNT_BYTES = 300e6;
 /** Below this size counting is so fast that the byte estimate is skipped. */
-const SKIP_ESTIMATE_BYTES_MAX = 2e6;
+const ESTIMATE_THRESHOLD_BYTES = 2e6;
 const BAR_PIXELS = 9;
 
 export const volume = signal<Volume | undefined>(undefined);
@@ -92,7 +98,7 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
     if (volume.value?.step !== step) selection.value = undefined;
     volume.value = { bars, step, state, by, ...(problem && { problem }) };
   };
-  const count = (time: bigint, level: Level, group: string, lines: number) => {
+  const addToBar = (time: bigint, level: Level, group: string, lines: number) => {
     const bar = barAt(time);
     if (bar === undefined) return;
     bar.lines += lines;
@@ -107,12 +113,12 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
       labels: { stream, metadata, parsed },
     } of lines.value) {
       const label = (name: string) => stream[name] ?? metadata[name] ?? parsed[name] ?? "";
-      count(BigInt(time), level, label(by), 1);
+      addToBar(BigInt(time), level, label(by), 1);
     }
     return publish("counted");
   }
   try {
-    if (cost.bytes > SKIP_ESTIMATE_BYTES_MAX && settingToEnable("volume") === undefined) {
+    if (cost.bytes > ESTIMATE_THRESHOLD_BYTES && settingToEnable("volume") === undefined) {
       const request = {
         query: extractSelector(query),
         start,
@@ -131,12 +137,12 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
         if (bar !== undefined) bar.bytes += Number(bytes);
       }
     }
-    if (!ignoreCost && !isWithinBudget(cost, AUTO_COUNT_BYTES_MAX)) return publish("bytes");
+    if (!ignoreCost && !isWithinBudget(cost, MAX_AUTO_COUNT_BYTES)) return publish("bytes");
     publish("counting");
     const counted = await fetchCounts("line_counts", { start, end }, { query, step, by }, signal);
     for (const { value, level, counts } of counted.series) {
       for (const [ms, lines] of counts)
-        count(secondsToNs(ms / 1000), parseLevel(level), value, lines);
+        addToBar(secondsToNs(ms / 1000), parseLevel(level), value, lines);
     }
     publish("counted");
   } catch (error) {
@@ -148,11 +154,11 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
 /** Bars are aligned to multiples of `size`, so the first and the last may be shorter. */
 export function createBars({ start, end }: Bounds, size: bigint): Bar[] {
   const bars: Bar[] = [];
-  for (let at = start - (start % size); at < end; at += size) {
+  for (let barStart = start - (start % size); barStart < end; barStart += size) {
     const levels = { error: 0, warn: 0, info: 0, debug: 0, none: 0 };
     bars.push({
-      start: at < start ? start : at,
-      end: at + size > end ? end : at + size,
+      start: barStart < start ? start : barStart,
+      end: barStart + size > end ? end : barStart + size,
       bytes: 0,
       lines: 0,
       levels,

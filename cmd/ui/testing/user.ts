@@ -4,7 +4,7 @@
  */
 import type { Locator, Page } from "playwright-core";
 
-const TABS_MAX = 80;
+const MAX_TAB_PRESSES = 80;
 let visits = 0;
 
 export class User {
@@ -52,7 +52,7 @@ export class User {
 
   async tabTo(control: Locator): Promise<void> {
     const handle = await control.elementHandle();
-    for (let tabs = 0; tabs < TABS_MAX; tabs++) {
+    for (let tabs = 0; tabs < MAX_TAB_PRESSES; tabs++) {
       const key = await handle.evaluate((element) => {
         const position = document.activeElement!.compareDocumentPosition(element);
         return position === 0
@@ -64,7 +64,7 @@ export class User {
       if (key === "") return;
       await this.pressKeys(key);
     }
-    throw new Error(`${TABS_MAX} tabs do not reach ${control}`);
+    throw new Error(`${MAX_TAB_PRESSES} tabs do not reach ${control}`);
   }
 
   async readClipboard(): Promise<string> {

@@ -1,4 +1,8 @@
-/** Computes the geometry of the volume chart's bars and axis ticks. */
+/**
+ * Computes the SVG paths and axis ticks of the volume chart, a stacked histogram of log lines over
+ * time. A layer is one colour of the stack, with a count for each bar. In SVG coordinates, each bar
+ * takes one unit of width and the chart is one unit high.
+ */
 
 import { sum } from "../state/health.ts";
 import { secondsToNs, stepSeconds } from "../state/time-range.ts";
@@ -13,7 +17,7 @@ const TICK_PIXELS = 100;
  * The minimum height of a bar segment, as a fraction of the chart. It keeps one error among a
  * million lines visible.
  */
-const HEIGHT_MIN = 0.025;
+const MIN_SEGMENT_HEIGHT = 0.025;
 
 export const COLOURS = ["blue", "yellow", "green", "magenta", "red", "cyan"];
 
@@ -48,7 +52,9 @@ export function chartLayers({ bars, by }: Volume): Layer[] {
       kind: `ansi-${COLOURS[rank]}`,
       counts: bars.map(({ groups }) => groups.get(name) ?? 0),
     }));
-  const rest = bars.map(({ lines }, at) => lines - sum(top.map(({ counts }) => counts[at]!)));
+  const rest = bars.map(
+    ({ lines }, barIndex) => lines - sum(top.map(({ counts }) => counts[barIndex]!)),
+  );
   return [...top, { name: "other", kind: "none", counts: rest }];
 }
 
@@ -61,7 +67,10 @@ export function axisMax(highest: number): number {
   return Math.ceil(highest / unit) * unit || unit;
 }
 
-/** Builds one SVG path per layer, with the first layer at the bottom. */
+/**
+ * Builds one SVG path per layer, with the first layer at the bottom. `bars[i][j]` is the count of
+ * layer j in bar i, and `max` is the count that fills the chart's height.
+ */
 export function buildStackedPaths(
   bars: readonly (readonly number[])[],
   max = Math.max(...bars.map(sum)),
@@ -71,7 +80,7 @@ export function buildStackedPaths(
     let top = 1;
     for (const [layer, count] of layers.entries()) {
       if (count === 0) continue;
-      const height = Math.max(HEIGHT_MIN, count / max);
+      const height = Math.max(MIN_SEGMENT_HEIGHT, count / max);
       top -= height;
       paths[layer] += `M${index + 0.1} ${top}h.8v${height}h-.8z`;
     }
@@ -87,16 +96,16 @@ export function computeTicks(bars: readonly Bar[], step: number): [number, strin
   const first = Math.floor(Number(start) / 1e9 / step) * step;
   const ticks: [number, string][] = [];
   for (
-    let at = first - ((first + zone.value.at(first).seconds) % interval);
-    at < Number(end) / 1e9;
-    at += interval
+    let tickSeconds = first - ((first + zone.value.at(first).seconds) % interval);
+    tickSeconds < Number(end) / 1e9;
+    tickSeconds += interval
   ) {
-    const position = (at - first) / step;
+    const position = (tickSeconds - first) / step;
     if (Math.min(position, bars.length - position) / bars.length < 16 / windowWidth.value) continue;
-    const clock = formatClock(secondsToNs(at), zone.value).slice(0, interval < 60 ? 8 : 5);
+    const clock = formatClock(secondsToNs(tickSeconds), zone.value).slice(0, interval < 60 ? 8 : 5);
     ticks.push([
       position,
-      clock === "00:00" ? formatDate(secondsToNs(at), zone.value).slice(5) : clock,
+      clock === "00:00" ? formatDate(secondsToNs(tickSeconds), zone.value).slice(5) : clock,
     ]);
   }
   return ticks;

@@ -1,4 +1,10 @@
-/** The sidebar: labels and fields of all matching lines, each with its top values as filters. */
+/**
+ * The search screen's sidebar. It lists the labels and fields of the matching lines, and each
+ * expands to its most frequent values, which act as filters. The list starts from `sample`, a
+ * subset of the loaded lines. If the sample does not cover the whole result, the server does the
+ * counting. A field's `origin` says where it comes from: "stream" is a stream label, and "both" is
+ * a field that may be JSON or logfmt.
+ */
 import { computed, signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { addFieldFilter, setQuery, toggleColumn } from "../state/actions.ts";
@@ -9,7 +15,7 @@ import { notify } from "../state/notice.ts";
 import { buildCountQuery, withAnyValue, withParser } from "../state/query-edit.ts";
 import { activeSearch, cursor, isLive, lines, sample } from "../state/search.ts";
 import { isWithinBudget } from "../state/session.ts";
-import { AUTO_COUNT_BYTES_MAX, streamLabels } from "../state/volume.ts";
+import { MAX_AUTO_COUNT_BYTES, streamLabels } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatBytes, formatCount, pluralize } from "../text/format-number.ts";
 import { Button, ErrorMessage, FilterButton, SegmentedControl } from "./controls.tsx";
@@ -17,10 +23,10 @@ import { useAsync } from "./use-async.ts";
 
 const FIELDS_SHOWN = 25;
 const VALUES_SHOWN = 8;
-const VALUES_MAX = 1000;
-const CHARTED_MAX = 100;
+const MAX_VALUES = 1000;
+const MAX_CHARTED_VALUES = 100;
 /** Listing field names parses every line, so above this size it runs only on request. */
-const AUTO_LIST_BYTES_MAX = 5e6;
+const MAX_AUTO_LIST_BYTES = 5e6;
 
 interface ListedField extends Omit<Field, "value"> {
   /** The number of lines that have this field; undefined until all lines are counted. */
@@ -54,7 +60,7 @@ function FieldList() {
   const nameFilter = useSignal("");
   const limit = useSignal(FIELDS_SHOWN);
   const listsAll = useSignal(
-    !countsLocally.value && isWithinBudget(request.cost, AUTO_LIST_BYTES_MAX),
+    !countsLocally.value && isWithinBudget(request.cost, MAX_AUTO_LIST_BYTES),
   );
   const { value: counted, problem } = useAsync(
     async (signal) => {
@@ -77,7 +83,7 @@ function FieldList() {
   const shown = [...all.values()].filter(({ name }) =>
     name.toLowerCase().includes(nameFilter.value),
   );
-  const defaultOpen = countsLocally.value || isWithinBudget(request.cost, AUTO_COUNT_BYTES_MAX);
+  const defaultOpen = countsLocally.value || isWithinBudget(request.cost, MAX_AUTO_COUNT_BYTES);
   return (
     <>
       <input
@@ -174,7 +180,7 @@ function Values({ field }: { field: ListedField }) {
   const hidden = top.distinct - top.values.length;
   const chart = () => {
     const { query } = activeSearch.value!;
-    const values = top.values.slice(0, CHARTED_MAX).map(({ value }) => value);
+    const values = top.values.slice(0, MAX_CHARTED_VALUES).map(({ value }) => value);
     const isPartial = values.length < top.distinct;
     setQuery(
       buildCountQuery(isPartial ? withAnyValue(query, field, values) : query, field, "$__auto"),
@@ -218,7 +224,7 @@ function Values({ field }: { field: ListedField }) {
           </Button>
         )}
         {hidden > 0 &&
-          (limit.value < VALUES_MAX ? (
+          (limit.value < MAX_VALUES ? (
             <Button kind="link" onClick={() => (limit.value *= 5)}>
               {formatCount(hidden)} more
             </Button>

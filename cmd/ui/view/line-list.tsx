@@ -1,9 +1,15 @@
 /**
- * The virtualized line list: only visible rows are in the document. They use normal flow, offset by
- * the height of the rows before them. A row that was never rendered counts as the default height.
+ * The virtualized list of log lines: only the rows near the viewport are in the DOM. They sit in
+ * one block, offset by the total height of the rows before them.
+ *
+ * A row counts as `ROW_HEIGHT` until it has been rendered. After each render, a layout effect
+ * measures the rows, adjusts the scroll position, and renders again until the heights are stable.
+ * During live tail, the list sticks to the bottom until the user scrolls up. Other modules
+ * increment `revealCount` to scroll the selected row into view; `viewport.revealed` is the last
+ * count that was handled.
  */
 import { useLayoutEffect, useMemo, useReducer, useRef } from "preact/hooks";
-import { gapBefore, showsDay, source } from "../state/list-layout.ts";
+import { gapBefore, showsDay, sourceColumn } from "../state/list-layout.ts";
 import { foldsRepeats } from "../state/preferences.ts";
 import { RowHeights } from "../state/row-heights.ts";
 import {
@@ -24,7 +30,7 @@ export const ROW_HEIGHT = 24;
 /** The number of rows rendered above and below the viewport. */
 const OVERSCAN_ROWS = 4;
 /** Browsers clamp taller elements, so beyond this height the scroll position is scaled. */
-const HEIGHT_MAX = 15_000_000;
+const MAX_CONTENT_HEIGHT = 15_000_000;
 /** The next page is requested this many rows before the end. */
 const PREFETCH_ROWS = 200;
 
@@ -41,23 +47,23 @@ export function LineList() {
   heights.resize(allRows.length);
 
   const { total } = heights;
-  const contentHeight = Math.min(total, HEIGHT_MAX);
+  const contentHeight = Math.min(total, MAX_CONTENT_HEIGHT);
   const scale =
     contentHeight === total ? 1 : (total - viewport.height) / (contentHeight - viewport.height);
   const scrolled = isFollowingTail
     ? Math.max(0, contentHeight - viewport.height)
     : viewport.scrolled;
   const viewportTop = scrolled * scale;
-  const topmost = heights.at(viewportTop);
-  const first = Math.max(0, topmost - OVERSCAN_ROWS);
-  const last = Math.min(
+  const firstVisibleRow = heights.findRowAt(viewportTop);
+  const firstRow = Math.max(0, firstVisibleRow - OVERSCAN_ROWS);
+  const endRow = Math.min(
     allRows.length,
-    heights.at(viewportTop + viewport.height) + OVERSCAN_ROWS + 1,
+    heights.findRowAt(viewportTop + viewport.height) + OVERSCAN_ROWS + 1,
   );
-  const renderedRows = Array.from({ length: last - first }, (_, index) => first + index);
+  const renderedRows = Array.from({ length: endRow - firstRow }, (_, index) => firstRow + index);
   // The focused row is always rendered.
-  if (selected >= last) renderedRows.push(selected);
-  if (selected >= 0 && selected < first) renderedRows.unshift(selected);
+  if (selected >= endRow) renderedRows.push(selected);
+  if (selected >= 0 && selected < firstRow) renderedRows.unshift(selected);
 
   useLayoutEffect(() => {
     const observer = new ResizeObserver(() => requestAnimationFrame(() => redraw()));
@@ -66,22 +72,22 @@ export function LineList() {
     return () => observer.disconnect();
   }, []);
 
-  const needsMore = last >= allRows.length - PREFETCH_ROWS && phase.value === "ready";
+  const needsMore = endRow >= allRows.length - PREFETCH_ROWS && phase.value === "ready";
   useLayoutEffect(() => void (needsMore && loadMore()), [needsMore, allRows.length]);
 
   useLayoutEffect(() => {
     const list = container.current!;
-    const before = heights.top(topmost);
+    const before = heights.getRowTop(firstVisibleRow);
     for (const row of list.querySelectorAll<HTMLElement>(".line:not(.visually-hidden)"))
       heights.set(Number(row.ariaRowIndex) - 1, row.offsetHeight);
     const isSettled = heights.total === total && viewport.height === list.clientHeight;
     viewport.height = list.clientHeight;
     // Keep the visible rows in place when the heights above them change.
-    let scrollDelta = heights.top(topmost) - before;
+    let scrollDelta = heights.getRowTop(firstVisibleRow) - before;
     if (isFollowingTail) scrollDelta = list.scrollHeight;
     else if (viewport.revealed !== revealRequest && selected >= 0)
       scrollDelta = scrollDistance(
-        heights.top(selected) - viewportTop,
+        heights.getRowTop(selected) - viewportTop,
         heights.height(selected),
         viewport.height,
       );
@@ -96,7 +102,7 @@ export function LineList() {
 
   const pause = () => (isPaused.value = isLive.value);
   const widths = {
-    "--source": `${source.value.width}ch`,
+    "--source": `${sourceColumn.value.width}ch`,
     "--time": showsDay.value ? "18ch" : "12ch",
   };
   return (
@@ -105,7 +111,7 @@ export function LineList() {
         <div class="line column-headers" style={widths} aria-hidden="true">
           <time>time</time>
           <b />
-          {source.value.name && <span class="source">{source.value.name}</span>}
+          {sourceColumn.value.name && <span class="source">{sourceColumn.value.name}</span>}
           {columns.map(({ name, width }) => (
             <span class="column" key={name} style={{ width: `${width}ch` }}>
               {abbreviate(name)}
@@ -128,7 +134,7 @@ export function LineList() {
           currentRow.value < 0 &&
           !isFollowingTail &&
           currentTarget.matches(":focus-visible") &&
-          goToRow(topmost)
+          goToRow(firstVisibleRow)
         }
         onWheel={isFollowingTail ? ({ deltaY }) => deltaY < 0 && pause() : undefined}
         onScroll={({ currentTarget: { scrollTop, scrollHeight } }) => {
@@ -142,11 +148,11 @@ export function LineList() {
           <div
             class="drawn"
             role="rowgroup"
-            style={{ top: `${Math.round(heights.top(first) - viewportTop + scrolled)}px` }}
+            style={{ top: `${Math.round(heights.getRowTop(firstRow) - viewportTop + scrolled)}px` }}
           >
             {renderedRows.map((row) => {
               const line = allRows[row]!;
-              const state = `${row < first || row >= last ? " visually-hidden" : ""}${line === markedLine.value ? " marked" : ""}`;
+              const state = `${row < firstRow || row >= endRow ? " visually-hidden" : ""}${line === markedLine.value ? " marked" : ""}`;
               return (
                 <LineRow
                   key={row}
@@ -155,7 +161,7 @@ export function LineList() {
                   state={state}
                   isCurrent={row === selected}
                   isOpen={expandedLines.value.has(line)}
-                  source={source.value.name}
+                  source={sourceColumn.value.name}
                   gapMs={gapBefore(row)}
                   repeats={folded.value.repeats.get(line)}
                 />

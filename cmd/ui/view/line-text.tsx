@@ -15,7 +15,7 @@ const SHOWN_LENGTH = 2000;
 const MORE_LENGTH = 100_000;
 /** The approximate width of one character, used to estimate how much text fits into a row. */
 const LETTER_PIXELS = 7.5;
-const ROW_LENGTH_MIN = 160;
+const MIN_ROW_LENGTH = 160;
 const LINK = /(https?:\/\/[\w.~:/?#@!$&*+,;=%-]*[\w/=])/;
 
 export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
@@ -23,7 +23,7 @@ export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
   const breaks = useMemo(() => countLineBreaks(text), [text]);
   const fittingLength = view.value.isWrapped
     ? SHOWN_LENGTH
-    : Math.max(ROW_LENGTH_MIN, Math.ceil(windowWidth.value / LETTER_PIXELS));
+    : Math.max(MIN_ROW_LENGTH, Math.ceil(windowWidth.value / LETTER_PIXELS));
   const prefix = truncate(
     text,
     isOpen ? length : text.slice(0, fittingLength).includes("\x1b") ? SHOWN_LENGTH : fittingLength,

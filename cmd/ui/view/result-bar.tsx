@@ -8,9 +8,9 @@ import {
   cursor,
   hasMore,
   isLive,
-  LINES_MAX,
   lines,
   loadMore,
+  MAX_LOADED_LINES,
   phase,
   tookMs,
 } from "../state/search.ts";
@@ -31,9 +31,11 @@ export function ResultBar() {
     <div class="result-bar">
       <p role={isLive.value ? undefined : "status"}>{formatStatus()}</p>
       {hasMore.value && phase.value === "ready" && (
-        <Button kind="link" onClick={() => loadMore(LINES_MAX)}>
+        <Button kind="link" onClick={() => loadMore(MAX_LOADED_LINES)}>
           Load{" "}
-          {(totalLines.value ?? Infinity) > LINES_MAX ? `up to ${formatCount(LINES_MAX)}` : "all"}
+          {(totalLines.value ?? Infinity) > MAX_LOADED_LINES
+            ? `up to ${formatCount(MAX_LOADED_LINES)}`
+            : "all"}
         </Button>
       )}
       <div class="tools">

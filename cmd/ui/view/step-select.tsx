@@ -5,6 +5,10 @@ import { updateView, view } from "../state/view.ts";
 import { formatDuration } from "../text/format-time.ts";
 import { Select } from "./controls.tsx";
 
+/**
+ * `step` is the step in use, in seconds, whether automatic or chosen by the user. `reload` is
+ * called after a new choice has been saved in the URL.
+ */
 export function StepSelect({ step, reload }: { step: number; reload: () => unknown }) {
   const isChosen = view.value.step === step;
   return (

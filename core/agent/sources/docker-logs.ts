@@ -24,9 +24,9 @@ const NEWLINE = 10;
 const SPACE = 32;
 const HEADER_BYTES = 8;
 const PART_BYTES = 16 << 10;
-const TIME_BYTES_MAX = 36;
+const MAX_TIMESTAMP_BYTES = 36;
 /** Longer lines are split. */
-const LINE_BYTES_MAX = 4 << 20;
+const MAX_LINE_BYTES = 4 << 20;
 
 export class DockerLogs {
   readonly #buffer = new ReadBuffer();
@@ -51,14 +51,14 @@ export class DockerLogs {
       const stream = this.#hasFrames && this.#buffer.bytes[0] === 2 ? "stderr" : "stdout";
       const part = this.#hasFrames ? this.#readFrame() : this.#readPlain();
       if (part === undefined) return;
-      yield* this.#join(stream, part);
+      yield* this.#appendPart(stream, part);
     }
   }
 
   /** Yields any final output that lacks a newline. */
   *end(): Generator<DockerLine> {
     const { bytes } = this.#buffer;
-    if (!this.#hasFrames && bytes.length > 0) yield* this.#join("stdout", bytes);
+    if (!this.#hasFrames && bytes.length > 0) yield* this.#appendPart("stdout", bytes);
     for (const [stream, { time, text }] of this.#partials)
       yield createLine(stream, time, text.view());
   }
@@ -67,7 +67,7 @@ export class DockerLogs {
     const { bytes } = this.#buffer;
     if (bytes.length < HEADER_BYTES) return undefined;
     const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(4);
-    if (bytes[0]! > 3 || size > LINE_BYTES_MAX)
+    if (bytes[0]! > 3 || size > MAX_LINE_BYTES)
       throw new Corrupt(
         `a frame of stream ${bytes[0]} with ${size} bytes is not a valid Docker log frame`,
       );
@@ -79,13 +79,13 @@ export class DockerLogs {
 
   #readPlain(): Uint8Array | undefined {
     const { bytes } = this.#buffer;
-    const limit = bytes.subarray(0, TIME_BYTES_MAX).indexOf(SPACE) + 1 + PART_BYTES;
+    const limit = bytes.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE) + 1 + PART_BYTES;
     const end = bytes.subarray(0, limit).indexOf(NEWLINE) + 1;
     return end > 0 || bytes.length >= limit ? this.#buffer.take(end || limit) : undefined;
   }
 
-  *#join(stream: DockerLine["stream"], part: Uint8Array): Generator<DockerLine> {
-    const space = part.subarray(0, TIME_BYTES_MAX).indexOf(SPACE);
+  *#appendPart(stream: DockerLine["stream"], part: Uint8Array): Generator<DockerLine> {
+    const space = part.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE);
     const time = space < 0 ? undefined : parseRfc3339(rawText(part.subarray(0, space)));
     const bytes = time === undefined ? part : part.subarray(space + 1);
     const isLast = bytes.at(-1) === NEWLINE;
@@ -93,7 +93,7 @@ export class DockerLogs {
     const partial = this.#partials.get(stream) ?? { time, text: new ByteWriter() };
     partial.text.raw(bytes);
     this.#partials.set(stream, partial);
-    if (!isLast && partial.text.size < LINE_BYTES_MAX) return;
+    if (!isLast && partial.text.size < MAX_LINE_BYTES) return;
     this.#partials.delete(stream);
     yield createLine(stream, partial.time, partial.text.view());
   }

@@ -13,7 +13,7 @@ export type JournalEntry = ReadonlyMap<string, string>;
 
 const NEWLINE = 10;
 /** Longer fields are truncated, since one may hold a whole core dump. */
-const FIELD_BYTES_MAX = 4 << 20;
+const MAX_FIELD_BYTES = 4 << 20;
 
 export class JournalExport {
   readonly #buffer = new ReadBuffer();
@@ -28,7 +28,7 @@ export class JournalExport {
       const { bytes } = buffer;
       const end = bytes.indexOf(NEWLINE);
       if (end < 0) return;
-      const line = rawText(bytes.subarray(0, Math.min(end, FIELD_BYTES_MAX)));
+      const line = rawText(bytes.subarray(0, Math.min(end, MAX_FIELD_BYTES)));
       const equals = line.indexOf("=");
       if (equals >= 0) this.#fields.set(line.slice(0, equals), line.slice(equals + 1));
       else if (end > 0 && !this.#readBinary(line, bytes.subarray(end + 1))) return;
@@ -44,7 +44,7 @@ export class JournalExport {
   #readBinary(name: string, bytes: Uint8Array): boolean {
     if (bytes.length < 8) return false;
     const size = Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true));
-    const end = 8 + Math.min(size, FIELD_BYTES_MAX);
+    const end = 8 + Math.min(size, MAX_FIELD_BYTES);
     if (bytes.length < end) return false;
     this.#fields.set(name, rawText(bytes.subarray(8, end)));
     this.#bytesToSkip = 8 + size + 1;

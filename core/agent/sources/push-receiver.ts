@@ -7,7 +7,7 @@ import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
 import { decompressBody, openBody, openOtlpBody, type PushBody } from "../../ingest/codec/body.ts";
 import { compileOtlpRules } from "../../ingest/codec/otlp-rules.ts";
 import { OtlpStreams } from "../../ingest/codec/otlp-streams.ts";
-import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
+import { IDEMPOTENCY_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import { rawText } from "../../lib/bytes/raw-text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../lib/concurrency/steps.ts";
@@ -45,7 +45,7 @@ interface ReceivedStream {
   readonly rows: Block;
 }
 
-const BODY_BYTES_MAX = 32 << 20;
+const MAX_BODY_BYTES = 32 << 20;
 
 type Decode = (body: PushBody, options: ReceiverOptions) => Promise<readonly ReceivedStream[]>;
 
@@ -62,11 +62,11 @@ export function pushReceiver(
 ): (request: Request, path: string) => Promise<Response> {
   const { job, scrape, processor, clock, meter } = options;
   const readTimeoutMs = asMillis(scrape.pushApi?.settings["server.http_server_read_timeout"]);
-  const limiter = new InflightPushLimiter({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
+  const limiter = new InflightPushLimiter({ pushesMax: 1000, bytesMax: 2 * MAX_BODY_BYTES, meter });
   const context = {
     limiter,
     clock,
-    settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs },
+    settings: { pushBytesMax: MAX_BODY_BYTES, readTimeoutMs },
   };
   const deduplicator = new IdempotencyCache(meter);
   return async (request, path) => {
@@ -75,7 +75,7 @@ export function pushReceiver(
     if (decode === undefined) return textResponse(404, "404 page not found");
     if (request.method !== "POST")
       return new Response(null, { status: 405, headers: { Allow: "POST" } });
-    const id = request.headers.get(BATCH_HEADER);
+    const id = request.headers.get(IDEMPOTENCY_HEADER);
     try {
       await withPushBody(request, context, (body) =>
         deduplicator.once({ tenant: SINGLE_TENANT, id, bytes: body.bytes }, async () => {
@@ -127,7 +127,7 @@ async function decodePush(
   body: PushBody,
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
-  const { steps } = await openBody(body, codecs, BODY_BYTES_MAX);
+  const { steps } = await openBody(body, codecs, MAX_BODY_BYTES);
   const streams = await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
 }
@@ -137,7 +137,7 @@ async function decodeOtlp(
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
   const streams = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), clock.now());
-  const { steps } = await openOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
+  const { steps } = await openOtlpBody(body, streams, codecs, MAX_BODY_BYTES);
   await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.take().map(({ labels, rows }) => ({
     labels: labels.length > 0 ? labels : [["service_name", "unknown_service"]],
@@ -147,7 +147,7 @@ async function decodeOtlp(
 
 async function decodeRaw(body: PushBody, { codecs }: ReceiverOptions): Promise<ReceivedStream[]> {
   const isCompressed = body.contentEncoding === "gzip";
-  const text = isCompressed ? await decompressBody(body, codecs, BODY_BYTES_MAX) : body.bytes;
+  const text = isCompressed ? await decompressBody(body, codecs, MAX_BODY_BYTES) : body.bytes;
   const bounds = new LineBounds();
   for (let at = 0, end = 0; at < text.length; at = end + 1) {
     end = text.indexOf(10, at);

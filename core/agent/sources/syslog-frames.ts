@@ -7,22 +7,23 @@ import { ReadBuffer } from "./read-buffer.ts";
 
 const NEWLINE = 10;
 /** The longest length prefix, including the space and `<`. */
-const PREFIX_BYTES_MAX = 11;
+const MAX_PREFIX_BYTES = 11;
 
 export class SyslogFrames {
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #buffer = new ReadBuffer();
   /** The rest of a truncated message to discard: a byte count, or everything up to the newline. */
   #toSkip: number | "line" = 0;
 
-  /** Messages longer than `bytesMax` are truncated. */
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  /** Messages longer than the given size are truncated. */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
+  /** Consumes a chunk and yields the messages that it completes. */
   *add(chunk: Uint8Array): Generator<string> {
     this.#buffer.add(chunk);
-    for (let next = this.#next(); next !== undefined; next = this.#next())
+    for (let next = this.#readMessage(); next !== undefined; next = this.#readMessage())
       yield* decodeMessage(next);
   }
 
@@ -30,26 +31,26 @@ export class SyslogFrames {
   end(): string[] {
     const buffer = this.#buffer;
     buffer.take(parseLengthPrefix(buffer.bytes)?.start ?? 0);
-    return decodeMessage(buffer.take(this.#bytesMax));
+    return decodeMessage(buffer.take(this.#maxBytes));
   }
 
   /**
    * Splits a UDP datagram. It is normally one message, even if it contains newlines. It is split
    * only if it has a length prefix, or if a later line starts with a priority such as `<13>`.
    */
-  static ofDatagram(bytes: Uint8Array, bytesMax: number): string[] {
+  static ofDatagram(bytes: Uint8Array, maxBytes: number): string[] {
     const hasSeveralMessages = bytes.some(
       (byte, at) => byte === NEWLINE && /^<\d+>/.test(peekText(bytes, at + 1)),
     );
     if (!hasSeveralMessages && parseLengthPrefix(bytes) === undefined)
-      return decodeMessage(bytes.subarray(0, bytesMax));
-    const frames = new SyslogFrames(bytesMax);
+      return decodeMessage(bytes.subarray(0, maxBytes));
+    const frames = new SyslogFrames(maxBytes);
     return [...frames.add(bytes), ...frames.end()];
   }
 
-  #next(): Uint8Array | undefined {
+  #readMessage(): Uint8Array | undefined {
     const buffer = this.#buffer;
-    const limit = this.#bytesMax;
+    const limit = this.#maxBytes;
     if (this.#toSkip === "line") {
       const end = buffer.bytes.indexOf(NEWLINE) + 1;
       buffer.take(end || buffer.bytes.length);
@@ -64,7 +65,7 @@ export class SyslogFrames {
       return buffer.take(prefix.start + size).subarray(prefix.start);
     }
     const end = bytes.indexOf(NEWLINE);
-    if (end < 0 && bytes.length < Math.max(limit, PREFIX_BYTES_MAX)) return undefined;
+    if (end < 0 && bytes.length < Math.max(limit, MAX_PREFIX_BYTES)) return undefined;
     this.#toSkip = "line";
     return buffer.take(end < 0 ? limit : Math.min(end, limit));
   }
@@ -76,7 +77,7 @@ function parseLengthPrefix(bytes: Uint8Array): { start: number; size: number } |
 }
 
 function peekText(bytes: Uint8Array, at: number): string {
-  return String.fromCharCode(...bytes.subarray(at, at + PREFIX_BYTES_MAX));
+  return String.fromCharCode(...bytes.subarray(at, at + MAX_PREFIX_BYTES));
 }
 
 /** Strips trailing newlines and zeros. Returns nothing for a blank message. */

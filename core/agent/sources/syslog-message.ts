@@ -75,25 +75,25 @@ const PARAMETER = / ([^\s=\]"]+)="((?:[^"\\]|\\[\s\S])*)"/y;
 /** Parses the structured data at an offset, and returns it with the message text that follows. */
 function parseStructuredData(
   text: string,
-  at: number,
+  offset: number,
 ): { data: Label[]; text: string } | undefined {
   const data: Label[] = [];
-  const next = (pattern: RegExp) => {
-    pattern.lastIndex = at;
+  const consume = (pattern: RegExp) => {
+    pattern.lastIndex = offset;
     const match = pattern.exec(text);
-    if (match !== null) at = pattern.lastIndex;
+    if (match !== null) offset = pattern.lastIndex;
     return match;
   };
-  if (text[at] === "-") at++;
+  if (text[offset] === "-") offset++;
   else {
-    for (let element = next(ELEMENT); element !== null; element = next(ELEMENT)) {
-      for (let pair = next(PARAMETER); pair !== null; pair = next(PARAMETER)) {
+    for (let element = consume(ELEMENT); element !== null; element = consume(ELEMENT)) {
+      for (let pair = consume(PARAMETER); pair !== null; pair = consume(PARAMETER)) {
         const name = sanitizeLabelName(`__syslog_message_sd_${element[1]}_${pair[1]}`);
         data.push([name, pair[2]!.replace(/\\(["\\\]])/g, "$1")]);
       }
-      if (text[at++] !== "]") return undefined;
+      if (text[offset++] !== "]") return undefined;
     }
   }
-  if (at < text.length && text[at] !== " ") return undefined;
-  return { data, text: text.slice(text[at + 1] === "\ufeff" ? at + 2 : at + 1) };
+  if (offset < text.length && text[offset] !== " ") return undefined;
+  return { data, text: text.slice(text[offset + 1] === "\ufeff" ? offset + 2 : offset + 1) };
 }

@@ -11,9 +11,9 @@ export const CRI_SHAPE = {
   max_partial_line_size_truncate: "bool",
 } as const;
 
-const PARTIAL_LINES_MAX = 100;
+const DEFAULT_MAX_PARTIAL_LINES = 100;
 /** A joined line is emitted once it reaches this size, even if its final part has not arrived. */
-const JOINED_CHARS_MAX = 4 << 20;
+const MAX_JOINED_CHARS = 4 << 20;
 
 /**
  * Parses `2023-11-02T04:36:20.161238895Z stderr F text`. Partial lines have P in place of F and are
@@ -22,9 +22,9 @@ const JOINED_CHARS_MAX = 4 << 20;
 export class CriStage implements BufferingStage {
   readonly #applyTimestamp: SimpleStage;
   readonly #deps: StageDeps;
-  readonly #linesMax: number;
+  readonly #maxPartialLines: number;
   /** A joined line is truncated to this many bytes. */
-  readonly #sizeMax: number;
+  readonly #maxLineBytes: number;
   /** Each stream's latest partial entry, holding the text joined so far. */
   readonly #latestPartials = new Map<string, Entry>();
   /** Each stream's first partial entry, which is where reading must resume after a restart. */
@@ -32,9 +32,9 @@ export class CriStage implements BufferingStage {
 
   constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, CRI_SHAPE);
-    this.#linesMax = settings.max_partial_lines || PARTIAL_LINES_MAX;
+    this.#maxPartialLines = settings.max_partial_lines || DEFAULT_MAX_PARTIAL_LINES;
     const { max_partial_line_size: size = 0, max_partial_line_size_truncate: truncates } = settings;
-    this.#sizeMax = truncates && size > 0 ? size : Number.POSITIVE_INFINITY;
+    this.#maxLineBytes = truncates && size > 0 ? size : Number.POSITIVE_INFINITY;
     this.#applyTimestamp = timestampStage({ source: "time", format: "RFC3339Nano" }, deps);
     this.#deps = deps;
   }
@@ -48,10 +48,10 @@ export class CriStage implements BufferingStage {
     this.#applyTimestamp(entry);
     const key = entry.labels.text;
     const previous = this.#latestPartials.get(key);
-    if (flags === "P" && (previous?.line.length ?? 0) < JOINED_CHARS_MAX) {
-      if (this.#latestPartials.size >= this.#linesMax) {
+    if (flags === "P" && (previous?.line.length ?? 0) < MAX_JOINED_CHARS) {
+      if (this.#latestPartials.size >= this.#maxPartialLines) {
         const warning = "cri stage: partial lines upperbound exceeded. merging it to single line";
-        this.#deps.logger.log("warn", warning, { threshold: this.#linesMax });
+        this.#deps.logger.log("warn", warning, { threshold: this.#maxPartialLines });
         const partials = [...this.#latestPartials.values()];
         this.#clear();
         for (const partial of partials) next(partial);
@@ -79,9 +79,11 @@ export class CriStage implements BufferingStage {
 
   #join(previous: string, line: string): string {
     const text = previous + line;
-    if (text.length * 3 <= this.#sizeMax) return text;
+    if (text.length * 3 <= this.#maxLineBytes) return text;
     const bytes = rawBytes(text);
-    return bytes.length <= this.#sizeMax ? text : rawText(bytes.subarray(0, this.#sizeMax));
+    return bytes.length <= this.#maxLineBytes
+      ? text
+      : rawText(bytes.subarray(0, this.#maxLineBytes));
   }
 }
 

@@ -16,7 +16,7 @@ export const LIMIT_SHAPE = {
 } as const;
 
 /** The default and the lowest effective value of `max_distinct_labels`. */
-const LABELS_MIN = 10_000;
+const DEFAULT_MAX_LABEL_VALUES = 10_000;
 
 export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, LIMIT_SHAPE);
@@ -36,14 +36,14 @@ export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
       return waitMs >= 0;
     };
   }
-  const labelsMax = Math.max(LABELS_MIN, settings.max_distinct_labels ?? 0);
+  const maxLabelValues = Math.max(DEFAULT_MAX_LABEL_VALUES, settings.max_distinct_labels ?? 0);
   const bucketsByLabelValue = new Map<string, TokenBucket>();
   return (entry) => {
     const value = entry.labels.get(name);
     if (value === undefined) return true;
     let bucket = bucketsByLabelValue.get(value);
     if (bucket === undefined) {
-      if (bucketsByLabelValue.size >= labelsMax) bucketsByLabelValue.clear();
+      if (bucketsByLabelValue.size >= maxLabelValues) bucketsByLabelValue.clear();
       bucketsByLabelValue.set(value, (bucket = new TokenBucket(rate, burst, clock.ticksMs())));
     }
     if (bucket.take(clock.ticksMs(), false) === 0) return true;

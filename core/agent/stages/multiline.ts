@@ -30,7 +30,7 @@ interface OpenBlock {
 export class MultilineStage implements BufferingStage {
   readonly #deps: StageDeps;
   readonly #firstLine: Regex;
-  readonly #linesMax: number;
+  readonly #maxLines: number;
   readonly #waitMs: number;
   /**
    * The block being collected for each stream. An undefined value means that the last block reached
@@ -40,13 +40,13 @@ export class MultilineStage implements BufferingStage {
 
   constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, MULTILINE_SHAPE);
-    const { firstline = "", max_lines: linesMax, max_wait_time: wait } = settings;
+    const { firstline = "", max_lines: maxLines, max_wait_time: wait } = settings;
     if (firstline === "") {
       throw new GoError("multiline stage config must contain at least a `firstline` regex");
     }
     const errorPrefix = "multiline stage first line regex compilation error";
     this.#firstLine = compileStageRegex(firstline, errorPrefix);
-    this.#linesMax = linesMax === undefined || linesMax <= 0 ? DEFAULT_MAX_LINES : linesMax;
+    this.#maxLines = maxLines === undefined || maxLines <= 0 ? DEFAULT_MAX_LINES : maxLines;
     this.#waitMs = wait === undefined ? DEFAULT_WAIT_MS : parseWaitMs(wait);
     this.#deps = deps;
   }
@@ -68,7 +68,7 @@ export class MultilineStage implements BufferingStage {
       openBlock.lastMs = lastMs;
     }
     const block = this.#openBlocks.get(key)!;
-    if (block.lines.length >= this.#linesMax) {
+    if (block.lines.length >= this.#maxLines) {
       this.#close(key, block, next);
       this.#openBlocks.set(key, undefined);
     }

@@ -19,26 +19,27 @@ export function replaceStage(config: YamlValue, deps: StageDeps): SimpleStage {
     const text = getSourceText(entry, source);
     if (text === undefined) return true;
     const data = entry.extractedStrings();
-    const named = new Map<string, string>();
+    const replacementsByGroupName = new Map<string, string>();
     let out = "";
-    let at = 0;
+    let copiedUpTo = 0;
     for (const bounds of regex.matchBounds(text)) {
       for (let group = 1; 2 * group < bounds.length; group++) {
         const start = bounds[2 * group]!;
         const end = bounds[2 * group + 1]!;
         // Skip a group that did not match or lies inside one already replaced.
-        if (start < 0 || end < 0 || start < at) continue;
+        if (start < 0 || end < 0 || start < copiedUpTo) continue;
         const replacement = render({ ...data, Value: text.slice(start, end) });
         if (replacement === undefined) return true;
-        out += text.slice(at, start) + replacement;
-        at = end;
+        out += text.slice(copiedUpTo, start) + replacement;
+        copiedUpTo = end;
         const name = regex.groupNames[group]!;
-        if (name !== "" && !named.has(name)) named.set(name, replacement);
+        if (name !== "" && !replacementsByGroupName.has(name))
+          replacementsByGroupName.set(name, replacement);
       }
     }
-    for (const [name, value] of named) entry.setExtracted(name, value);
-    if (at === 0 && out === "") return true;
-    out += text.slice(at);
+    for (const [name, value] of replacementsByGroupName) entry.setExtracted(name, value);
+    if (copiedUpTo === 0 && out === "") return true;
+    out += text.slice(copiedUpTo);
     if (source === undefined) entry.line = out;
     else entry.setExtracted(source, out);
     return true;

@@ -19,7 +19,7 @@ export const TIMESTAMP_SHAPE = {
 const ACTIONS = ["skip", "fudge"];
 
 /** The limit on streams whose last timestamp is remembered. */
-const CACHE_SIZE_MAX = 10_000;
+const MAX_CACHE_SIZE = 10_000;
 
 export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleStage {
   const settings = decodeStage(config, TIMESTAMP_SHAPE);
@@ -59,7 +59,7 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
     const time = read(entry) ?? (previous === undefined ? undefined : previous + 1n);
     if (time === undefined) return true;
     entry.time = time;
-    if (previous === undefined && lastTimeByStream.size >= CACHE_SIZE_MAX)
+    if (previous === undefined && lastTimeByStream.size >= MAX_CACHE_SIZE)
       lastTimeByStream.delete(lastTimeByStream.keys().next().value!);
     lastTimeByStream.set(key, time);
     return true;
@@ -104,7 +104,9 @@ const MINUTE_STARTS = new Map<string, bigint>();
 
 /**
  * A fast path for UTC times like `2023-11-02T04:36:20.161238895Z`, which container runtimes write
- * on every line. Returns undefined for any other form.
+ * on every line. Returns undefined for any other form. The first 17 characters give the minute,
+ * which is cached. The digits between there and the final `Z` are read as one integer, skipping the
+ * `.` at index 19.
  */
 function parseUtcFast(text: string): bigint | undefined {
   if (text.length < 20 || text.charCodeAt(text.length - 1) !== 90) return undefined;
@@ -114,22 +116,22 @@ function parseUtcFast(text: string): bigint | undefined {
   if (start === undefined) {
     start = parseTime(LAYOUTS["RFC3339"]!, `${minute}00Z`, UTC)?.ns;
     if (start === undefined) return undefined;
-    if (MINUTE_STARTS.size >= CACHE_SIZE_MAX) MINUTE_STARTS.clear();
+    if (MINUTE_STARTS.size >= MAX_CACHE_SIZE) MINUTE_STARTS.clear();
     MINUTE_STARTS.set(minute, start);
   }
-  let nanos = 0;
-  for (let at = 17, digits = 0; at < text.length - 1; at++) {
-    const code = text.charCodeAt(at) - 48;
-    if (at === 19) {
-      if (code !== -2 || text.length === 21) return undefined;
+  let scaledSeconds = 0;
+  for (let index = 17, digits = 0; index < text.length - 1; index++) {
+    const digit = text.charCodeAt(index) - 48;
+    if (index === 19) {
+      if (digit !== -2 || text.length === 21) return undefined;
       continue;
     }
-    if (code < 0 || code > 9 || ++digits > 11) return undefined;
-    nanos = nanos * 10 + code;
+    if (digit < 0 || digit > 9 || ++digits > 11) return undefined;
+    scaledSeconds = scaledSeconds * 10 + digit;
   }
-  const places = Math.max(0, text.length - 21);
-  if (nanos >= 60 * 10 ** places) return undefined;
-  return start + BigInt(nanos * 10 ** (9 - places));
+  const fractionDigits = Math.max(0, text.length - 21);
+  if (scaledSeconds >= 60 * 10 ** fractionDigits) return undefined;
+  return start + BigInt(scaledSeconds * 10 ** (9 - fractionDigits));
 }
 
 function parseUnixSeconds(text: string): bigint | undefined {

@@ -6,23 +6,23 @@ import { DateParser, type DateParserOptions } from "./date-parser.ts";
 import type { DetectedTimeFormat } from "./detect-timestamp.ts";
 import { readLineField } from "./read-field.ts";
 import type { TimeCycle } from "./time-cycle.ts";
-import { findInJson, findInLogfmt, type TimestampTest } from "./time-fields.ts";
+import { findInJson, findInLogfmt, type TryParseTimestamp } from "./time-fields.ts";
 import { createTimeParser, FORMAT_NAMES, type TimePrefixParser } from "./time-format.ts";
 import type { TimeGuess } from "./time-of-day-parser.ts";
 import { findDateStart } from "./timestamp-prefix.ts";
 import { stripColours, unwrap } from "./unwrap.ts";
 
 /** The maximum length of a timestamp. */
-const TIME_BYTES = 64;
+const MAX_TIMESTAMP_BYTES = 64;
 
 /** The number of word starts at which a timestamp is tried. */
-const WORDS_MAX = 24;
+const MAX_WORDS_TRIED = 24;
 const WORD_START = /(?<=^|[\s[(<"'=|,;])[\w[]/g;
 /**
  * The smallest timestamp accepted in the middle of a line (September 2001). A smaller number there
  * is more likely a count or an ID.
  */
-const SECONDS_MIN = 1e9;
+const MIN_PLAUSIBLE_SECONDS = 1e9;
 
 /**
  * Used in place of TimestampDetector, and has the same members. When `find` returns true, the
@@ -31,6 +31,7 @@ const SECONDS_MIN = 1e9;
 export class ConfiguredTimestampFinder {
   seconds = 0;
   nanos = 0;
+  /** "year" if the last timestamp lacked its year, or "day" if it lacked its date. */
   cycle: TimeCycle | undefined;
   readonly learnt: DetectedTimeFormat = {
     settled: undefined,
@@ -65,6 +66,10 @@ export class ConfiguredTimestampFinder {
   /** Does nothing: there is no format to detect, because the user specified it. */
   learn(): void {}
 
+  /**
+   * Parses the configured field. Without one, tries the start of the line, the usual time fields,
+   * and then the start of each word.
+   */
   find(text: Uint8Array, start: number, end: number): boolean {
     if (this.#field !== undefined) {
       const line = fromUtf8(text, start, end);
@@ -84,15 +89,18 @@ export class ConfiguredTimestampFinder {
     if (/^\s/.test(line)) return false;
     let words = 0;
     for (const { index } of line.matchAll(WORD_START)) {
-      if (this.#parse(line.slice(index, index + TIME_BYTES)) && this.seconds >= SECONDS_MIN)
+      if (
+        this.#parse(line.slice(index, index + MAX_TIMESTAMP_BYTES)) &&
+        this.seconds >= MIN_PLAUSIBLE_SECONDS
+      )
         return true;
-      if (++words === WORDS_MAX) break;
+      if (++words === MAX_WORDS_TRIED) break;
     }
     return false;
   }
 
-  readonly #parseAt: TimestampTest = (text, start, end) =>
-    this.#parse(fromUtf8(text, start, Math.min(end, start + TIME_BYTES)));
+  readonly #parseAt: TryParseTimestamp = (text, start, end) =>
+    this.#parse(fromUtf8(text, start, Math.min(end, start + MAX_TIMESTAMP_BYTES)));
 
   #parse(time: string): boolean {
     const found = this.#read(time);

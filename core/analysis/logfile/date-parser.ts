@@ -45,7 +45,7 @@ export class DateParser extends TimeOfDayParser {
   readonly #referenceYear: number;
   /** Caches the text of the last minute that was parsed, and its wall-clock seconds. */
   #cachedMinute: Uint8Array = new Uint8Array(0);
-  #minuteWall = 0;
+  #cachedMinuteSeconds = 0;
 
   constructor({ zone, near }: DateParserOptions) {
     super(zone);
@@ -79,11 +79,11 @@ export class DateParser extends TimeOfDayParser {
   #readCachedMinute(at: number): boolean {
     const text = this.text;
     const minute = this.#cachedMinute;
-    if (minute.length === 0 || at + MINUTE_SIZE + 2 > this.stop) return false;
-    for (let index = MINUTE_SIZE - 1; index >= 0; index--)
+    if (minute.length === 0 || at + MINUTE_PREFIX_LENGTH + 2 > this.stop) return false;
+    for (let index = MINUTE_PREFIX_LENGTH - 1; index >= 0; index--)
       if (text[at + index] !== minute[index]) return false;
-    const second = this.readTwoDigits(at + MINUTE_SIZE);
-    let end = at + MINUTE_SIZE + 2;
+    const second = this.readTwoDigits(at + MINUTE_PREFIX_LENGTH);
+    let end = at + MINUTE_PREFIX_LENGTH + 2;
     if (second < 0 || second > 59) return false;
     this.nanos = 0;
     if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!))
@@ -91,7 +91,7 @@ export class DateParser extends TimeOfDayParser {
     // AM and PM need the slow path.
     if (text[end] === SPACE && (text[end + 2]! | 0x20) === LOWERCASE_M) return false;
     this.shape = "year-first";
-    return this.finishAt(this.#minuteWall + second, end);
+    return this.finishAt(this.#cachedMinuteSeconds + second, end);
   }
 
   /** Caches a prefix of the form `2023-10-28T03:00:` for the fast path. */
@@ -100,15 +100,15 @@ export class DateParser extends TimeOfDayParser {
     if (!isColon(text[at + 13]) || !isColon(text[at + 16]) || !isDigit(text[at + 11]!)) return;
     if (this.hasAmPm(at + 10)) return;
     // A leap second belongs to the next minute.
-    if (this.readTwoDigits(at + MINUTE_SIZE) === 60) return;
-    this.#cachedMinute = text.slice(at, at + MINUTE_SIZE);
-    this.#minuteWall = wall - (((wall % 60) + 60) % 60);
+    if (this.readTwoDigits(at + MINUTE_PREFIX_LENGTH) === 60) return;
+    this.#cachedMinute = text.slice(at, at + MINUTE_PREFIX_LENGTH);
+    this.#cachedMinuteSeconds = wall - (((wall % 60) + 60) % 60);
   }
 
   #readNumeric(at: number): boolean {
-    const count = this.countDigits(at);
-    const next = this.text[at + count];
-    if (count === 4 && isDateSeparator(next)) {
+    const digitCount = this.countDigits(at);
+    const next = this.text[at + digitCount];
+    if (digitCount === 4 && isDateSeparator(next)) {
       this.shape = "year-first";
       const month = this.readTwoDigits(at + 5);
       if (this.text[at + 7] !== next || month < 0) return false;
@@ -121,9 +121,9 @@ export class DateParser extends TimeOfDayParser {
       if (isTime) this.#cacheMinute(at, this.wall);
       return isTime;
     }
-    if (count === 8) return this.#readCompact(at);
-    if (count <= 2 && count > 0) return this.#readYearLast(at, count);
-    return count >= 10 && this.#readEpoch(at, count);
+    if (digitCount === 8) return this.#readCompact(at);
+    if (digitCount <= 2 && digitCount > 0) return this.#readYearLast(at, digitCount);
+    return digitCount >= 10 && this.#readEpoch(at, digitCount);
   }
 
   /** Parses a date without separators, as in `20231028T030001` or `20231028 03:00:01`. */
@@ -146,11 +146,11 @@ export class DateParser extends TimeOfDayParser {
   /**
    * Parses a date like `28/Oct/2023`, `28 Oct 2023`, `28.10.2023` or `10/28/2023`, and its time.
    */
-  #readYearLast(at: number, count: number): boolean {
+  #readYearLast(at: number, digitCount: number): boolean {
     const text = this.text;
-    const first = this.readDigits(at, count);
-    const separator = text[at + count];
-    const secondAt = at + count + 1;
+    const first = this.readDigits(at, digitCount);
+    const separator = text[at + digitCount];
+    const secondAt = at + digitCount + 1;
     const namedMonth = this.#readMonth(secondAt);
     if (namedMonth > 0) {
       this.shape = "day-first";
@@ -199,8 +199,8 @@ export class DateParser extends TimeOfDayParser {
       if (text[at] !== SPACE) return false;
       at++;
       if (isDigit(text[at]!)) {
-        const count = this.countDigits(at);
-        return count <= 2 && this.#readYearLast(at, count);
+        const digitCount = this.countDigits(at);
+        return digitCount <= 2 && this.#readYearLast(at, digitCount);
       }
     }
     const hasWeekday = at > start;
@@ -208,10 +208,10 @@ export class DateParser extends TimeOfDayParser {
     if (month < 0 || text[at + 3] !== SPACE) return false;
     at += 4;
     if (text[at] === SPACE) at++;
-    const count = this.countDigits(at);
-    if (count < 1 || count > 2) return false;
-    const day = this.readDigits(at, count);
-    at += count;
+    const digitCount = this.countDigits(at);
+    if (digitCount < 1 || digitCount > 2) return false;
+    const day = this.readDigits(at, digitCount);
+    at += digitCount;
     if (text[at] === COMMA) at++;
     if (text[at] !== SPACE) return false;
     this.shape = "month-name";
@@ -294,8 +294,8 @@ export class DateParser extends TimeOfDayParser {
     return time >= 0 && this.finishOnDay(daysSinceEpoch(year, month, day), time, this.end);
   }
 
-  #readEpoch(at: number, count: number): boolean {
-    const isTime = this.readUnixTime(at, count);
+  #readEpoch(at: number, digitCount: number): boolean {
+    const isTime = this.readUnixTime(at, digitCount);
     if (isTime) this.shape = "epoch";
     return isTime;
   }
@@ -309,7 +309,7 @@ export class DateParser extends TimeOfDayParser {
 }
 
 /** The length of a prefix like `2023-10-28T03:00:`. */
-const MINUTE_SIZE = 17;
+const MINUTE_PREFIX_LENGTH = 17;
 
 const LOWERCASE_M = 0x6d;
 const SPACE = 0x20;

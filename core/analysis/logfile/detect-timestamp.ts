@@ -22,7 +22,7 @@ import {
   findInLogfmt,
   isIndentedJson,
   TIME_FIELDS,
-  type TimestampTest,
+  type TryParseTimestamp,
 } from "./time-fields.ts";
 import { isColon, type TimeGuess } from "./time-of-day-parser.ts";
 import { findAtPosition, learnTimePosition, type TimePosition } from "./time-position.ts";
@@ -157,7 +157,11 @@ export class TimestampDetector {
     return timestampedLines;
   }
 
-  /** Fast path: the lanes of the RFC 3339 timestamps that `find` would read, as `scanRows` gives them. */
+  /**
+   * Fast path: parses the RFC 3339 timestamps of all rows in WebAssembly. Elements `2 * row` and `2
+   * * row + 1` are the low and high 32 bits of a row's Unix nanoseconds; a row whose high half is
+   * `UNDECIDED` needs `find`. Returns undefined if the fast path does not apply.
+   */
   findAll(text: Uint8Array, rows: Rows): Int32Array | undefined {
     if (this.#majorityFormat?.shape !== "year-first") return undefined;
     const { location } = this.#majorityFormat;
@@ -223,7 +227,7 @@ export class TimestampDetector {
     return this.#readValue(text, 0, text.length);
   }
 
-  readonly #readValue: TimestampTest = (text, start, end) =>
+  readonly #readValue: TryParseTimestamp = (text, start, end) =>
     this.#date.read(text, start, end) || this.#date.readNumber(text, start, end);
 
   #findAt(location: TimeLocation, text: Uint8Array, start: number, end: number): boolean {

@@ -13,7 +13,10 @@ import { unwrap } from "./unwrap.ts";
 
 const SAMPLE_TIME = "2024-05-14T09:30:07";
 
-/** Reads a log in batches, like a query whose filter keeps only some lines. */
+/**
+ * Reads a log in batches of `pieceLines`, and returns the timestamp and labels of each line whose
+ * index passes `keeps`. This imitates a query with a line filter.
+ */
 function read(
   lines: readonly string[],
   rules: Partial<TimestampOptions> = {},
@@ -41,7 +44,7 @@ function read(
       const time = new Date(Number(times[row]! / 1_000_000n)).toISOString().slice(0, 19);
       found.push({ time, labels: labels.map((label) => label.join("=")).join(" ") });
     });
-    timestamper.pass(text);
+    timestamper.advancePast(text);
   }
   return { found, times: found.map(({ time }) => time), guesses: [...timestamper.guesses] };
 }

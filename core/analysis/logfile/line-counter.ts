@@ -20,10 +20,10 @@ export type CountLines = (text: Uint8Array) => number | undefined;
  * The layout of the WebAssembly memory, in order: the literal, its case bits, a flag that is set
  * when non-ASCII bytes are seen, and the text padded with newlines.
  */
-export const LITERAL_MAX = 64;
-export const FLAG = 2 * LITERAL_MAX;
+export const MAX_LITERAL = 64;
+export const FLAG = 2 * MAX_LITERAL;
 const TEXT_OFFSET = 256;
-const PADDING = LITERAL_MAX + 32;
+const PADDING = MAX_LITERAL + 32;
 /** Text is copied in windows that stay in the processor's cache. */
 const WINDOW_BYTES = 1 << 14;
 export const NEWLINE = 10;
@@ -40,7 +40,7 @@ export function createLineCounter(
   search: ByteSearch,
 ): CountLines | undefined {
   const kernel =
-    /^[ -~]+$/.test(literal) && literal.length <= LITERAL_MAX
+    /^[ -~]+$/.test(literal) && literal.length <= MAX_LITERAL
       ? startKernel(LINE_COUNT_WASM)
       : undefined;
   if (kernel === undefined) return undefined;
@@ -50,7 +50,7 @@ export function createLineCounter(
   for (const [index, byte] of utf8(literal).entries()) {
     const caseBit = ignoresCase && isLetter(byte) ? 0x20 : 0;
     bytes[index] = byte | caseBit;
-    bytes[LITERAL_MAX + index] = caseBit;
+    bytes[MAX_LITERAL + index] = caseBit;
   }
   return (text) => {
     let lines = 0;

@@ -3,7 +3,7 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 
 /** Only this many bytes of a line are inspected. */
-const LINE_MAX = 16_384;
+const MAX_INSPECTED_BYTES = 16_384;
 
 export function decodeLinePrefix(block: Block, row: number): string {
   return fromUtf8(block.text, block.starts[row]!, lineEnd(block, row));
@@ -11,7 +11,7 @@ export function decodeLinePrefix(block: Block, row: number): string {
 
 /** Returns the end of the inspected part of a line. */
 export function lineEnd({ starts, ends }: Block, row: number): number {
-  return Math.min(ends[row]!, starts[row]! + LINE_MAX);
+  return Math.min(ends[row]!, starts[row]! + MAX_INSPECTED_BYTES);
 }
 
 export function isJson(line: string): boolean {
@@ -24,7 +24,7 @@ export type JsonObject = Readonly<Record<string, unknown>>;
  * Returns the line's object and its nested objects down to a depth, outermost first; none for
  * invalid JSON.
  */
-export function parseJsonObjects(line: string, depthMax: number): readonly JsonObject[] {
+export function parseJsonObjects(line: string, maxDepth: number): readonly JsonObject[] {
   let object: JsonObject;
   try {
     object = JSON.parse(line);
@@ -32,7 +32,7 @@ export function parseJsonObjects(line: string, depthMax: number): readonly JsonO
     return [];
   }
   const objects = [object];
-  for (let depth = 1, from = 0; depth < depthMax; depth++) {
+  for (let depth = 1, from = 0; depth < maxDepth; depth++) {
     const level = objects.slice(from);
     from = objects.length;
     objects.push(...level.flatMap((item) => Object.values(item).filter(isObject)));

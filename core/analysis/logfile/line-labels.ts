@@ -34,7 +34,7 @@ export interface LabelState {
  * are not tracked.
  */
 const PROBE_BYTES = 1 << 20;
-const NESTING_MAX = 16;
+const MAX_STEP_NESTING = 16;
 const HINTS = [...new Set(STEP_MARKERS.map(({ hint }) => hint))];
 const ANY_HINT = new RegExp(HINTS.map((hint) => hint.replace(/[[\].]/g, "\\$&")).join("|"));
 
@@ -60,7 +60,7 @@ export class LineLabels {
   }
 
   /** Updates the open steps to the end of a buffer. Call it before processing the next buffer. */
-  pass(text: Uint8Array): void {
+  advancePast(text: Uint8Array): void {
     if (this.state.hasSteps)
       this.state = { ...this.state, steps: stepsAfter(this.state.steps, fromUtf8(text)) };
   }
@@ -97,7 +97,7 @@ export class LineLabels {
       this.read(text, rows, addRow);
       return column.build();
     }
-    // Fast path: a JSON line has no wrapper, and need not be decoded.
+    // Fast path: JSON lines have no prefix, so their levels can be read from the raw bytes.
     const codes = scanJsonLevels(text, rows)?.subarray(0, 2 * count);
     if (codes !== undefined && !codes.includes(UNDECIDED)) return levelColumn(codes);
     for (let row = 0; row < count; row++) {
@@ -115,15 +115,19 @@ export class LineLabels {
 }
 
 const LEVEL_SYMBOLS = [DETECTED_LEVEL, ...LEVELS];
-/** 0, 1, 2 and so on, shared by all columns with one pair for each row. */
+/** The cached sequence 0, 1, 2, …, which serves as `firsts` when each row has exactly one label. */
 let sequence = new Uint32Array(0);
 
-/** The metadata of rows that all have a level and nothing else. */
+/**
+ * Builds the metadata column for rows whose only label is the level. `codes` holds [index into
+ * LEVEL_SYMBOLS, 0] for each row. In the result, `pairs` holds [name, value] indexes into
+ * `symbols`, and `firsts[row]` is the row's first pair.
+ */
 function levelColumn(codes: Int32Array): MetadataColumn {
   const rows = codes.length / 2;
   if (sequence.length <= rows) sequence = new Uint32Array(2 * rows).map((_, row) => row);
   const pairs = new Uint32Array(codes.length);
-  // Each code is followed by a 0, which is the symbol of the name.
+  // Shifting by one turns each [level, 0] into [0, level], and symbol 0 is the label's name.
   pairs.set(codes.subarray(0, -1), 1);
   return { symbols: LEVEL_SYMBOLS, firsts: sequence.subarray(0, rows + 1), pairs };
 }
@@ -147,13 +151,16 @@ export function stepsAfter(open: readonly string[], lines: string): readonly str
     );
     for (const { match, action } of markers.sort((a, b) => a.match.index - b.match.index)) {
       if (action === "close") steps = steps.slice(0, -1);
-      else steps = action === "next" ? [match[1]!] : [...steps.slice(-NESTING_MAX), match[1]!];
+      else steps = action === "next" ? [match[1]!] : [...steps.slice(-MAX_STEP_NESTING), match[1]!];
     }
   }
   return steps;
 }
 
-/** The wrappers detected at the start of a log. */
+/**
+ * What a CI system or container runtime added to the first lines of a log: Docker's JSON envelope,
+ * line prefixes, and the names of the labels that these provide.
+ */
 export interface Wrapping {
   readonly isDocker: boolean;
   readonly hasPrefixes: boolean;

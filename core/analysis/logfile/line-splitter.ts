@@ -1,4 +1,7 @@
-/** Splits a byte stream into batches of whole lines, reusing one buffer. */
+/**
+ * Line splitting for log files. `LineSplitter` cuts a byte stream into batches of whole lines,
+ * reusing one buffer. `LineBounds` then finds the offsets of the lines ("rows") within a batch.
+ */
 
 import { growArray } from "../../lib/bytes/copy.ts";
 import { splitWindow } from "../../lib/bytes/scan-kernel.ts";
@@ -6,7 +9,7 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { ByteStream } from "../../ports/log-file.ts";
 
 /** A longer line is split. All of it is searched, but a match across a split is missed. */
-const LINE_BYTES_MAX = 64 << 20;
+const MAX_LINE_BYTES = 64 << 20;
 const NEWLINE = 10;
 
 export class LineSplitter {
@@ -15,8 +18,8 @@ export class LineSplitter {
   readonly #stream: ByteStream;
   #buffer: Uint8Array;
   /** The range of buffered bytes after the last batch. */
-  #from = 0;
-  #end = 0;
+  #batchEnd = 0;
+  #dataEnd = 0;
   /** Whether the stream has ended. Unread bytes may remain in the buffer. */
   isEof = false;
 
@@ -32,59 +35,59 @@ export class LineSplitter {
    */
   next(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     if (this.isEof) {
-      const rest = this.#buffer.subarray(this.#from, this.#end);
-      this.#from = this.#end;
+      const rest = this.#buffer.subarray(this.#batchEnd, this.#dataEnd);
+      this.#batchEnd = this.#dataEnd;
       return rest.length === 0 ? undefined : rest;
     }
-    this.#buffer.copyWithin(0, this.#from, this.#end);
-    this.#end -= this.#from;
-    this.#from = 0;
+    this.#buffer.copyWithin(0, this.#batchEnd, this.#dataEnd);
+    this.#dataEnd -= this.#batchEnd;
+    this.#batchEnd = 0;
     return this.#fill();
   }
 
   /** Pushes back the end of the last batch, so that the next batch starts with it. */
   unread(bytes: number): void {
-    this.#from -= bytes;
+    this.#batchEnd -= bytes;
   }
 
   #fill(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     for (;;) {
-      if (this.#end === this.#buffer.length) {
-        if (this.#end >= LINE_BYTES_MAX) {
+      if (this.#dataEnd === this.#buffer.length) {
+        if (this.#dataEnd >= MAX_LINE_BYTES) {
           this.cutLines++;
-          return this.#cutAt(this.#end);
+          return this.#cutAt(this.#dataEnd);
         }
         this.#buffer = growArray(this.#buffer);
       }
-      const size = this.#stream.read(this.#buffer.subarray(this.#end));
+      const size = this.#stream.read(this.#buffer.subarray(this.#dataEnd));
       // Avoid `await` for synchronous file reads, where its overhead would be significant.
       if (typeof size !== "number") {
-        return size.then((count) => (this.#onRead(count) ? this.#ready() : this.#fill()));
+        return size.then((count) => (this.#onRead(count) ? this.#getBatch() : this.#fill()));
       }
-      if (this.#onRead(size)) return this.#ready();
+      if (this.#onRead(size)) return this.#getBatch();
     }
   }
 
   /** Returns whether a batch is ready. */
   #onRead(size: number): boolean {
-    const before = this.#end;
-    this.#end += size;
+    const before = this.#dataEnd;
+    this.#dataEnd += size;
     this.isEof = size === 0;
     if (this.isEof) {
-      this.#from = this.#end;
+      this.#batchEnd = this.#dataEnd;
       return true;
     }
-    const last = this.#buffer.subarray(before, this.#end).lastIndexOf(NEWLINE);
-    this.#from = before + last + 1;
+    const last = this.#buffer.subarray(before, this.#dataEnd).lastIndexOf(NEWLINE);
+    this.#batchEnd = before + last + 1;
     return last >= 0;
   }
 
-  #ready(): Uint8Array | undefined {
-    return this.#from === 0 ? undefined : this.#buffer.subarray(0, this.#from);
+  #getBatch(): Uint8Array | undefined {
+    return this.#batchEnd === 0 ? undefined : this.#buffer.subarray(0, this.#batchEnd);
   }
 
   #cutAt(end: number): Uint8Array {
-    this.#from = end;
+    this.#batchEnd = end;
     return this.#buffer.subarray(0, end);
   }
 }
@@ -98,9 +101,9 @@ export class LineBounds {
   /** Finds up to `limit` lines. */
   split(text: Uint8Array, limit = Number.POSITIVE_INFINITY): void {
     this.count = 0;
-    const usesKernel = text.length >= KERNEL_BYTES_MIN && !Number.isFinite(limit);
+    const usesWasm = text.length >= MIN_WASM_BYTES && !Number.isFinite(limit);
     for (let at = 0; at < text.length && this.count < limit; ) {
-      const lines = usesKernel ? splitWindow(text, at) : undefined;
+      const lines = usesWasm ? splitWindow(text, at) : undefined;
       if (lines !== undefined) {
         this.#addAll(lines);
         at = text.indexOf(NEWLINE, this.ends[this.count - 1]) + 1;
@@ -144,8 +147,8 @@ export class LineBounds {
   }
 }
 
-/** Less text is split faster than the kernel starts. */
-const KERNEL_BYTES_MIN = 1 << 14;
+/** The smallest text for which the WebAssembly splitter is worth its startup cost. */
+const MIN_WASM_BYTES = 1 << 14;
 const RETURN = 13;
 
 /** The offsets of selected lines in a buffer. Other lines may lie between them. */

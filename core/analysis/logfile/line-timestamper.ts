@@ -2,6 +2,11 @@
  * Assigns timestamps to the lines of a log file. A line without a timestamp inherits the previous
  * one. All lines of a stack trace therefore get the timestamp of its first line, even if a filter
  * skips that line.
+ *
+ * The caller detects the format with `learn`. Then, for each buffer, it calls `fill` with the
+ * selected lines ("rows") and advances past the buffer. A timestamp that lacks its year or date
+ * recurs every year or day, which is called its "cycle"; the order of the lines decides which
+ * occurrence is meant.
  */
 
 import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
@@ -58,7 +63,7 @@ const JITTER_SECONDS = 60;
  * If inferring years would put two consecutive lines further apart than this, the log is assumed to
  * be out of order.
  */
-const GAP_SECONDS_MAX = 200 * DAY_SECONDS;
+const MAX_GAP_SECONDS = 200 * DAY_SECONDS;
 const NEWLINE = 10;
 
 export class LineTimestamper {
@@ -151,7 +156,7 @@ export class LineTimestamper {
    * over. The first timestamp is moved back by that count, so that the last one is near the
    * reference time. Does nothing if the log is out of order.
    */
-  async countBack(batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+  async inferStartDate(batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     const { cycle } = this;
     if (cycle === undefined) return;
     const finder = this.#finder;
@@ -165,7 +170,7 @@ export class LineTimestamper {
         if (!finder.find(text, bounds.starts[row]!, bounds.ends[row]!) || !finder.cycle) continue;
         count = countCycles(cycle, finder.seconds, previous);
         const seconds = addCycles(cycle, finder.seconds, count, this.#zone);
-        if (seconds - previous > GAP_SECONDS_MAX) return;
+        if (seconds - previous > MAX_GAP_SECONDS) return;
         previous = seconds;
       }
     }
@@ -186,12 +191,12 @@ export class LineTimestamper {
     const column = new TimeColumn(times);
     column.set(this.#previousTime);
     this.#cursor = undefined;
-    const found =
+    const parsedHalves =
       this.#hasFoundTimestamp && this.#finder instanceof TimestampDetector
         ? this.#finder.findAll(text, { starts, ends, count })?.subarray(0, 2 * count)
         : undefined;
-    if (found !== undefined && !found.includes(UNDECIDED)) {
-      toLanes(times).set(found);
+    if (parsedHalves !== undefined && !parsedHalves.includes(UNDECIDED)) {
+      toLanes(times).set(parsedHalves);
       hasOwnTimestamp?.fill(1, 0, count);
       return;
     }
@@ -203,8 +208,8 @@ export class LineTimestamper {
         column.put(row);
         continue;
       }
-      if (found !== undefined && found[2 * row + 1] !== UNDECIDED) {
-        column.setLanes(found[2 * row]!, found[2 * row + 1]!);
+      if (parsedHalves !== undefined && parsedHalves[2 * row + 1] !== UNDECIDED) {
+        column.setHalves(parsedHalves[2 * row]!, parsedHalves[2 * row + 1]!);
         if (hasOwnTimestamp !== undefined) hasOwnTimestamp[row] = 1;
       } else if (this.#finder.find(text, start, ends[row]!)) {
         column.set(this.#resolveByOrder(text, start));
@@ -227,8 +232,8 @@ export class LineTimestamper {
   }
 
   /** Advances past a buffer. Call it before processing the next. */
-  pass(text: Uint8Array): void {
-    this.labels.pass(text);
+  advancePast(text: Uint8Array): void {
+    this.labels.advancePast(text);
     if (!this.#hasFoundTimestamp) return;
     this.#cursor = undefined;
     const start = this.#findPreviousTimestamp(text, text.length, 0);
@@ -305,7 +310,8 @@ const TWO_32 = 2 ** 32;
 
 /**
  * Writes 64-bit nanosecond timestamps as pairs of 32-bit halves, because BigInt arithmetic would be
- * slower than the parsing itself.
+ * slower than the parsing itself. `set` changes the current timestamp, and `put` writes it to a
+ * row.
  */
 class TimeColumn {
   readonly #halves: Uint32Array;
@@ -327,7 +333,7 @@ class TimeColumn {
     this.#high = this.#secondHigh + carry;
   }
 
-  setLanes(low: number, high: number): void {
+  setHalves(low: number, high: number): void {
     this.#low = low;
     this.#high = high;
   }

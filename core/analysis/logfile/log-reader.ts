@@ -1,4 +1,8 @@
-/** Reads a log file in batches of whole lines, and tracks their timestamps. */
+/**
+ * Reads a log file in batches of whole lines. Opening it reads the first batch to detect the
+ * encoding and timestamp format. In multiline mode, the last event of a batch (a line and its
+ * continuation lines) is held back for the next batch, so that stack traces stay together.
+ */
 import type { LogFile } from "../../ports/log-file.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { asUtf8, type TextStream } from "./encoding.ts";
@@ -19,6 +23,7 @@ const PROBE_LINES = 50;
 const HEAD_BYTES = 1024;
 const TAIL_BYTES = 1 << 16;
 const SCAN_BYTES = 1 << 20;
+/** The assumed ratio for estimating the uncompressed size of a compressed file. */
 const COMPRESSION_RATIO = 10;
 const NEWLINE = 10;
 
@@ -35,6 +40,9 @@ export interface ReaderOptions extends Omit<TimestampOptions, "near"> {
 
 export class LogReader {
   readonly file: LogFile;
+  /**
+   * Assigns timestamps to the lines of the current batch. `next` keeps it in step with the file.
+   */
   readonly clock: LineTimestamper;
   readonly #stream: TextStream;
   readonly #splitter: LineSplitter;
@@ -74,8 +82,8 @@ export class LogReader {
       if (!reader.clock.isKnown) reader.#detectFormat(reader.#firstBatch, PREAMBLE_LINES);
       if (reader.#firstBatch !== undefined) {
         if (options.joinsJson && isIndentedJson(reader.#firstBatch)) reader.isMultiline = true;
-        if (reader.#maySpanCycles(reader.#firstBatch))
-          await reader.clock.countBack(
+        if (reader.#mayRollOver(reader.#firstBatch))
+          await reader.clock.inferStartDate(
             file.size === undefined ? [reader.#firstBatch] : readBatches(file),
           );
       }
@@ -101,7 +109,7 @@ export class LogReader {
       return this.#processBatch(first);
     }
     if (this.#batch !== undefined) {
-      this.clock.pass(this.#batch);
+      this.clock.advancePast(this.#batch);
       this.#keepTail(this.#batch);
     }
     return this.#read();
@@ -156,7 +164,7 @@ export class LogReader {
     this.#batch = batch;
     if (!this.isMultiline || batch === undefined || this.#splitter.isEof) return batch;
     const lastEventStart = findLastEventStart(batch, this.clock);
-    if (lastEventStart === 0 && batch.length >= EVENT_BYTES_MAX) return batch;
+    if (lastEventStart === 0 && batch.length >= MAX_EVENT_BYTES) return batch;
     this.#splitter.unread(batch.length - lastEventStart);
     if (lastEventStart === 0) {
       this.#batch = undefined;
@@ -171,13 +179,13 @@ export class LogReader {
    * pass to resolve. For a large log without years, the pass is made only if the rate of its first
    * lines suggests that it covers over 60 days.
    */
-  #maySpanCycles(head: Uint8Array): boolean {
+  #mayRollOver(head: Uint8Array): boolean {
     const { cycle, state, before } = this.clock;
     if (cycle !== "year") return cycle === "day";
     const sizeBytes = (this.file.size ?? 0) * (this.file.openAt ? 1 : COMPRESSION_RATIO);
     if (sizeBytes <= SCAN_BYTES) return true;
     const ahead = new LineTimestamper(state);
-    ahead.pass(head);
+    ahead.advancePast(head);
     const headSeconds = Math.abs(ahead.before.seconds - before.seconds);
     return (headSeconds * sizeBytes) / head.length > 60 * DAY_SECONDS;
   }
@@ -213,7 +221,7 @@ export async function* readBatches(file: LogFile): AsyncGenerator<Uint8Array> {
 }
 
 /** A longer multi-line event is split. */
-const EVENT_BYTES_MAX = 4 << 20;
+const MAX_EVENT_BYTES = 4 << 20;
 
 /** Returns the offset of the last line that is not a continuation. */
 function findLastEventStart(text: Uint8Array, clock: LineTimestamper): number {

@@ -28,7 +28,7 @@ const FIELDS: LevelNames = { logLevelFields: FILE_LEVEL_FIELDS, logLevelFromJson
  * Maps level spellings to levels. Spellings that are not in `LEVEL_WORDS` are accepted only in a
  * field, in upper case or in brackets.
  */
-const NAMES: ReadonlyMap<string, string> = new Map([
+const LEVELS_BY_WORD: ReadonlyMap<string, string> = new Map([
   ...LEVEL_NAMES,
   ["notice", "info"],
   ["severe", "error"],
@@ -45,14 +45,14 @@ const NAMES: ReadonlyMap<string, string> = new Map([
   ["dpanic", "critical"],
 ]);
 /** `ALERT` and `VERBOSE` are too common in messages to count outside a field. */
-const FIELD_VALUES: ReadonlyMap<string, string> = new Map([
-  ...NAMES,
+const LEVELS_BY_FIELD_VALUE: ReadonlyMap<string, string> = new Map([
+  ...LEVELS_BY_WORD,
   ["alert", "critical"],
   ["verbose", "trace"],
 ]);
-const WORD = new RegExp(String.raw`\b(?:${[...NAMES.keys()].join("|")})\b`, "gi");
-const OPENING = ' \t\n\r[({"=,;|';
-const CLOSING = ' \t\n\r[](){}:,!"=;|';
+const WORD = new RegExp(String.raw`\b(?:${[...LEVELS_BY_WORD.keys()].join("|")})\b`, "gi");
+const LEFT_DELIMITERS = ' \t\n\r[({"=,;|';
+const RIGHT_DELIMITERS = ' \t\n\r[](){}:,!"=;|';
 /** Level words are searched for in this many leading characters. */
 const WORD_SEARCH_LENGTH = 512;
 
@@ -70,7 +70,7 @@ const BEFORE_JSON = new RegExp(`^${JSON_HEADER}(?=\\{)`);
 
 /** Returns the message's level, or "" if it has none. */
 export function messageLevel(message: string): string {
-  return leadingLevel(message) ?? parsedLevel(message, wordLevel(message));
+  return leadingLevel(message) ?? parsedLevel(message, guessLevelFromWords(message));
 }
 
 /** Like `messageLevel`, but does not guess the level from words in the text. */
@@ -90,7 +90,7 @@ function leadingLevel(message: string): string | undefined {
  */
 const PACKED_LETTERS = 6;
 const PACKED_NAMES = new Map(
-  [...FIELD_VALUES]
+  [...LEVELS_BY_FIELD_VALUE]
     .filter(([name]) => name.length <= PACKED_LETTERS)
     .map(([name, level]) => [
       [...name].reduce((key, letter) => (key << 5) | (letter.charCodeAt(0) & 31), 0),
@@ -124,10 +124,13 @@ function isLevelName(text: Uint8Array, start: number, end: number): boolean {
 }
 
 const LEVEL_TABLE = encodeWordTable(
-  [...FIELD_VALUES].map(([name, level]) => [name, 1 + LEVELS.indexOf(level)]),
+  [...LEVELS_BY_FIELD_VALUE].map(([name, level]) => [name, 1 + LEVELS.indexOf(level)]),
 );
 
-/** Fast path: `leadingLevel` of plain JSON lines, as 1-based positions in `LEVELS`, in the form of `scanRows`. */
+/**
+ * Fast path: reads the `level` field of many JSON lines in WebAssembly. Element `2 * row` of the
+ * result is the level's 1-based index in `LEVELS`, or `UNDECIDED` if the line needs `messageLevel`.
+ */
 export function scanJsonLevels(text: Uint8Array, rows: Rows): Int32Array | undefined {
   return scanRows("jsonLevel", LEVEL_TABLE, text, rows);
 }
@@ -136,12 +139,12 @@ function parsedLevel(message: string, fallback: string): string {
   // Strip the trailing comma of a JSON array that is printed one element per line.
   const line = message.endsWith("},") ? message.slice(0, -1) : message;
   const text = line.endsWith("}") ? line.replace(BEFORE_JSON, "") : line;
-  return fieldLevel(text.trim(), FIELDS, knownFormatLevel(text) ?? fallback, FIELD_VALUES);
+  return fieldLevel(text.trim(), FIELDS, knownFormatLevel(text) ?? fallback, LEVELS_BY_FIELD_VALUE);
 }
 
 /** The level that a name such as `WRN` stands for. */
 export function levelByName(name: string): string | undefined {
-  return FIELD_VALUES.get(name.toLowerCase());
+  return LEVELS_BY_FIELD_VALUE.get(name.toLowerCase());
 }
 
 function knownFormatLevel(message: string): string | undefined {
@@ -158,7 +161,7 @@ function knownFormatLevel(message: string): string | undefined {
  * Guesses the level from words. Prefers the first one that is formatted as a level (upper case,
  * bracketed or in the line's header), and falls back to the first level word anywhere.
  */
-function wordLevel(message: string): string {
+function guessLevelFromWords(message: string): string {
   const text = message.length > WORD_SEARCH_LENGTH ? message.slice(0, WORD_SEARCH_LENGTH) : message;
   let firstLevel = "";
   WORD.lastIndex = 0;
@@ -167,7 +170,7 @@ function wordLevel(message: string): string {
     const before = message.slice(0, match.index);
     const after = message.slice(WORD.lastIndex);
     if (!isDelimited(before, word, after)) continue;
-    const level = NAMES.get(word.toLowerCase())!;
+    const level = LEVELS_BY_WORD.get(word.toLowerCase())!;
     const isCapitals = word === word.toUpperCase();
     if (/^\s*\{"/.test(message)) {
       if (isJsonLevel(before, isCapitals, after)) return level;
@@ -206,8 +209,8 @@ function isDelimited(textBefore: string, word: string, textAfter: string): boole
   // Accept `<warn>` and Celery's `ERROR/MainProcess`.
   if (before === "<" && textAfter.startsWith("> ")) return true;
   if (after === "/") return word === word.toUpperCase() && textBefore.endsWith(": ");
-  if (!CLOSING.includes(after)) return false;
-  const isAlone = OPENING.includes(before);
+  if (!RIGHT_DELIMITERS.includes(after)) return false;
+  const isAlone = LEFT_DELIMITERS.includes(before);
   if (isAlone && LEVEL_WORDS.has(word.toLowerCase())) return true;
   // Accept `[crit]`, `[proxy:error]`, `SEVERE`, `:ERROR:` and `production.ERROR:`.
   if (after === "]" && "[:".includes(before)) return true;

@@ -21,12 +21,12 @@ const MESSAGE_FIELDS = [
   "body",
 ];
 /** Lines longer than this are not parsed. */
-const LINE_MAX = 1 << 16;
-const DEPTH_MAX = 3;
+const MAX_LINE_LENGTH = 1 << 16;
+const MAX_FLATTEN_DEPTH = 3;
 
 /** Returns undefined if the line is neither JSON nor logfmt. */
 export function parseStructured(line: string): StructuredLine | undefined {
-  if (line.length > LINE_MAX) return undefined;
+  if (line.length > MAX_LINE_LENGTH) return undefined;
   const fields = line.startsWith("{") ? jsonFields(line) : logfmtFields(line);
   if (fields === undefined) return undefined;
   for (const name of MESSAGE_FIELDS) {
@@ -64,7 +64,7 @@ function flatten(
   for (const name in object) {
     const value = object[name];
     if (typeof value !== "object" || value === null) fields.push([prefix + name, String(value)]);
-    else if (Array.isArray(value) || depth === DEPTH_MAX || Object.keys(value).length === 0)
+    else if (Array.isArray(value) || depth === MAX_FLATTEN_DEPTH || Object.keys(value).length === 0)
       fields.push([prefix + name, JSON.stringify(value)]);
     else flatten(value as Record<string, unknown>, `${prefix}${name}.`, fields, depth + 1);
   }

@@ -16,7 +16,7 @@ for (const name of TIME_FIELDS) (NAMES_BY_LENGTH[name.length] ??= []).push(name)
  * Tries to parse a field's value, and returns whether it is a timestamp. The name is not enough to
  * tell, since a field called `time` may hold a duration.
  */
-export type TimestampTest = (text: Uint8Array, start: number, end: number) => boolean;
+export type TryParseTimestamp = (text: Uint8Array, start: number, end: number) => boolean;
 
 type Range = readonly [start: number, end: number];
 
@@ -38,7 +38,7 @@ export function findInJson(
   text: Uint8Array,
   start: number,
   end: number,
-  accept: TimestampTest,
+  accept: TryParseTimestamp,
   isName = isTimeName,
 ): boolean {
   let at = skipSpace(text, start, end);
@@ -71,7 +71,7 @@ export function findInLogfmt(
   text: Uint8Array,
   start: number,
   end: number,
-  accept: TimestampTest,
+  accept: TryParseTimestamp,
 ): boolean {
   for (let at = start; at < end; ) {
     const keyStart = at;

@@ -77,7 +77,7 @@ function createTimeOfDayParser(
   };
 }
 
-const INT64_MAX = 2n ** 63n - 1n;
+const MAX_INT64 = 2n ** 63n - 1n;
 
 /**
  * Parses a leading decimal number and multiplies it by 10^`places` to get nanoseconds. Any finer
@@ -88,7 +88,7 @@ export function parseUnixPrefix(text: string, places: number): ReturnType<TimePr
   if (match === null) return undefined;
   const [all, sign, whole, fraction = ""] = match;
   const ns = BigInt(whole! + fraction.slice(0, places).padEnd(places, "0"));
-  if (ns > INT64_MAX) return undefined;
+  if (ns > MAX_INT64) return undefined;
   return { ns: sign === "-" ? -ns : ns, rest: text.slice(all.length) };
 }
 

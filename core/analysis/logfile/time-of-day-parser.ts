@@ -1,6 +1,10 @@
 /**
- * The base class of `DateParser`. It parses times of day, zones and Unix times without allocating
- * strings.
+ * The base class of `DateParser`. It parses times of day, zones and Unix times from bytes.
+ *
+ * To avoid allocations, input and output are fields: the subclass sets `text` and its end offset
+ * `stop`, methods take a byte offset `at`, and the result is left in `seconds`, `nanos` and `end`.
+ * A "wall" time is the local time as written, in seconds as if it were UTC. Subtracting the zone's
+ * offset gives Unix time.
  */
 import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -112,8 +116,8 @@ export class TimeOfDayParser {
     this.end = at;
     this.wall = wall;
     this.repeatSeconds = 0;
-    const offset = at < this.stop ? this.#offsetAt(at) : undefined;
-    this.seconds = offset === undefined ? this.#fromWall(wall) : wall - offset;
+    const offset = at < this.stop ? this.#readZoneOffset(at) : undefined;
+    this.seconds = offset === undefined ? this.#wallToUnixSeconds(wall) : wall - offset;
     return true;
   }
 
@@ -121,7 +125,7 @@ export class TimeOfDayParser {
    * Returns the offset in seconds of `Z`, `+02:00`, ` +0200` or ` UTC`; undefined if there is no
    * zone.
    */
-  #offsetAt(at: number): number | undefined {
+  #readZoneOffset(at: number): number | undefined {
     const text = this.text;
     if (text[at] === ZULU && !isLetter(text[at + 1]!)) {
       this.end = at + 1;
@@ -140,7 +144,7 @@ export class TimeOfDayParser {
       this.end = minutes < 0 ? from + 3 : from + 5 + gap;
       return (sign === DASH ? -1 : 1) * (3600 * hours + 60 * Math.max(minutes, 0));
     }
-    return isCapital(sign!) ? this.#namedOffset(from) : undefined;
+    return isCapital(sign!) ? this.#readNamedZone(from) : undefined;
   }
 
   /** Whether a field ends here, as after PostgreSQL's `-03`. */
@@ -150,17 +154,17 @@ export class TimeOfDayParser {
   }
 
   /** Returns the offset of `CEST`, `GMT+0200` or `Europe/Berlin`. */
-  #namedOffset(from: number): number | undefined {
+  #readNamedZone(from: number): number | undefined {
     const text = this.text;
     let end = from;
     let key = 0;
     for (; end < this.stop && isLetter(text[end]!); end++) key = (key << 7) | text[end]!;
-    if (text[end] === SLASH) return this.#regionOffset(from);
+    if (text[end] === SLASH) return this.#readRegionZone(from);
     const hours = end - from <= 4 ? ZONE_HOURS.get(key) : undefined;
     if (hours === undefined) return undefined;
     const shifted =
       hours === 0 && (text[end] === PLUS || text[end] === DASH)
-        ? (this.#offsetAt(end) ?? this.#shortOffset(end))
+        ? (this.#readZoneOffset(end) ?? this.#readShortOffset(end))
         : undefined;
     if (shifted !== undefined || !this.endsWord(end)) return shifted;
     this.end = end;
@@ -170,7 +174,7 @@ export class TimeOfDayParser {
   }
 
   /** Parses an offset with a one-digit hour, as in `UTC+8` or `GMT+5:30`, into seconds. */
-  #shortOffset(sign: number): number | undefined {
+  #readShortOffset(sign: number): number | undefined {
     const text = this.text;
     const minutes = text[sign + 2] === 0x3a ? this.readTwoDigits(sign + 3) : -1;
     const end = sign + (minutes < 0 ? 2 : 5);
@@ -180,7 +184,7 @@ export class TimeOfDayParser {
     return text[sign] === DASH ? -seconds : seconds;
   }
 
-  #regionOffset(from: number): number | undefined {
+  #readRegionZone(from: number): number | undefined {
     const name = REGION.exec(fromUtf8(this.text, from, Math.min(this.stop, from + 40)))?.[0];
     const zone = name === undefined ? undefined : loadZone(name);
     if (zone === undefined) return undefined;
@@ -189,7 +193,7 @@ export class TimeOfDayParser {
   }
 
   /** Converts a wall-clock time to Unix seconds. A repeated time gives its first occurrence. */
-  #fromWall(wall: number): number {
+  #wallToUnixSeconds(wall: number): number {
     const quarter = Math.floor(wall / 900);
     if (quarter !== this.#cachedQuarterHour) {
       const offsetAt = (seconds: number) => this.#zone.at(seconds).seconds;

@@ -6,7 +6,7 @@ import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions } from "./date-parser.ts";
-import type { TimestampTest } from "./time-fields.ts";
+import type { TryParseTimestamp } from "./time-fields.ts";
 
 /**
  * Where a timestamp starts. A string is the fixed ASCII text just before it, such as a field name.
@@ -53,7 +53,7 @@ export function findAtPosition(
   start: number,
   end: number,
   position: TimePosition,
-  accept: TimestampTest,
+  accept: TryParseTimestamp,
 ): boolean {
   if (text[start]! <= SPACE) return false;
   if (typeof position === "number") return accept(text, skipWords(text, start, end, position), end);

@@ -1,6 +1,6 @@
 /**
- * Finds the earliest and latest timestamps in a log file. The whole file is scanned, because
- * concatenated logs are not in time order.
+ * Finds the earliest and latest timestamps in a log file. The exact answer needs a full scan,
+ * because concatenated logs are not in time order. Sampling gives a cheaper estimate.
  */
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { LogFile } from "../../ports/log-file.ts";
@@ -41,7 +41,11 @@ export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
 const SAMPLES = 16;
 const SAMPLE_BYTES = 1 << 14;
 
-/** Estimates from a few places of a seekable file, including its end. A small file gives none. */
+/**
+ * Returns the time spans of evenly spaced samples, the last of which is at the end of the file.
+ * Returns none if the file is small or not seekable, or if a sample has missing or ambiguous
+ * timestamps.
+ */
 export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: TimestamperState) {
   const spans: TimeSpan[] = [];
   if (openAt === undefined || size < 4 * SAMPLES * SAMPLE_BYTES) return spans;
@@ -54,10 +58,10 @@ export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: Time
       const text = piece?.subarray(piece.indexOf(0x0a) + 1) ?? new Uint8Array(0);
       bounds.split(text);
       const times = new BigInt64Array(bounds.count);
-      const clock = new LineTimestamper(state);
-      clock.fill(text, bounds, times);
-      // Such a file needs a full scan in any case.
-      if (bounds.count === 0 || !clock.isCertain) return [];
+      const timestamper = new LineTimestamper(state);
+      timestamper.fill(text, bounds, times);
+      // Missing or ambiguous timestamps can be resolved only by a full scan.
+      if (bounds.count === 0 || !timestamper.isCertain) return [];
       const [first, last] = findMinMax(times);
       spans.push({ first: first!, last: last! });
     } finally {

@@ -5,7 +5,7 @@ const [ESCAPE, SPACE, QUOTE, PAREN, COLON, LESS_THAN, PIPE, OPEN_BRACKET] = [
   0x1b, 0x20, 0x22, 0x28, 0x3a, 0x3c, 0x7c, 0x5b,
 ] as const;
 /** The longest name that `docker compose logs` puts before a line. */
-const NAME_MAX = 64;
+const MAX_CONTAINER_NAME_LENGTH = 64;
 
 /**
  * Returns the offset after any colour codes, syslog priority, container name, level and bracket.
@@ -42,7 +42,7 @@ function skipPriority(text: Uint8Array, start: number, end: number): number {
 
 /** Skips the prefix that `docker compose logs` adds, such as `web-1  | `. */
 function skipContainerName(text: Uint8Array, start: number, end: number): number {
-  const stop = Math.min(end, start + NAME_MAX);
+  const stop = Math.min(end, start + MAX_CONTAINER_NAME_LENGTH);
   let at = start;
   while (at < stop && text[at]! > SPACE) at++;
   while (at < stop && text[at] === SPACE) at++;
@@ -61,13 +61,13 @@ const LEVELS = new Set([
   "fatal",
   "severe",
 ]);
-const LEVEL_MAX = 8;
+const MAX_LEVEL_LENGTH = 8;
 
 /** Skips a level word and the spaces or colons after it, such as `ERROR ` or `info: `. */
 function skipLevel(text: Uint8Array, start: number, end: number): number {
   let word = "";
   let at = start;
-  for (; at < end && isLetter(text[at]!) && word.length <= LEVEL_MAX; at++) {
+  for (; at < end && isLetter(text[at]!) && word.length <= MAX_LEVEL_LENGTH; at++) {
     word += String.fromCharCode(text[at]! | 0x20);
   }
   if (!LEVELS.has(word)) return start;

@@ -51,7 +51,7 @@ const UNHINTED = new RegExp(
 );
 /** How a line of Docker's json-file driver begins. */
 export const DOCKER_START = '{"log":"';
-const NESTING_MAX = 4;
+const MAX_NESTED_WRAPPERS = 4;
 const NO_LABELS: readonly Label[] = [];
 
 export function stripColours(line: string): string {
@@ -64,7 +64,7 @@ export function unwrap(line: string): Unwrapped {
   if (message.charCodeAt(0) === 0xfeff) message = message.slice(1);
   let time: string | undefined;
   let labels = NO_LABELS;
-  for (let depth = 0; depth < NESTING_MAX; depth++) {
+  for (let depth = 0; depth < MAX_NESTED_WRAPPERS; depth++) {
     const wrapper = findWrapper(message);
     if (wrapper === undefined) break;
     const { pattern, groups } = wrapper;

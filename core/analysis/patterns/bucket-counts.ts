@@ -7,10 +7,10 @@ export class BucketCounts {
   #firstBucket = 0;
   #bucketCount = 0;
   #counts = new Uint32Array(4);
-  readonly #bucketsMax: number;
+  readonly #maxBuckets: number;
 
-  constructor(bucketsMax: number) {
-    this.#bucketsMax = bucketsMax;
+  constructor(maxBuckets: number) {
+    this.#maxBuckets = maxBuckets;
   }
 
   get first(): number {
@@ -33,11 +33,11 @@ export class BucketCounts {
   add(bucket: number): void {
     if (this.#bucketCount === 0) this.#firstBucket = bucket;
     else if (bucket < this.#firstBucket) {
-      if (this.last - bucket >= this.#bucketsMax) return;
+      if (this.last - bucket >= this.#maxBuckets) return;
       this.#resize(bucket, this.#bucketCount + this.#firstBucket - bucket);
     }
     if (bucket - this.#firstBucket >= this.#bucketCount) {
-      const first = Math.max(this.#firstBucket, bucket - this.#bucketsMax + 1);
+      const first = Math.max(this.#firstBucket, bucket - this.#maxBuckets + 1);
       this.#resize(first, bucket - first + 1);
     }
     this.#counts[bucket - this.#firstBucket]!++;
@@ -69,7 +69,7 @@ export class BucketCounts {
         Math.min(this.#bucketCount, Math.max(0, shift + size)),
       );
       this.#counts = new Uint32Array(
-        Math.max(size, Math.min(this.#bucketsMax, 2 * this.#bucketCount)),
+        Math.max(size, Math.min(this.#maxBuckets, 2 * this.#bucketCount)),
       );
       this.#counts.set(overlap, Math.max(0, -shift));
     } else if (shift > 0) {

@@ -53,8 +53,9 @@ export class Cluster {
   }
 
   /**
-   * Returns the fraction of a line's words that equal this cluster's, or 1 if the pattern already
-   * matches the line. Tokens that are variable on both sides are ignored.
+   * Returns the fraction of a line's tokens that equal this cluster's: 1 if the pattern already
+   * matches the line, and -1 if the token counts differ. `ignored` tokens (such as keys) are
+   * skipped, and so are `masked` ones (numbers and IDs) where the cluster has a wildcard.
    */
   similarity({ count, masked, ignored, hashes }: Tokens): number {
     const clusterHashes = this.#hashes;
@@ -75,7 +76,7 @@ export class Cluster {
   }
 
   /** Adds a line. Each token in which it differs becomes a wildcard. */
-  join(tokens: Tokens, text: Uint8Array): void {
+  addLine(tokens: Tokens, text: Uint8Array): void {
     for (let index = 0; index < tokens.count; index++) {
       if (this.#variable[index] === 1 || this.#isSameToken(tokens, text, index)) continue;
       this.#variable[index] = 1;

@@ -3,6 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PatternComparison, type Side } from "./comparison.ts";
 
+/**
+ * Adds `count` lines to one side. A `#` in `text` is replaced by the line's index, which is also
+ * its timestamp.
+ */
 function add(comparison: PatternComparison, side: Side, count: number, text: string): void {
   for (let index = 0; index < count; index++)
     comparison.add(side, { line: text.replace("#", `${index}`), level: "info", timeMs: index });

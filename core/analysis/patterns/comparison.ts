@@ -37,7 +37,7 @@ export interface PatternChange extends PatternCount {
 type Tally = { -readonly [Key in Exclude<keyof PatternCount, "pattern">]: PatternCount[Key] };
 
 /** Only the start of a longer line is clustered. */
-const LINE_BYTES_MAX = 1024;
+const MAX_LINE_BYTES = 1024;
 /**
  * A pattern counts as more frequent if it exceeds its expected count both by this factor and by the
  * number of standard deviations below.
@@ -57,7 +57,7 @@ export class PatternComparison {
   readonly #truncated = new Set<Cluster>();
   readonly #tokens = new Tokens();
   readonly #encoder = new TextEncoder();
-  readonly #text = new Uint8Array(LINE_BYTES_MAX);
+  readonly #text = new Uint8Array(MAX_LINE_BYTES);
 
   /**
    * `patternsMax` applies separately to each level and side, so that noisy info lines cannot crowd
@@ -128,7 +128,7 @@ export class PatternComparison {
     const bounds = { start: 0, end: text.length };
     this.#tokens.read(text, 0, text.length);
     if (tree.created[side] >= this.#patternsMax(level))
-      return tree.drain.join(this.#tokens, text, bounds);
+      return tree.drain.addToExisting(this.#tokens, text, bounds);
     const { cluster, isNew } = tree.drain.add(this.#tokens, text, bounds);
     if (isNew) tree.created[side]++;
     return cluster;

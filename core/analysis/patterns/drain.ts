@@ -16,11 +16,11 @@ import { Cluster, type LineBounds } from "./cluster.ts";
 import type { Tokens } from "./tokens.ts";
 
 /** The fraction of a line's words that a cluster must share. The paper uses 0.3 to 0.6. */
-const SIMILARITY_MIN = 0.6;
+const MIN_SIMILARITY = 0.6;
 /** The number of words that get their own branch below a node. */
-const CHILDREN_MAX = 32;
+const MAX_CHILDREN = 32;
 /** The limit on clusters in a leaf. Beyond it, a line joins the most similar one. */
-const LEAF_CLUSTERS_MAX = 16;
+const MAX_LEAF_CLUSTERS = 16;
 
 /** The key of the branch shared by all other words. */
 const FALLBACK_KEY = 0x1_0000_0000;
@@ -51,7 +51,7 @@ export class Drain {
   /** Adds a line that has already been tokenized. */
   add(tokens: Tokens, text: Uint8Array, line: LineBounds): AddResult {
     const leaf = this.#findLeaf(tokens);
-    const existing = joinBest(leaf, tokens, text, line);
+    const existing = addToBestCluster(leaf, tokens, text, line);
     if (existing !== undefined) return { cluster: existing, isNew: false };
     const cluster = new Cluster(tokens, text, line, new BucketCounts(this.#options.bucketsMax));
     leaf.clusters.push(cluster);
@@ -60,10 +60,10 @@ export class Drain {
   }
 
   /** Like `add`, but never grows the tree: undefined when the line fits no existing cluster. */
-  join(tokens: Tokens, text: Uint8Array, line: LineBounds): Cluster | undefined {
+  addToExisting(tokens: Tokens, text: Uint8Array, line: LineBounds): Cluster | undefined {
     const words = this.#root.children.get(tokens.shape)?.children;
     const leaf = words?.get(hashFirstWord(tokens)) ?? words?.get(FALLBACK_KEY);
-    return leaf && joinBest(leaf, tokens, text, line);
+    return leaf && addToBestCluster(leaf, tokens, text, line);
   }
 
   *clusters(): Generator<Cluster> {
@@ -77,7 +77,7 @@ export class Drain {
 
   #findLeaf(tokens: Tokens): Node {
     const node = getOrCreateChild(this.#root, tokens.shape, Number.POSITIVE_INFINITY);
-    return getOrCreateChild(node, hashFirstWord(tokens), CHILDREN_MAX);
+    return getOrCreateChild(node, hashFirstWord(tokens), MAX_CHILDREN);
   }
 }
 
@@ -86,7 +86,7 @@ export interface AddResult {
   readonly isNew: boolean;
 }
 
-function joinBest(
+function addToBestCluster(
   leaf: Node,
   tokens: Tokens,
   text: Uint8Array,
@@ -101,8 +101,8 @@ function joinBest(
     similarity = score;
     if (score === 1) break;
   }
-  if (similarity < SIMILARITY_MIN && leaf.clusters.length < LEAF_CLUSTERS_MAX) return undefined;
-  best?.join(tokens, text);
+  if (similarity < MIN_SIMILARITY && leaf.clusters.length < MAX_LEAF_CLUSTERS) return undefined;
+  best?.addLine(tokens, text);
   return best;
 }
 
@@ -118,10 +118,10 @@ function newNode(): Node {
   return { children: new Map(), clusters: [] };
 }
 
-function getOrCreateChild({ children }: Node, key: number, childrenMax: number): Node {
+function getOrCreateChild({ children }: Node, key: number, maxChildren: number): Node {
   const existing = children.get(key);
   if (existing !== undefined) return existing;
-  if (key !== FALLBACK_KEY && children.size >= childrenMax) {
+  if (key !== FALLBACK_KEY && children.size >= maxChildren) {
     return getOrCreateChild({ children, clusters: [] }, FALLBACK_KEY, Number.POSITIVE_INFINITY);
   }
   const child = newNode();

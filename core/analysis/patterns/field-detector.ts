@@ -170,7 +170,7 @@ function createBlock(line: string): Block {
 }
 
 /** The same depth limit as `| json`. */
-const DEPTH_MAX = 128;
+const MAX_JSON_DEPTH = 128;
 
 /**
  * Maps the flattened field names of a JSON line to their key paths, such as `a_b` to `["a", "b"]`.
@@ -189,7 +189,7 @@ function findJsonPaths(line: string): ReadonlyMap<string, readonly string[]> {
     const [prefix, path, value] = next;
     if (typeof value !== "object" || value === null || Array.isArray(value)) {
       if (!paths.has(prefix)) paths.set(prefix, path);
-    } else if (path.length < DEPTH_MAX) {
+    } else if (path.length < MAX_JSON_DEPTH) {
       for (const [key, inner] of Object.entries(value).reverse()) {
         stack.push([joinNames(prefix, key), [...path, key], inner]);
       }

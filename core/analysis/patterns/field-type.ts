@@ -10,12 +10,12 @@ const BOOLEAN = /^(?:true|false)$/i;
 /** Excludes `inf` and `nan`, which Go parses as floats but which are usually words. */
 const HAS_DIGIT = /\d/;
 /** Longer values are always strings. */
-const CHARS_MAX = 64;
+const MAX_TYPED_LENGTH = 64;
 
 /** Returns the narrowest type for a value. It is a size or duration only if it has a unit. */
 export function inferFieldType(text: string): FieldType {
   if (BOOLEAN.test(text)) return "boolean";
-  if (text.length > CHARS_MAX || !HAS_DIGIT.test(text)) return "string";
+  if (text.length > MAX_TYPED_LENGTH || !HAS_DIGIT.test(text)) return "string";
   if (INTEGER.test(text)) return "int";
   if (parseGoFloat(text) !== undefined) return "float";
   if (goDurationSeconds(text) !== undefined) return "duration";

@@ -20,7 +20,7 @@ export interface LevelCluster {
 }
 
 /** Only this many of a level's most frequent patterns can absorb others. */
-const ABSORBERS_MAX = 40;
+const MAX_ABSORBERS = 40;
 
 type StepTimes = Pick<PatternRequest, "startMs" | "endMs" | "stepMs">;
 
@@ -140,7 +140,7 @@ function absorbNarrowPatterns(sums: readonly PatternSum[]): PatternSum[] {
       continue;
     }
     kept.push(sum);
-    if (levelAbsorbers.length < ABSORBERS_MAX)
+    if (levelAbsorbers.length < MAX_ABSORBERS)
       levelAbsorbers.push({ sum, filter: new PatternFilter(sum.pattern) });
   }
   return kept;

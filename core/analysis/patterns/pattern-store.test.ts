@@ -25,6 +25,11 @@ function createBlock(lines: readonly (readonly [second: number, line: string])[]
   };
 }
 
+/**
+ * Creates a store and two helpers. `add` takes lines as [second, text]. `query` returns one row per
+ * pattern: its level, its text, and a "second:count" string for each step. Seconds are relative to
+ * START.
+ */
 function setUp(settings: Partial<PatternSettings> = {}) {
   const clock = new SimClock(START);
   const store = new PatternStore({ ...DEFAULT_PATTERNS, ...settings }, clock);

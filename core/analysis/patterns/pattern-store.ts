@@ -45,6 +45,10 @@ const RETAINED_RATIO = 0.75;
 /** The estimated overhead of a stream, excluding its clusters. */
 const STREAM_BYTES = 1000;
 
+/**
+ * The patterns of one stream. Each level has a `Drain` tree that groups similar lines into
+ * clusters, one per pattern.
+ */
 interface StreamPatterns {
   readonly stream: StreamId;
   readonly byLevel: Map<string, Drain>;

@@ -16,7 +16,7 @@ import { matchesAt } from "../../logql/stages/find-bytes.ts";
 import { LEVEL_WORDS } from "../../model/levels.ts";
 
 /** The limit on tokens per line. The pattern of a longer line ends in a wildcard. */
-const TOKENS_MAX = 64;
+const MAX_TOKENS = 64;
 
 /** Byte classes; all other bytes are 0. */
 const SEPARATOR = 1;
@@ -41,7 +41,7 @@ const BACKSLASH = 0x5c;
 const JSON_VALUE = (QUOTE << 8) | COLON;
 const JSON_VALUE_SPACED = (JSON_VALUE << 8) | SPACE;
 /** A multi-line entry is represented by its first line if that has at least this many tokens. */
-const HEAD_TOKENS_MIN = 4;
+const MIN_FIRST_LINE_TOKENS = 4;
 /** FNV-1a, 32 bits. */
 const FNV_BASIS = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
@@ -87,16 +87,16 @@ for (const hash of MESSAGE_KEYS) MAYBE_MESSAGE_KEY[hash & 1023] = 1;
 /** A reusable tokenizer. Its results are valid until the next `read`. */
 export class Tokens {
   count = 0;
-  readonly starts = new Int32Array(TOKENS_MAX);
-  readonly ends = new Int32Array(TOKENS_MAX);
-  readonly hashes = new Int32Array(TOKENS_MAX);
+  readonly starts = new Int32Array(MAX_TOKENS);
+  readonly ends = new Int32Array(MAX_TOKENS);
+  readonly hashes = new Int32Array(MAX_TOKENS);
   /** 1 for a token that is always variable: a number, an id or a time. */
-  readonly masked = new Uint8Array(TOKENS_MAX);
+  readonly masked = new Uint8Array(MAX_TOKENS);
   /**
    * 1 for a token that is left out when lines are compared: a key, or a value that says nothing
    * about the kind of line, like `ann` in `user=ann`.
    */
-  readonly ignored = new Uint8Array(TOKENS_MAX);
+  readonly ignored = new Uint8Array(MAX_TOKENS);
   /** The hash of the separators and keys, in order. */
   shape = 0;
   /** True if the line continues after the last token that was read. */
@@ -118,13 +118,13 @@ export class Tokens {
       const byte = text[at]!;
       if (BYTE_CLASSES[byte] === SEPARATOR) {
         // Ignore what follows a substantial first line; it is usually a stack trace.
-        if (byte === NEWLINE && count >= HEAD_TOKENS_MIN && at + 1 < end) break;
+        if (byte === NEWLINE && count >= MIN_FIRST_LINE_TOKENS && at + 1 < end) break;
         shape = Math.imul(shape ^ byte, FNV_PRIME);
         recentSeparators = (recentSeparators << 8) | byte;
         at++;
         continue;
       }
-      if (count === TOKENS_MAX) break;
+      if (count === MAX_TOKENS) break;
       shape = Math.imul(shape ^ 0x100, FNV_PRIME);
       const from = at;
       let hash = FNV_BASIS;

@@ -1,6 +1,10 @@
 /**
- * Assigns each log line a role, such as compiler diagnostic, failed test or CI exit status. The
- * rules are regular expressions for conventions that many tools share.
+ * Assigns each log line a role, such as compiler diagnostic, failed test or CI exit status, so that
+ * `lokits summary` can find the cause of a failure.
+ *
+ * A line that declares its log level gets its role from that level. Other lines are checked for
+ * success messages, then against `RULES` (regular expressions for the output of common tools), and
+ * finally for words that suggest an error.
  */
 import { declaredLevel, messageLevel } from "../logfile/message-level.ts";
 import { parseStructured } from "../logfile/structured-line.ts";
@@ -39,8 +43,11 @@ export interface Classified {
 
 const anyOf = (...patterns: RegExp[]) => new RegExp(patterns.map(({ source }) => source).join("|"));
 
-/** Lines that report no failure, whatever words they contain. All are anchored, which makes them cheap. */
-const GOOD_NEWS: readonly (readonly [Role, RegExp])[] = [
+/**
+ * Rules for lines that report success or completion, even if they contain a word like "error". All
+ * are anchored, so they are cheap to test on every line.
+ */
+const SUCCESS_RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "job-passed",
     /^(?:Job succeeded|(?:[\d:]{8} )?Finished: SUCCESS|Done\. Your build exited with 0\.)$/,
@@ -61,7 +68,7 @@ const GOOD_NEWS: readonly (readonly [Role, RegExp])[] = [
   ],
   ["passed", /^\s*(?:ok\s|[✓✔√]|--- (?:PASS|SKIP)|PASS\b|\(pass\)|\[ +OK \])/],
 ];
-const ANY_GOOD_NEWS = anyOf(...GOOD_NEWS.map(([, pattern]) => pattern));
+const ANY_SUCCESS_RULE = anyOf(...SUCCESS_RULES.map(([, pattern]) => pattern));
 /** What build tools and task runners put before the output of the programs that they run. */
 const TOOL_PREFIX =
   /^\s*(?:(?:##\[error\]|\[(?!warn|debug)[\w:. -]{1,30}\]:? |[\w@/-]+:[a-z][\w:-]*: |npm (?:ERR!|error) |❌|\d+>|\d\d:\d\d:\d\d )\s*){0,2}/i;
@@ -194,7 +201,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   ],
 ];
 
-const SUSPECT =
+const FAILURE_WORDS =
   /\b(?:failed|failure|cannot|could not|unable to|denied|refused|timed out|killed|no such file|out of memory|not found|missing|invalid|crashed|mismatch|does not (?:exist|match))\b/i;
 const NONE_FAILED =
   /\b(?:0|no) (?:\w+ )?(?:fail|error|warning)|(?:failed|failures?|errors?)[:=] *(?:0|null|nil|<nil>|false)\b/i;
@@ -221,16 +228,22 @@ const PLAIN_JSON = new RegExp(
 const ROUTINE_JSON =
   /^\{(?!"log")(?:"(?!level")[\w@.]+": ?(?:"[^"\\]*"|[\w.]+), ?){0,24}"level": ?(?:"(?:info|debug|trace|INFO|DEBUG|TRACE)"|[123]0,)/;
 /** Rules see only this many characters, which bounds their running time. */
-const RULE_INPUT_LENGTH_MAX = 400;
+const MAX_RULE_INPUT_LENGTH = 400;
 
-/** A build tool's closing account of a failure, which is usually reported in more detail earlier. */
+/**
+ * Returns true for a build tool's final recap of a failure that it usually reported in more detail
+ * earlier.
+ */
 export function isRecap(text: string): boolean {
   return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task/.test(
     text,
   );
 }
 
-/** Fast path: a JSON line below level warn has no wrapper, and has the role `other`. */
+/**
+ * Returns true for a plain JSON line below level warn. Its role is always `other`, so callers can
+ * skip `classify`.
+ */
 export function isRoutineJson(line: string): boolean {
   return ROUTINE_JSON.test(line);
 }
@@ -241,16 +254,20 @@ export function isStackFrame(text: string): boolean {
 
 export function isBoilerplate(text: string): boolean {
   const isJson = text.endsWith("}") && text.includes('{"');
-  return !isJson && BOILERPLATE.test(text.slice(0, RULE_INPUT_LENGTH_MAX));
+  return !isJson && BOILERPLATE.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
 }
 
-/** `storedLevel` is the level from the line's labels, or "". */
+/**
+ * Returns the role and readable text of a message. `storedLevel` is the level from the line's
+ * labels, or "".
+ */
 export function classify(message: string, storedLevel: string): Classified {
   // For JSON, reading the level field is faster than testing NOTABLE.
   const isJson = message.charCodeAt(0) === 0x7b;
   let declared = isJson ? declaredLevel(message) : "";
   if (declared === "") {
-    if (ANY_GOOD_NEWS.test(message)) return { role: findRole(GOOD_NEWS, message)!, text: message };
+    if (ANY_SUCCESS_RULE.test(message))
+      return { role: findRole(SUCCESS_RULES, message)!, text: message };
     if (LEVEL_ROLES[storedLevel] === undefined && !NOTABLE.test(message))
       return { role: "other", text: message };
     if (!isJson) declared = declaredLevel(message);
@@ -259,10 +276,11 @@ export function classify(message: string, storedLevel: string): Classified {
   if (role === "other") return { role, text: message };
   const text = readableText(message);
   if (role !== undefined && !text.startsWith("panic: ")) return { role, text };
-  // The exit code follows the command, however long that is.
+  // Travis CI prints `The command "…" exited with 1`. Keep the end of such a line, which has the
+  // exit code.
   const head = text.startsWith('The command "')
-    ? `The command "${text.slice(-RULE_INPUT_LENGTH_MAX)}`
-    : text.slice(0, RULE_INPUT_LENGTH_MAX);
+    ? `The command "${text.slice(-MAX_RULE_INPUT_LENGTH)}`
+    : text.slice(0, MAX_RULE_INPUT_LENGTH);
   return { role: roleByRules(head) ?? roleByWords(head, storedLevel), text };
 }
 
@@ -270,6 +288,10 @@ function findRole(rules: typeof RULES, text: string): Role | undefined {
   return rules.find(([, pattern]) => pattern.test(text))?.[0];
 }
 
+/**
+ * Applies `RULES`. If that gives no role or only `exception`, tries again without the build tool's
+ * prefix.
+ */
 function roleByRules(text: string): Role | undefined {
   const role = findRole(RULES, text);
   if (role !== undefined && role !== "exception") return role;
@@ -281,6 +303,9 @@ function roleByRules(text: string): Role | undefined {
     : role;
 }
 
+/**
+ * The fallback for lines that match no rule: guesses the role from level words and failure wording.
+ */
 function roleByWords(text: string, storedLevel: string): Role {
   const level = messageLevel(text);
   const role = LEVEL_ROLES[level || storedLevel];
@@ -295,10 +320,13 @@ function roleByWords(text: string, storedLevel: string): Role {
   // Indented prose is a test's title, or code.
   if (/^\s/.test(text) || NONE_FAILED.test(text)) return "other";
   if (role === "warning") return role;
-  return role === "error" || (level === "" && SUSPECT.test(text)) ? "suspect" : "other";
+  return role === "error" || (level === "" && FAILURE_WORDS.test(text)) ? "suspect" : "other";
 }
 
-/** The message and error fields of a structured line; any other line as it is. */
+/**
+ * Returns the message and error fields of a JSON or logfmt line. Other lines are returned
+ * unchanged.
+ */
 export function readableText(message: string): string {
   if (message.charCodeAt(0) !== 0x7b && !message.includes("=")) return message;
   // Fast path: a flat object without escapes and error fields need not be parsed.

@@ -1,4 +1,8 @@
-/** A line with its surrounding context. Long stack traces are folded. */
+/**
+ * An excerpt is an error line with the lines around it, as quoted in a log summary. The caller
+ * appends the following lines one at a time until the excerpt is complete. The middle of a long
+ * stack trace is replaced by "… N more lines".
+ */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { isStackFrame, readableText } from "./classify.ts";
 
@@ -6,23 +10,30 @@ export interface TextLine {
   readonly text: string;
   /** The one-based line number in its file. */
   readonly number?: number | undefined;
-  /** Counts the non-blank lines of its source. The lines of a multi-line entry share a position. */
+  /**
+   * The line's index among the non-blank lines of its file or stream. The lines of a multi-line
+   * entry share a position.
+   */
   readonly position: number;
 }
 
-const TEXT_MAX = 500;
+const MAX_TEXT_LENGTH = 500;
 /** The limit on following lines, not counting stack frames and chained exceptions. */
-const PLAIN_MAX = 7;
-const AFTER_MAX = 20;
+const MAX_PLAIN_LINES = 7;
+/** The limit on all following lines, including stack frames. */
+const MAX_LINES_AFTER = 20;
 /** Frames kept at each end of a trace: some languages print the innermost first, others last. */
 const FIRST_FRAMES = 3;
 const LAST_FRAMES = 2;
 
 /** Returns a truncated copy, because a substring would keep the whole read buffer in memory. */
 export function copyText(text: string): string {
-  return fromUtf8(utf8(text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text));
+  return fromUtf8(
+    utf8(text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text),
+  );
 }
 
+/** Copies a line for long-term storage, keeping only the first line of its message. */
 export function copyLine({ text, number, position }: TextLine): TextLine {
   return { text: copyText(readableText(text).split("\n", 1)[0]!), number, position };
 }
@@ -32,8 +43,8 @@ export class Excerpt {
   readonly line: TextLine;
   readonly after: TextLine[] = [];
   readonly timeMs: number | undefined;
-  #plain = 0;
-  #frames = 0;
+  #plainLineCount = 0;
+  #consecutiveFrames = 0;
 
   constructor(before: readonly TextLine[], line: TextLine, timeMs: number | undefined) {
     this.before = before.map(copyLine);
@@ -44,22 +55,27 @@ export class Excerpt {
   }
 
   get isComplete(): boolean {
-    return this.#plain >= PLAIN_MAX || this.after.length >= AFTER_MAX;
+    return this.#plainLineCount >= MAX_PLAIN_LINES || this.after.length >= MAX_LINES_AFTER;
   }
 
   append(next: TextLine): void {
     if (this.isComplete) return;
     const line = copyLine(next);
     this.after.push(line);
-    if (!isStackFrame(line.text) && !(this.#frames > 0 && line.text.startsWith("    "))) {
-      // What follows a trace may still name the exception, but little after that belongs to it.
-      if (!line.text.startsWith("Caused by")) this.#plain += this.#frames > FIRST_FRAMES ? 3 : 1;
-      this.#frames = 0;
+    if (
+      !isStackFrame(line.text) &&
+      !(this.#consecutiveFrames > 0 && line.text.startsWith("    "))
+    ) {
+      // The first line after a long stack trace counts triple, so that the excerpt ends soon after
+      // the trace.
+      if (!line.text.startsWith("Caused by"))
+        this.#plainLineCount += this.#consecutiveFrames > FIRST_FRAMES ? 3 : 1;
+      this.#consecutiveFrames = 0;
       return;
     }
-    const folded = ++this.#frames - FIRST_FRAMES - LAST_FRAMES;
-    if (folded <= 1) return;
+    const omittedFrames = ++this.#consecutiveFrames - FIRST_FRAMES - LAST_FRAMES;
+    if (omittedFrames <= 1) return;
     const { position } = this.after.at(-LAST_FRAMES - 2)!;
-    this.after.splice(-LAST_FRAMES - 2, 2, { text: `    … ${folded} more lines`, position });
+    this.after.splice(-LAST_FRAMES - 2, 2, { text: `    … ${omittedFrames} more lines`, position });
   }
 }

@@ -1,4 +1,8 @@
-/** Collects the names of failed tests, and their source locations where the log gives them. */
+/**
+ * Collects the failed tests in a CI log. A line in a known test runner's format gives a test's
+ * name. The first reference to a project source file in the lines that follow becomes that test's
+ * location.
+ */
 import type { Role } from "./classify.ts";
 import { copyText } from "./excerpt.ts";
 
@@ -12,13 +16,15 @@ export interface FailedTest {
   location: SourceLocation | undefined;
 }
 
-export const FAILED_TESTS_MAX = 100;
-/** A location belongs to a test that was named at most so many lines earlier. */
-const REPORT_LINES = 40;
-const INPUT_LENGTH_MAX = 400;
+export const MAX_FAILED_TESTS = 100;
+/** How many lines after a test's name are searched for its source location. */
+const LOCATION_SEARCH_LINES = 40;
+const MAX_INPUT_LENGTH = 400;
 
-/** The first group is the name. */
-const NAMES = [
+/**
+ * The lines with which test runners report a failure. The first capture group is the test's name.
+ */
+const FAILED_TEST_PATTERNS = [
   /^--- FAIL: (\S+)/, // Go
   /^(?:FAILED|ERROR) (?:\[[\d.]+s\] )?(\S+::.+?)(?: - |$)/, // pytest
   /^(\S+::\S+) (?:FAILED|ERROR)/,
@@ -47,47 +53,54 @@ const NOT_PROJECT_SOURCE =
 
 export class FailedTests {
   readonly tests: FailedTest[] = [];
-  /** Mocha numbers a failure in its tree of tests, and reports it under that number at the end. */
-  readonly #numbered = new Map<number, FailedTest>();
-  #current: FailedTest | undefined;
+  /**
+   * Tests by Mocha's failure number. Mocha prints `1) name` twice: deeply indented in the test
+   * tree, and indented by two spaces in the final report.
+   */
+  readonly #testsByNumber = new Map<number, FailedTest>();
+  #currentTest: FailedTest | undefined;
   #linesLeft = 0;
 
-  add(text: string, role: Role, previous = ""): void {
+  /** Processes the next log line, given its classification and the text of the line before it. */
+  add(text: string, role: Role, previousLine = ""): void {
     if (role === "passed" || role === "verdict") this.#linesLeft = 0;
-    if (role === "failure" || role === "cause") this.#readName(text, previous);
+    if (role === "failure" || role === "cause") this.#readName(text, previousLine);
     if (this.#linesLeft === 0) return;
     this.#linesLeft--;
-    this.#current!.location ??= findLocation(text);
+    this.#currentTest!.location ??= findLocation(text);
   }
 
-  #readName(text: string, previous: string): void {
-    const head = text.slice(0, INPUT_LENGTH_MAX).replace(/^\s*(?:\[[a-zA-Z]+\] +)?/, "");
-    const name = NAMES.find((form) => form.test(head))
+  #readName(text: string, previousLine: string): void {
+    const head = text.slice(0, MAX_INPUT_LENGTH).replace(/^\s*(?:\[[a-zA-Z]+\] +)?/, "");
+    const name = FAILED_TEST_PATTERNS.find((pattern) => pattern.test(head))
       ?.exec(head)?.[1]
       ?.replace(DURATION, "");
     if (name === undefined) return;
     this.#linesLeft = 0;
     const [, indent = "", ordinal] = /^( +)(\d{1,2})\) /.exec(text) ?? [];
-    let test = indent.length === 2 ? this.#numbered.get(Number(ordinal)) : undefined;
+    let test = indent.length === 2 ? this.#testsByNumber.get(Number(ordinal)) : undefined;
     test ??= this.tests.find((known) => isSameTest(known.name, name));
     if (test === undefined) {
-      if (this.tests.length >= FAILED_TESTS_MAX) return;
+      if (this.tests.length >= MAX_FAILED_TESTS) return;
       test = { name: "", location: undefined };
       this.tests.push(test);
     }
-    if (indent.length > 2) this.#numbered.set(Number(ordinal), test);
+    if (indent.length > 2) this.#testsByNumber.set(Number(ordinal), test);
     if (name.endsWith(test.name) || (name.length > test.name.length && ordinal === undefined))
       test.name = copyText(name);
     // `go test -v` prints the messages of a test before its name.
-    const isClaimed = this.#current?.location?.line === findLocation(previous)?.line;
-    if (head.startsWith("--- FAIL") && previous.startsWith("    ") && !isClaimed)
-      test.location ??= findLocation(previous);
-    this.#current = test;
-    this.#linesLeft = REPORT_LINES;
+    const belongsToPreviousTest =
+      this.#currentTest?.location?.line === findLocation(previousLine)?.line;
+    if (head.startsWith("--- FAIL") && previousLine.startsWith("    ") && !belongsToPreviousTest)
+      test.location ??= findLocation(previousLine);
+    this.#currentTest = test;
+    this.#linesLeft = LOCATION_SEARCH_LINES;
   }
 }
 
-/** Runners name a test several times, with and without its file or suite. */
+/**
+ * Returns true if two names are equal apart from a file or suite prefix. Runners print both forms.
+ */
 function isSameTest(a: string, b: string): boolean {
   if (a.length < b.length) return isSameTest(b, a);
   return (
@@ -98,8 +111,12 @@ function isSameTest(a: string, b: string): boolean {
   );
 }
 
+/**
+ * Returns the first file and line number in the text, unless the text refers to a dependency or a
+ * host and port.
+ */
 export function findLocation(text: string): SourceLocation | undefined {
-  const head = text.slice(0, INPUT_LENGTH_MAX);
+  const head = text.slice(0, MAX_INPUT_LENGTH);
   const match = LOCATION.exec(head);
   if (match === null || NOT_PROJECT_SOURCE.test(head)) return undefined;
   return { file: copyText(match[1]!), line: Number(match[2]) };

@@ -1,7 +1,12 @@
 /**
- * Decides whether a job passed or failed, and which step caused the failure. A plain file or a
- * container also counts as a job. The decision rests on a closing line: the final status that a CI
- * system or build tool prints, such as `Job succeeded`.
+ * Decides whether a CI job passed or failed, and which step caused the failure. A plain file or a
+ * container also counts as a job.
+ *
+ * Lines arrive already classified by role: `exit` is the CI system's failure report, `verdict` is a
+ * build tool's, and `cause` and `failure` are diagnostics and failed tests. A "closing line" is a
+ * final status such as `Job succeeded`. The CI system's status takes precedence over a tool's;
+ * without either, the result is a guess. The lines of each step go to a `Section`, which picks the
+ * best explanation within that step.
  */
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -30,21 +35,25 @@ export interface JobReport extends Verdict {
   /** The steps that failed after the first. One of them is the cause if the first was allowed to fail. */
   readonly laterFailures: readonly Explanation[];
   readonly firstError: Finding | undefined;
+  /** The first line whose wording alone suggests an error. */
   readonly firstSuspect: Finding | undefined;
   readonly lastException: TextLine | undefined;
 }
 
-const FAILED_STEPS_MAX = 3;
+const MAX_FAILED_STEPS = 3;
 /** A tool's success message counts only within this many lines of the end. */
 const CLOSING_LINES = 10;
 /** The same limit for a CI system, which may still list the processes that it terminates. */
 const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
-const CLEANUP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
-/** These end a whole job, and say nothing about the step that happens to be open. */
+const CLEANUP_STEP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
+/** Matches status lines of the whole job, which must not be blamed on the current step. */
 const JOB_EXIT =
   /Done\. Your build|^Your build has been|^(?:[\d:]{8} )?Finished: |^ERROR: Job failed/;
-/** RSpec and PHPUnit number their skipped tests just as they do their failures. */
+/**
+ * Matches the headings of RSpec's and PHPUnit's result lists. Skipped tests are numbered like
+ * failures, so only the heading tells them apart.
+ */
 const LIST_HEADING =
   /^(?:Pending:|Failures:|Finished in |OK, but|FAILURES!|There (?:was|were) \d+ [a-z ]+:$)/;
 
@@ -55,18 +64,18 @@ export class Job {
   /** What is known of the current step. */
   #step = { isScript: false, isSkipped: false, hasAnnotation: false };
   readonly #failedSteps: Explanation[] = [];
-  #annotatedStep: Explanation | undefined;
+  #failedActionStep: Explanation | undefined;
   #lastStep: Explanation | undefined;
-  #bestStep: Explanation | undefined;
+  #highestScoringStep: Explanation | undefined;
   #firstError: Finding | undefined;
   #firstSuspect: Finding | undefined;
   #lastException: TextLine | undefined;
-  #exit: TextLine | undefined;
-  #closing: "job-passed" | "job-ended" | undefined;
+  #exitLine: TextLine | undefined;
+  #closingRole: "job-passed" | "job-ended" | undefined;
   #isListingSkipped = false;
   #linesSinceClosing = 0;
   #hasToolFailed = false;
-  #hasEvidence = false;
+  #hasFailureEvidence = false;
   #linesSinceSuccess = Number.POSITIVE_INFINITY;
 
   constructor(source: string, labels: Labels) {
@@ -109,24 +118,30 @@ export class Job {
     this.#section.add(line);
   }
 
+  /** Drops buffered lines that can no longer appear in the report. */
   trim(): void {
     this.#section.trim();
   }
 
+  /** Copies the retained lines, so that the read buffers can be freed. */
   detach(): void {
     this.#section.detach();
   }
 
-  /** `needsClosing` is for Travis CI, whose log just stops if a command fails under `set -e`. */
-  finish(needsClosing: boolean): JobReport {
+  /**
+   * Ends the job and returns its report. Pass true if a log without a closing line means failure,
+   * as on Travis CI, where the log just stops when a command fails under `set -e`.
+   */
+  finish(requiresClosingLine: boolean): JobReport {
     this.#endStep();
-    const verdict = this.#verdict(needsClosing);
+    const verdict = this.#decideVerdict(requiresClosingLine);
     return {
       ...verdict,
       source: this.#source,
       job: labelValue(this.labels, "job"),
       errors: this.errors,
-      explanation: verdict.result === "failed" ? this.#explain(needsClosing) : undefined,
+      explanation:
+        verdict.result === "failed" ? this.#explainFailure(requiresClosingLine) : undefined,
       laterFailures: verdict.result === "failed" ? this.#failedSteps.slice(1) : [],
       firstError: this.#firstError,
       firstSuspect: this.#firstSuspect,
@@ -137,31 +152,35 @@ export class Job {
   #updateVerdict(line: ClassifiedLine): void {
     const { role } = line;
     if (role === "job-passed" || role === "job-ended") {
-      this.#closing = role;
+      this.#closingRole = role;
       this.#linesSinceClosing = 0;
     } else if (role === "success") this.#linesSinceSuccess = 0;
     else if (role !== "passed" && role !== "warning")
       this.#linesSinceSuccess = Number.POSITIVE_INFINITY;
-    if (role === "error") this.#closing = undefined;
+    if (role === "error") this.#closingRole = undefined;
     if (role !== "exit" && role !== "verdict" && role !== "cause" && role !== "failure") return;
     // A failure after a closing line shows that the job had not ended.
-    this.#closing = undefined;
-    this.#hasEvidence = true;
+    this.#closingRole = undefined;
+    this.#hasFailureEvidence = true;
     if (role === "verdict") this.#hasToolFailed = true;
-    if (role === "exit") this.#exit ??= copyLine(line);
+    if (role === "exit") this.#exitLine ??= copyLine(line);
   }
 
-  #verdict(needsClosing: boolean): Verdict {
-    const closing = this.#linesSinceClosing <= CI_CLOSING_LINES ? this.#closing : undefined;
+  #decideVerdict(requiresClosingLine: boolean): Verdict {
+    const closing = this.#linesSinceClosing <= CI_CLOSING_LINES ? this.#closingRole : undefined;
     if (closing === "job-passed") return { result: "passed", basis: "ci" };
-    if ((this.#exit ?? this.#annotatedStep) !== undefined) return { result: "failed", basis: "ci" };
+    if ((this.#exitLine ?? this.#failedActionStep) !== undefined)
+      return { result: "failed", basis: "ci" };
     if (closing === "job-ended") return { result: "passed", basis: "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
     if (this.#linesSinceSuccess <= CLOSING_LINES) return { result: "passed", basis: "tool" };
-    return { result: this.#hasEvidence || needsClosing ? "failed" : "unknown", basis: "guess" };
+    return {
+      result: this.#hasFailureEvidence || requiresClosingLine ? "failed" : "unknown",
+      basis: "guess",
+    };
   }
 
-  #explain(endsAtFailure: boolean): Explanation | undefined {
+  #explainFailure(endsAtFailure: boolean): Explanation | undefined {
     const [first, ...later] = this.#failedSteps;
     if (first !== undefined)
       return {
@@ -169,14 +188,16 @@ export class Job {
         related: [...later.map(({ excerpt }) => excerpt.line), ...first.related],
         failedTests: this.#failedSteps.flatMap(({ failedTests }) => failedTests),
       };
-    if (this.#annotatedStep !== undefined) return this.#annotatedStep;
-    if (this.#exit === undefined && !endsAtFailure) return this.#bestStep;
-    // GitLab and Jenkins report the failure after the last step. Jenkins can go on after failed tests.
-    this.#section.exit ??= this.#exit;
+    if (this.#failedActionStep !== undefined) return this.#failedActionStep;
+    if (this.#exitLine === undefined && !endsAtFailure) return this.#highestScoringStep;
+    // GitLab and Jenkins report failure only at the end, so blame the last step. If that step shows
+    // no cause, prefer a step with failed tests, because Jenkins can continue after those.
+    this.#section.exit ??= this.#exitLine;
     const last = (endsAtFailure ? undefined : this.#lastStep) ?? this.#section.explain(true);
     const hasReason = last !== undefined && last.score > ENDING_SCORE;
-    const blamed = !hasReason && this.#bestStep?.failedTests.length ? this.#bestStep : last;
-    return blamed && { ...blamed, exit: this.#exit };
+    const blamed =
+      !hasReason && this.#highestScoringStep?.failedTests.length ? this.#highestScoringStep : last;
+    return blamed && { ...blamed, exit: this.#exitLine };
   }
 
   #endStep(): void {
@@ -187,17 +208,18 @@ export class Job {
     this.#firstSuspect ??= firstSuspect && { source, labels, excerpt: firstSuspect };
     const name = labelValue(labels, "step");
     if (exit !== undefined && name !== "") {
-      if (this.#failedSteps.length < FAILED_STEPS_MAX)
+      if (this.#failedSteps.length < MAX_FAILED_STEPS)
         this.#failedSteps.push(section.explain(true)!);
       return;
     }
-    // A failed action prints only an annotation. A failed script always gets an exit code as well.
+    // On GitHub Actions, a failed action prints only `##[error]`. A failed script also prints an
+    // exit code, which was handled above.
     if (this.#step.hasAnnotation && !this.#step.isScript)
-      this.#annotatedStep ??= section.explain(true);
-    if (name !== "" && !this.#step.isSkipped && !CLEANUP.test(name))
+      this.#failedActionStep ??= section.explain(true);
+    if (name !== "" && !this.#step.isSkipped && !CLEANUP_STEP.test(name))
       this.#lastStep = section.explain(true) ?? this.#lastStep;
     const evidence = section.explain(false);
-    if (evidence !== undefined && evidence.score >= (this.#bestStep?.score ?? 0))
-      this.#bestStep = evidence;
+    if (evidence !== undefined && evidence.score >= (this.#highestScoringStep?.score ?? 0))
+      this.#highestScoringStep = evidence;
   }
 }

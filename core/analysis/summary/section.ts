@@ -1,7 +1,12 @@
 /**
- * Ranks the possible causes of a failure in one section of a log: a CI step, a container or a
- * file. A candidate's score is the strength of its role, minus a penalty for its distance from the
- * end. If no candidate scores high enough, the section's last line is reported as the cause.
+ * Ranks the possible causes of a failure in one section of a log: a CI step, a container or a file.
+ *
+ * Each line arrives with a role, such as `cause` (a compiler diagnostic), `failure` (a failed test)
+ * or `verdict` (a tool's final failure message). Nearby lines with the same role form one
+ * candidate. Its score is the strength of its role, minus a penalty for its distance from the end.
+ * A later success weakens a candidate, and one that also occurs in the baseline (the log of a good
+ * run) scores zero. If no candidate scores high enough, the section's last informative line is
+ * reported as the cause.
  */
 import type { Labels } from "../../model/labels.ts";
 import { isBoilerplate, isRecap, type Role } from "./classify.ts";
@@ -29,8 +34,8 @@ export interface Explanation {
 }
 
 /**
- * A run is a group of nearby lines with the same role. Its first line is shown, since later errors
- * are often consequences of the first.
+ * A group of nearby lines with the same role, from `line` to `last`. The first is shown, since
+ * later errors are often its consequences.
  */
 interface Candidate {
   line: TextLine;
@@ -62,15 +67,15 @@ const REPORTED_STRENGTH = 96;
  */
 const INDIRECT_STRENGTH = 80;
 /** The strength of evidence after which the work went on successfully. */
-const TOLERATED_STRENGTH = 40;
-const RELATED_SCORE_MIN = 20;
-const RUNS_PER_ROLE = 3;
+const DEMOTED_STRENGTH = 40;
+const MIN_RELATED_SCORE = 20;
+const MAX_CANDIDATES_PER_ROLE = 3;
 const NEAR_LINES = 25;
 const ADJACENT_LINES = 3;
 const CONTEXT_LINES = 3;
 const ENDING_LINES = 12;
 /** Lines that state a result and give no reason. */
-const REPORTS: readonly Role[] = ["verdict", "passed", "success"];
+const RESULT_ROLES: readonly Role[] = ["verdict", "passed", "success"];
 /** If the CI system reports a timeout, that line is the cause. */
 const TIMEOUT = /no output|exceeded the maximum|timed out|(?:took|ran) longer/i;
 
@@ -81,11 +86,11 @@ export class Section {
   /** The first error that the baseline does not have, and the first line that only reads like one. */
   firstError: Excerpt | undefined;
   firstSuspect: Excerpt | undefined;
-  /** The first run and the latest runs of each role. */
+  /** The candidates of each role: the latest ones, and the strongest earlier one. */
   readonly #candidates = new Map<Role, Candidate[]>();
   readonly #tests = new FailedTests();
-  #recent: ClassifiedLine[] = [];
-  #open: Excerpt[] = [];
+  #recentLines: ClassifiedLine[] = [];
+  #incompleteExcerpts: Excerpt[] = [];
   #position = 0;
   #passedPosition = 0;
 
@@ -101,60 +106,72 @@ export class Section {
       return;
     }
     this.#position = line.position;
-    this.#tests.add(line.text, role, this.#recent[this.#recent.length - 1]?.text);
-    if (role === "passed" || role === "success") this.#tolerate(role);
-    if (this.#open.length > 0) {
-      for (const excerpt of this.#open) excerpt.append(line);
-      this.#open = this.#open.filter(({ isComplete }) => !isComplete);
+    this.#tests.add(line.text, role, this.#recentLines[this.#recentLines.length - 1]?.text);
+    if (role === "passed" || role === "success") this.#demoteCandidates(role);
+    if (this.#incompleteExcerpts.length > 0) {
+      for (const excerpt of this.#incompleteExcerpts) excerpt.append(line);
+      this.#incompleteExcerpts = this.#incompleteExcerpts.filter(({ isComplete }) => !isComplete);
     }
-    if (role !== "other" && role in STRENGTHS) this.#record(line);
-    this.#recent.push(line);
+    if (role !== "other" && role in STRENGTHS) this.#recordCandidate(line);
+    this.#recentLines.push(line);
   }
 
   /** Drops the lines that can no longer be shown. */
   trim(): void {
-    const kept = new Set([...this.#ending(), ...this.#recent.slice(-CONTEXT_LINES)]);
-    this.#recent = [...kept].sort((a, b) => a.position - b.position);
+    const kept = new Set([
+      ...this.#getLastInformativeLines(),
+      ...this.#recentLines.slice(-CONTEXT_LINES),
+    ]);
+    this.#recentLines = [...kept].sort((a, b) => a.position - b.position);
   }
 
   /** Keeps copies of the lines that may be shown, releasing the buffers that they are substrings of. */
   detach(): void {
     this.trim();
-    this.#recent = this.#recent.map((line) => ({ ...line, text: copyLine(line).text }));
-    for (const runs of this.#candidates.values())
-      for (const run of runs) {
-        run.line = run.excerpt?.line ?? copyLine(run.line);
-        run.last = copyLine(run.last);
+    this.#recentLines = this.#recentLines.map((line) => ({ ...line, text: copyLine(line).text }));
+    for (const candidates of this.#candidates.values())
+      for (const candidate of candidates) {
+        candidate.line = candidate.excerpt?.line ?? copyLine(candidate.line);
+        candidate.last = copyLine(candidate.last);
       }
   }
 
-  /** `hasFailed` means that the section is known to end in failure, so that its last lines matter. */
+  /**
+   * Returns the most likely cause with its supporting lines, if any. `hasFailed` means that the
+   * section is known to end in failure, so its last lines count as evidence too.
+   */
   explain(hasFailed: boolean): Explanation | undefined {
     this.detach();
-    const ending = hasFailed || this.#candidates.has("verdict") ? this.#ending() : [];
+    const ending =
+      hasFailed || this.#candidates.has("verdict") ? this.#getLastInformativeLines() : [];
     const ranked = [...this.#candidates.values()]
       .flat()
-      .map((run) => ({ ...run, score: this.#score(run, ending.at(-1)?.position) }))
+      .map((candidate) => ({
+        ...candidate,
+        score: this.#score(candidate, ending.at(-1)?.position),
+      }))
       .sort((a, b) => b.score - a.score || a.line.position - b.line.position);
     const best = ranked[0];
     const last =
-      ending.findLast(({ role, isKnown }) => !isKnown && !REPORTS.includes(role)) ??
+      ending.findLast(({ role, isKnown }) => !isKnown && !RESULT_ROLES.includes(role)) ??
       ending.at(-1) ??
       this.exit;
     const hasTimedOut = TIMEOUT.test(this.exit?.text ?? "");
-    const isBest =
+    const usesBestCandidate =
       !hasTimedOut && best !== undefined && (last === undefined || best.score > ENDING_SCORE);
-    const line = hasTimedOut ? this.exit : isBest ? best.line : last;
+    const line = hasTimedOut ? this.exit : usesBestCandidate ? best.line : last;
     if (line === undefined) return undefined;
     const related = [
-      ...ranked.filter(({ score }) => score > ENDING_SCORE).map((run) => run.line),
-      ...ranked.filter(({ score }) => score > INDIRECT_STRENGTH).map((run) => run.last),
-      ...ranked.filter(({ score }) => score >= RELATED_SCORE_MIN).map((run) => run.line),
+      ...ranked.filter(({ score }) => score > ENDING_SCORE).map((candidate) => candidate.line),
+      ...ranked.filter(({ score }) => score > INDIRECT_STRENGTH).map((candidate) => candidate.last),
+      ...ranked
+        .filter(({ score }) => score >= MIN_RELATED_SCORE)
+        .map((candidate) => candidate.line),
     ];
     return {
       labels: this.labels,
-      excerpt: (isBest ? best.excerpt : undefined) ?? this.#recentExcerpt(line),
-      score: isBest ? best.score : ENDING_SCORE,
+      excerpt: (usesBestCandidate ? best.excerpt : undefined) ?? this.#recentExcerpt(line),
+      score: usesBestCandidate ? best.score : ENDING_SCORE,
       related: [...new Map(related.map((other) => [other.text, other])).values()].filter(
         ({ text }) => text !== line.text,
       ),
@@ -177,10 +194,14 @@ export class Section {
     return strength - DISTANCE_PENALTY * doublings;
   }
 
-  #ending(): ClassifiedLine[] {
+  #getLastInformativeLines(): ClassifiedLine[] {
     const lines: ClassifiedLine[] = [];
-    for (let index = this.#recent.length - 1; index >= 0 && lines.length < ENDING_LINES; index--) {
-      const line = this.#recent[index]!;
+    for (
+      let index = this.#recentLines.length - 1;
+      index >= 0 && lines.length < ENDING_LINES;
+      index--
+    ) {
+      const line = this.#recentLines[index]!;
       if (!lines.some(({ text }) => text === line.text) && !isBoilerplate(line.text))
         lines.push(line);
     }
@@ -188,36 +209,37 @@ export class Section {
   }
 
   #recentExcerpt(line: TextLine): Excerpt {
-    const index = this.#recent.findIndex(({ position }) => position === line.position);
+    const index = this.#recentLines.findIndex(({ position }) => position === line.position);
     if (index < 0) return new Excerpt([], line, undefined);
-    const before = this.#recent.slice(0, index).slice(-CONTEXT_LINES);
-    const excerpt = new Excerpt(before, line, this.#recent[index]!.timeMs);
-    for (const next of this.#recent.slice(index + 1)) excerpt.append(next);
+    const before = this.#recentLines.slice(0, index).slice(-CONTEXT_LINES);
+    const excerpt = new Excerpt(before, line, this.#recentLines[index]!.timeMs);
+    for (const next of this.#recentLines.slice(index + 1)) excerpt.append(next);
     return excerpt;
   }
 
   /** Demotes earlier errors after a passed test, and also diagnostics after a tool's success. */
-  #tolerate(by: "passed" | "success"): void {
-    this.#open = [];
+  #demoteCandidates(by: "passed" | "success"): void {
+    this.#incompleteExcerpts = [];
     this.#passedPosition = this.#position;
-    const excusesAll =
+    const demotesAll =
       by === "success" && !this.#candidates.has("verdict") && this.#tests.tests.length === 0;
-    for (const runs of this.#candidates.values())
-      for (const run of runs)
-        if (excusesAll || run.strength < INDIRECT_STRENGTH) run.strength = TOLERATED_STRENGTH;
+    for (const candidates of this.#candidates.values())
+      for (const candidate of candidates)
+        if (demotesAll || candidate.strength < INDIRECT_STRENGTH)
+          candidate.strength = DEMOTED_STRENGTH;
   }
 
   /**
-   * Returns the latest run of a role, if it ended at most `lines` ago and no test has passed
+   * Returns the latest candidate of a role, if it ended at most `lines` ago and no test has passed
    * since.
    */
-  #nearby(role: Role, lines: number): Candidate | undefined {
-    const run = this.#candidates.get(role)?.at(-1);
+  #findNearbyCandidate(role: Role, lines: number): Candidate | undefined {
+    const candidate = this.#candidates.get(role)?.at(-1);
     const start = Math.max(this.#passedPosition, this.#position - lines);
-    return run !== undefined && run.last.position >= start ? run : undefined;
+    return candidate !== undefined && candidate.last.position >= start ? candidate : undefined;
   }
 
-  #record(line: ClassifiedLine): void {
+  #recordCandidate(line: ClassifiedLine): void {
     const { role, isKnown, position } = line;
     let excerpt: Excerpt | undefined;
     const first = role === "suspect" ? "firstSuspect" : "firstError";
@@ -226,7 +248,7 @@ export class Section {
       this[first] = excerpt;
     }
     if (role === "failure" || role === "verdict") {
-      const exception = this.#nearby("exception", NEAR_LINES);
+      const exception = this.#findNearbyCandidate("exception", NEAR_LINES);
       if (
         exception !== undefined &&
         (role === "failure" || position - exception.last.position <= ENDING_LINES)
@@ -234,34 +256,37 @@ export class Section {
         exception.strength = Math.max(exception.strength, INDIRECT_STRENGTH);
     }
     const isStrong = role === "cause" || role === "failure";
-    const run = this.#nearby(role, isStrong ? NEAR_LINES : ADJACENT_LINES);
-    if (run !== undefined && run.isKnown === isKnown) {
-      run.last = line;
+    const candidate = this.#findNearbyCandidate(role, isStrong ? NEAR_LINES : ADJACENT_LINES);
+    if (candidate !== undefined && candidate.isKnown === isKnown) {
+      candidate.last = line;
       return;
     }
-    const runs = this.#candidates.get(role) ?? [];
+    const candidates = this.#candidates.get(role) ?? [];
     if (
-      (isKnown && runs.length > 0) ||
+      (isKnown && candidates.length > 0) ||
       (!isStrong && role !== "verdict" && isBoilerplate(line.text))
     )
       return;
-    if (runs[0]?.isKnown) runs.shift();
-    // Logged errors are frequent, and are the cause only among the last lines, which are kept anyway.
+    if (candidates[0]?.isKnown) candidates.shift();
+    // Weaker roles get no excerpt here. They are frequent and can win only near the end, where the
+    // recent lines supply the context.
     if (isStrong || role === "exception") excerpt ??= this.#startExcerpt(line);
-    const report = role === "exception" ? this.#nearby("failure", NEAR_LINES) : undefined;
+    const report =
+      role === "exception" ? this.#findNearbyCandidate("failure", NEAR_LINES) : undefined;
     let strength = report?.strength === STRENGTHS.failure ? REPORTED_STRENGTH : STRENGTHS[role]!;
     if (strength > INDIRECT_STRENGTH && isRecap(line.text)) strength = INDIRECT_STRENGTH;
-    runs.push({ line, excerpt, isKnown, strength, last: line });
-    if (runs.length > RUNS_PER_ROLE) runs.splice(runs[0]!.strength < runs[1]!.strength ? 0 : 1, 1);
-    this.#candidates.set(role, runs);
+    candidates.push({ line, excerpt, isKnown, strength, last: line });
+    if (candidates.length > MAX_CANDIDATES_PER_ROLE)
+      candidates.splice(candidates[0]!.strength < candidates[1]!.strength ? 0 : 1, 1);
+    this.#candidates.set(role, candidates);
   }
 
   #startExcerpt(line: ClassifiedLine): Excerpt {
-    const before = this.#recent
+    const before = this.#recentLines
       .slice(-CONTEXT_LINES)
       .filter(({ position }) => position > this.#passedPosition);
     const excerpt = new Excerpt(before, line, line.timeMs);
-    this.#open.push(excerpt);
+    this.#incompleteExcerpts.push(excerpt);
     return excerpt;
   }
 }

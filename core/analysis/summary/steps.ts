@@ -1,4 +1,9 @@
-/** Tracks which CI step each line belongs to, using the markers that CI systems print. */
+/**
+ * Tracks which CI step each log line belongs to, using the markers that CI systems print.
+ * `stepsAfter` handles GitHub, GitLab, Azure and Jenkins. This file adds Buildkite's group headings
+ * and Travis CI, where a step is the `$ command` after a `travis_time:start` marker and the end
+ * marker carries its duration.
+ */
 import { stepsAfter } from "../logfile/line-labels.ts";
 import { copyText } from "./excerpt.ts";
 
@@ -9,15 +14,21 @@ const GITLAB_MARKER = /section_(?:start|end):\d{10}:[^\r]*\r?/g;
 const BUILDKITE_GROUP = /^(?:~~~|---|\+\+\+) (?!FAIL|PASS|SKIP|[ab]?\/|[Ee]xpected|[Aa]ctual)(.+)/;
 
 export class StepTracker {
-  /** The open steps, innermost last. Each marker makes a new array, even if it repeats a name. */
+  /**
+   * The open steps, innermost last. Every marker replaces the array, so callers can detect a new
+   * step by identity.
+   */
   open: readonly string[] = [];
   isTravis = false;
   #expectsCommand = false;
-  /** The duration that Travis CI reported in the latest line for the step that was open before it. */
+  /** The duration of the step that just ended, if the last line read had a Travis CI end marker. */
   reportedMs: number | undefined;
   #expectsDuration = false;
 
-  /** Advances past a line, and returns its unwrapped `message` as the CI system would show it. */
+  /**
+   * Updates the open steps from a raw `line`. `message` is the same line without prefixes and
+   * colours. Returns that message as the CI system would display it.
+   */
   read(line: string, message: string): string {
     this.reportedMs = undefined;
     if (message.charCodeAt(0) === 0x7b && message.endsWith("}")) return message;
@@ -46,13 +57,14 @@ export class StepTracker {
       const name = BUILDKITE_GROUP.exec(text)?.[1];
       if (name !== undefined) this.open = [copyText(name)];
     }
-    // Travis CI quotes a failed command, which may span lines.
+    // This is the last line of a multi-line `The command "…" exited with 1`. Restore the opening
+    // words so that it is recognised as an exit status.
     if (this.isTravis && TRAVIS_EXIT_END.test(text)) return `The command "… ${text}`;
     return text;
   }
 }
 
-/** What a terminal would show: a carriage return starts the line anew. */
+/** Returns the text that a terminal would show: a carriage return overwrites what precedes it. */
 function visibleText(message: string): string {
   const text = message.trimEnd();
   return text.includes("\r") && !text.includes("\n")

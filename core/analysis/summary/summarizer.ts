@@ -1,7 +1,11 @@
 /**
  * Summarizes a log in one pass and in bounded memory. Each line gets a role (classify.ts) and goes
  * to its job (job.ts), which decides whether it passed or failed. Each step of a job ranks its
- * possible causes (section.ts). This file routes the lines and counts patterns and durations.
+ * possible causes (section.ts). This file routes the lines, times the steps and counts patterns
+ * (line templates such as `took <_>`).
+ *
+ * A source is one file or stream, and may contain several jobs. The optional baseline is the log of
+ * a good run: lines that also occur there are "known", and are not treated as evidence of failure.
  */
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -14,7 +18,7 @@ import {
 } from "../patterns/comparison.ts";
 import { type Classified, classify, isRoutineJson, type Role, readableText } from "./classify.ts";
 import { copyText } from "./excerpt.ts";
-import { FAILED_TESTS_MAX } from "./failed-tests.ts";
+import { MAX_FAILED_TESTS } from "./failed-tests.ts";
 import { type Finding, Job, type JobReport, type Verdict } from "./job.ts";
 import type { Explanation } from "./section.ts";
 import { StepTracker } from "./steps.ts";
@@ -74,10 +78,10 @@ interface StepSpan {
   readonly name: string;
 }
 
-const SOURCES_MAX = 500;
-const ATTACHED_BATCHES_MAX = 16;
-const STEPS_MAX = 5000;
-const KNOWN_DIAGNOSTICS_MAX = 10_000;
+const MAX_SOURCES = 500;
+const DETACH_INTERVAL_BATCHES = 16;
+const MAX_STEPS = 5000;
+const MAX_KNOWN_DIAGNOSTICS = 10_000;
 const OVERFLOW = "other sources";
 const LEVELS = ["error", "warn", "other"];
 const ROLE_LEVELS: Readonly<Record<Role, string>> = {
@@ -107,11 +111,14 @@ export class Summarizer {
   readonly #jobs = new Map<string, { readonly job: Job; readonly source: Source }>();
   readonly #sources = new Map<string, Source>();
   readonly #steps = new Map<string, StepSpan>();
-  /** Patterns are too coarse for diagnostics: they would equate the failures of different tests. */
+  /**
+   * The baseline's diagnostics, compared by text because patterns would equate the failures of
+   * different tests.
+   */
   readonly #knownDiagnostics = new Set<string>();
   readonly #counts = { lines: 0, errors: 0, warnings: 0 };
   /** The one job that may still refer to the buffers of earlier batches. */
-  #attached: Job | undefined;
+  #attachedJob: Job | undefined;
   #batches = 0;
   #hasBaseline = false;
 
@@ -123,7 +130,7 @@ export class Summarizer {
       const { role, text } = classifyLine(line, tracker.read(line, unwrap(line).message), level);
       if (text === "") continue;
       this.#patterns.add("baseline", { line: patternText(text), level: ROLE_LEVELS[role] });
-      if (isDiagnostic(role) && this.#knownDiagnostics.size < KNOWN_DIAGNOSTICS_MAX)
+      if (isDiagnostic(role) && this.#knownDiagnostics.size < MAX_KNOWN_DIAGNOSTICS)
         this.#knownDiagnostics.add(diagnosticKey(text));
     }
   }
@@ -133,16 +140,18 @@ export class Summarizer {
     let source: Source | undefined;
     let previous: Job | undefined;
     for (const line of lines) {
-      if (source?.name !== line.source) source = this.#source(line.source);
+      if (source?.name !== line.source) source = this.#getOrCreateSource(line.source);
       const job = this.#addRoutineLine(source, line) ?? this.#addLine(source, line);
       if (job !== previous) touched.add(job);
       previous = job;
     }
-    // Copying is deferred while one job is being read, since its next batch replaces most of these lines.
-    if (this.#attached !== undefined) touched.add(this.#attached);
-    this.#attached = ++this.#batches % ATTACHED_BATCHES_MAX === 0 ? undefined : previous;
+    // Jobs retain substrings of the read buffer, and `detach` copies them so that the buffer can be
+    // freed. The job still being read is detached only periodically, since the next batch replaces
+    // most of its lines.
+    if (this.#attachedJob !== undefined) touched.add(this.#attachedJob);
+    this.#attachedJob = ++this.#batches % DETACH_INTERVAL_BATCHES === 0 ? undefined : previous;
     for (const job of touched) {
-      if (job === this.#attached) job.trim();
+      if (job === this.#attachedJob) job.trim();
       else job.detach();
     }
   }
@@ -150,16 +159,16 @@ export class Summarizer {
   /** `scale` is the size of the log relative to its baseline. */
   finish(scale = 1): Summary {
     const { lines, errors } = this.#counts;
-    const parts = Array.from(this.#jobs.values(), ({ job, source }) =>
+    const reports = Array.from(this.#jobs.values(), ({ job, source }) =>
       job.finish(source.tracker.isTravis),
     );
-    const jobs = mergeContainers(parts).sort(compareJobs);
+    const jobs = mergeContainers(reports).sort(compareJobs);
     const worst = jobs[0];
     const explanation = worst?.explanation;
-    const first = earliest(parts.map(({ firstError }) => firstError));
+    const first = earliest(reports.map(({ firstError }) => firstError));
     const cause =
       explanation === undefined
-        ? (first ?? earliest(parts.map(({ firstSuspect }) => firstSuspect)))
+        ? (first ?? earliest(reports.map(({ firstSuspect }) => firstSuspect)))
         : { source: worst!.source, labels: explanation.labels, excerpt: explanation.excerpt };
     const failure = explanation?.firstFailure;
     const isShown = [cause?.excerpt.line.text, failure?.text].includes(first?.excerpt.line.text);
@@ -203,10 +212,10 @@ export class Summarizer {
         ungrouped.baseline > 0 &&
           `${ungrouped.baseline} lines of the baseline are in no pattern, so some "new" ones may not be new`,
         (this.#jobs.has(OVERFLOW) || this.#sources.has(OVERFLOW)) &&
-          `jobs and sources after the first ${SOURCES_MAX} were read as one`,
-        this.#steps.size >= STEPS_MAX && `only the first ${STEPS_MAX} steps were timed`,
-        (explanation?.failedTests.length ?? 0) >= FAILED_TESTS_MAX &&
-          `only the first ${FAILED_TESTS_MAX} failed tests of a step were kept`,
+          `jobs and sources after the first ${MAX_SOURCES} were read as one`,
+        this.#steps.size >= MAX_STEPS && `only the first ${MAX_STEPS} steps were timed`,
+        (explanation?.failedTests.length ?? 0) >= MAX_FAILED_TESTS &&
+          `only the first ${MAX_FAILED_TESTS} failed tests of a step were kept`,
       ].filter((note) => note !== false),
     };
   }
@@ -262,7 +271,7 @@ export class Summarizer {
     if (
       this.#hasBaseline &&
       isDiagnostic(role) &&
-      this.#knownDiagnostics.size < KNOWN_DIAGNOSTICS_MAX
+      this.#knownDiagnostics.size < MAX_KNOWN_DIAGNOSTICS
     )
       isKnown = this.#knownDiagnostics.has(diagnosticKey(text));
     // Keep the other fields of a structured error, since they identify what was affected.
@@ -273,16 +282,17 @@ export class Summarizer {
     return job;
   }
 
-  #source(name: string): Source {
+  #getOrCreateSource(name: string): Source {
     let source = this.#sources.get(name);
     if (source !== undefined) return source;
-    if (this.#sources.size >= SOURCES_MAX && name !== OVERFLOW) return this.#source(OVERFLOW);
+    if (this.#sources.size >= MAX_SOURCES && name !== OVERFLOW)
+      return this.#getOrCreateSource(OVERFLOW);
     source = { name, tracker: new StepTracker(), last: undefined, step: undefined, position: 0 };
     this.#sources.set(name, source);
     return source;
   }
 
-  /** Returns the job that a line belongs to, and starts its next step if the line does. */
+  /** Returns the job that a line belongs to. If the line begins a new step, starts that step. */
   #selectJob(source: Source, line: Unwrapped, timeMs: number | undefined): Job {
     const { last, tracker } = source;
     const key = line.labels.length === 0 ? "" : labelsKey(line.labels);
@@ -295,20 +305,21 @@ export class Summarizer {
     // Each container is treated as a separate job, unless its output is part of a CI step.
     const labels =
       step === undefined ? all : all.filter(([name]) => name === "job" || name === "step");
-    const job = this.#job(source, labels);
+    const job = this.#getOrCreateJob(source, labels);
     const hasMarker =
       last !== undefined && last.steps !== tracker.open && labelValue(line.labels, "step") === "";
     if (hasMarker || step !== stepName(job.labels)) job.startStep(copyLabels(labels));
     // A step lasts until the next of its job begins, even if it prints nothing.
     if (isSameJob) extendStep(source.step, timeMs);
-    source.step = step === undefined ? undefined : this.#stepSpan(source, stepName(job.labels)!);
+    source.step =
+      step === undefined ? undefined : this.#getOrCreateStepSpan(source, stepName(job.labels)!);
     source.last = { job, key, steps: tracker.open };
     return job;
   }
 
-  #job(source: Source, labels: Labels): Job {
+  #getOrCreateJob(source: Source, labels: Labels): Job {
     let key = `${source.name}\n${labelsKey(labels.filter(([name]) => name !== "step"))}`;
-    if (this.#jobs.size >= SOURCES_MAX && !this.#jobs.has(key)) key = OVERFLOW;
+    if (this.#jobs.size >= MAX_SOURCES && !this.#jobs.has(key)) key = OVERFLOW;
     let job = this.#jobs.get(key)?.job;
     if (job === undefined) {
       job = key === OVERFLOW ? new Job(OVERFLOW, []) : new Job(source.name, copyLabels(labels));
@@ -317,9 +328,9 @@ export class Summarizer {
     return job;
   }
 
-  #stepSpan(source: Source, name: string): StepSpan | undefined {
+  #getOrCreateStepSpan(source: Source, name: string): StepSpan | undefined {
     const key = `${source.name}\n${name}`;
-    if (!this.#steps.has(key) && this.#steps.size < STEPS_MAX)
+    if (!this.#steps.has(key) && this.#steps.size < MAX_STEPS)
       this.#steps.set(key, {
         name,
         firstMs: Number.POSITIVE_INFINITY,
@@ -339,19 +350,25 @@ function copyLabels(labels: Labels): Labels {
   return labels.map(([name, value]) => [name, copyText(value)]);
 }
 
-/** The containers of a log share one verdict: the CI system's, or else the worst. */
-function mergeContainers(parts: readonly JobReport[]): JobReport[] {
+/**
+ * Merges the per-container reports of each job. The CI system's verdict wins, or else the worst
+ * one.
+ */
+function mergeContainers(reports: readonly JobReport[]): JobReport[] {
   const merged = new Map<string, JobReport>();
   const isCi = ({ basis }: JobReport) => Number(basis === "ci");
-  for (const part of [...parts].sort((a, b) => isCi(b) - isCi(a) || compareJobs(a, b))) {
-    const key = `${part.source}\n${part.job}`;
+  for (const report of [...reports].sort((a, b) => isCi(b) - isCi(a) || compareJobs(a, b))) {
+    const key = `${report.source}\n${report.job}`;
     const main = merged.get(key);
-    merged.set(key, main === undefined ? part : { ...main, errors: main.errors + part.errors });
+    merged.set(key, main === undefined ? report : { ...main, errors: main.errors + report.errors });
   }
   return [...merged.values()];
 }
 
-/** The worst first. Among failures, a stated reason comes before a cancelled job, then the earliest. */
+/**
+ * Sorts the worst job first. Real failures precede cancelled jobs, and ties go to the earlier
+ * failure.
+ */
 function compareJobs(a: JobReport, b: JobReport): number {
   const rank = ({ result, basis, errors, explanation }: JobReport) => {
     if (result !== "failed") return result === "passed" ? 4 : errors > 0 ? 3 : 5;
@@ -372,7 +389,10 @@ function compareTimes(aMs: number | undefined, bMs: number | undefined): number 
   return aMs === undefined || bMs === undefined ? 0 : aMs - bMs;
 }
 
-/** GitHub Actions echoes the script of a step in this colour, with the error messages that it could print. */
+/**
+ * Like `classify`, but ignores the script source that GitHub Actions echoes in cyan, which may
+ * contain error messages that were never printed.
+ */
 function classifyLine(line: string, visible: string, storedLevel: string): Classified {
   return line.length !== visible.length && /Z (?:\x1b|\^\[)\[36;1m/.test(line)
     ? { role: "other", text: visible }
@@ -389,7 +409,10 @@ function isDiagnostic(role: Role): boolean {
   return role === "cause" || role === "failure";
 }
 
-/** Line numbers, durations and addresses differ between runs. */
+/**
+ * Returns a key for comparing diagnostics across runs, with line numbers, durations and addresses
+ * masked.
+ */
 function diagnosticKey(text: string): string {
   return copyText(patternText(text).replace(/\b(?:\d\w*|[\da-f]{7,}\b)/g, "0"));
 }

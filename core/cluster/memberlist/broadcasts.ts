@@ -3,7 +3,7 @@
  * cluster size, least transmitted first. A newer message about the same subject replaces an older
  * one.
  */
-import { PART_SIZE } from "./packet.ts";
+import { PART_OVERHEAD } from "./packet.ts";
 
 export interface Broadcast {
   /** The member name or key that the message is about. */
@@ -19,6 +19,7 @@ export interface Broadcast {
 }
 
 interface QueuedBroadcast extends Broadcast {
+  /** How many times the message has been sent. */
   readonly transmits: number;
 }
 
@@ -29,12 +30,12 @@ export type Broadcasts = readonly QueuedBroadcast[];
  * The queue's capacity. When it is exceeded, the most transmitted message is evicted; the periodic
  * full state exchange (push/pull) repairs any loss.
  */
-const QUEUED_MAX = 4096;
+const MAX_QUEUED_BROADCASTS = 4096;
 
 export function enqueueBroadcast(queue: Broadcasts, broadcast: Broadcast): Broadcasts {
   const others = queue.filter((older) => !replaces(broadcast, older));
   const next = [...others, { ...broadcast, transmits: 0 }];
-  if (next.length <= QUEUED_MAX) return next;
+  if (next.length <= MAX_QUEUED_BROADCASTS) return next;
   const highest = next.reduce((highest, { transmits }) => Math.max(highest, transmits), 0);
   return next.toSpliced(
     next.findIndex(({ transmits }) => transmits === highest),
@@ -49,6 +50,7 @@ function replaces({ subject, parts }: Broadcast, older: Broadcast): boolean {
 
 export interface BroadcastBatch {
   readonly messages: readonly Uint8Array[];
+  /** The queue that remains, with updated transmission counts. */
   readonly rest: Broadcasts;
 }
 
@@ -69,7 +71,7 @@ export function takeBroadcasts(
   let skipped: Set<QueuedBroadcast> | undefined;
   let remainingBytes = size;
   for (const queued of order) {
-    const needed = queued.bytes.length + PART_SIZE;
+    const needed = queued.bytes.length + PART_OVERHEAD;
     if (needed > remainingBytes) skipped = (skipped ?? new Set()).add(queued);
     else {
       remainingBytes -= needed;

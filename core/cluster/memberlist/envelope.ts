@@ -1,8 +1,10 @@
 /**
- * Adds and verifies the cluster label and encryption, which keep foreign members out.
+ * The envelope is the outermost layer of a gossip message. It adds and verifies the cluster label
+ * and encryption, which keep foreign members out. Both are optional. In the layouts below, F4 and
+ * 0A are hexadecimal type bytes:
  *
- * packet: F4 size label | encrypted payload
- * stream: F4 size label | 0A size u32 encrypted payload
+ * - packet: F4, label size (u8), label, encrypted payload
+ * - stream: F4, label size (u8), label, 0A, payload size (u32), encrypted payload
  */
 
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -10,7 +12,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import type { Keyring } from "./keyring.ts";
 import { ENCRYPTION_SIZE } from "./keyring.ts";
-import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { MAX_MESSAGE_BYTES } from "./limits.ts";
 import { TYPE } from "./messages.ts";
 import { IncompleteInput } from "./msgpack.ts";
 
@@ -34,9 +36,9 @@ export interface EnvelopeSettings {
  */
 export type EncryptionMode = "accept" | "send" | "enforce";
 
-const UNAUTHENTICATED = "members need the same cluster_auth.secret";
+const SECRET_HINT = "members need the same cluster_auth.secret";
 
-const LABEL_SIZE_MAX = 255;
+const MAX_LABEL_SIZE = 255;
 
 export class Envelope {
   readonly #label: Uint8Array;
@@ -51,9 +53,9 @@ export class Envelope {
   constructor({ label, anyLabel = false, keyring, mode = () => "enforce" }: EnvelopeSettings) {
     this.#mode = mode;
     this.#label = utf8(label);
-    if (this.#label.length > LABEL_SIZE_MAX)
+    if (this.#label.length > MAX_LABEL_SIZE)
       throw new BadRequest(
-        `cluster label has ${this.#label.length} bytes, at most ${LABEL_SIZE_MAX}`,
+        `cluster label has ${this.#label.length} bytes, at most ${MAX_LABEL_SIZE}`,
       );
     this.#anyLabel = anyLabel;
     this.#keyring = keyring;
@@ -70,18 +72,21 @@ export class Envelope {
     return concatBytes(this.header, ciphertext ?? payload);
   }
 
-  /** Throws Corrupt for a wrong label or key. */
+  /** Returns a packet's plaintext payload. Throws Corrupt for a wrong label or key. */
   async unwrapPacket(bytes: Uint8Array): Promise<Uint8Array> {
     const payload = this.#stripLabel(bytes);
     if (this.#keyring === undefined) return payload;
     // Nothing marks a packet as encrypted, so try to decrypt it.
     return await this.#keyring.decrypt(payload, this.#label).catch((error: Error) => {
-      if (this.#mode() === "enforce") throw new Corrupt(`${error.message}: ${UNAUTHENTICATED}`);
+      if (this.#mode() === "enforce") throw new Corrupt(`${error.message}: ${SECRET_HINT}`);
       return payload;
     });
   }
 
-  /** A response carries no label, since the request on that stream had one. */
+  /**
+   * Wraps a message for a TCP stream. A response carries no label, since the request on that stream
+   * had one.
+   */
   async wrapStream(message: Uint8Array, isResponse = false): Promise<Uint8Array> {
     const header = isResponse ? NO_BYTES : this.header;
     if (this.#keyring === undefined || this.#mode() === "accept")
@@ -102,17 +107,17 @@ export class Envelope {
     const rest = isResponse ? bytes : this.#stripLabel(bytes);
     if (this.#keyring === undefined) {
       if (rest[0] === TYPE.encrypt)
-        throw new Corrupt(`message is encrypted and there is no key: ${UNAUTHENTICATED}`);
+        throw new Corrupt(`message is encrypted and there is no key: ${SECRET_HINT}`);
       return rest;
     }
     if (rest.length < 5) throw new IncompleteInput(bytes.length - rest.length + 5);
     if (rest[0] !== TYPE.encrypt) {
       if (this.#mode() !== "enforce") return rest;
-      throw new Corrupt(`message is not encrypted: ${UNAUTHENTICATED}`);
+      throw new Corrupt(`message is not encrypted: ${SECRET_HINT}`);
     }
     const size = new DataView(rest.buffer, rest.byteOffset).getUint32(1);
-    if (size > MESSAGE_BYTES_MAX)
-      throw new Corrupt(`message of ${size} bytes, at most ${MESSAGE_BYTES_MAX}`);
+    if (size > MAX_MESSAGE_BYTES)
+      throw new Corrupt(`message of ${size} bytes, at most ${MAX_MESSAGE_BYTES}`);
     if (rest.length < 5 + size) throw new IncompleteInput(bytes.length - rest.length + 5 + size);
     const additionalData = concatBytes(rest.subarray(0, 5), this.#label);
     return this.#keyring.decrypt(rest.subarray(5, 5 + size), additionalData);

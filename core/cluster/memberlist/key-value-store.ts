@@ -41,7 +41,7 @@ interface Entry<T = unknown> {
  * The number of message hashes kept for deduplication. It is small, so that only one message in
  * millions is dropped by a hash collision. The next full state exchange repairs such a loss.
  */
-const RECENT_HASHES_MAX = 128;
+const MAX_RECENT_HASHES = 128;
 
 export class KeyValueStore implements GossipApplication {
   readonly #codecs: ReadonlyMap<string, GossipCodec<unknown>>;
@@ -90,15 +90,19 @@ export class KeyValueStore implements GossipApplication {
     return () => this.#watchers.delete(changed);
   }
 
-  /** Each change arrives from several members, so recent duplicates are skipped. */
+  /**
+   * Merges a broadcast change. Each change arrives from several members, so recent duplicates are
+   * skipped.
+   */
   handleMessage(payload: Uint8Array): void {
     const hash = crc32(payload);
     if (this.#recentHashes.has(hash)) return;
-    if (this.#recentHashes.size >= RECENT_HASHES_MAX) this.#recentHashes.clear();
+    if (this.#recentHashes.size >= MAX_RECENT_HASHES) this.#recentHashes.clear();
     this.#recentHashes.add(hash);
     this.#mergePair(payload);
   }
 
+  /** Encodes the whole store as key-value pairs, each preceded by its size as a u32. */
   localState(): Uint8Array {
     const out = new ByteWriter();
     for (const [key, { codec, value }] of this.#entries) {
@@ -109,12 +113,13 @@ export class KeyValueStore implements GossipApplication {
     return out.take();
   }
 
+  /** Merges the result of another member's `localState`. */
   merge(state: Uint8Array): void {
     const from = new ByteCursor(state);
     while (from.left > 0) this.#mergePair(from.take(from.u32()));
   }
 
-  /** Ignores values with an unknown codec. */
+  /** Decodes and merges one received key-value pair. Values with an unknown codec are ignored. */
   #mergePair(bytes: Uint8Array): void {
     try {
       const { key, value, codec: id } = decodePair(bytes);

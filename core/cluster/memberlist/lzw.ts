@@ -7,16 +7,16 @@ import { Corrupt, TooLarge } from "../../model/errors.ts";
 
 const CLEAR = 256;
 const END = 257;
-const CODE_BITS_MIN = 9;
-const CODE_BITS_MAX = 12;
-const DICTIONARY_SIZE = 1 << CODE_BITS_MAX;
+const MIN_CODE_BITS = 9;
+const MAX_CODE_BITS = 12;
+const DICTIONARY_SIZE = 1 << MAX_CODE_BITS;
 
 export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const out = new BitWriter();
   /** Maps a prefix code and the next byte to the code of the longer sequence. */
   const dictionary = new Map<number, number>();
   let lastCode = END;
-  let codeBits = CODE_BITS_MIN;
+  let codeBits = MIN_CODE_BITS;
   out.put(CLEAR, codeBits);
   let prefix: number | undefined;
   /** Allocates the next code. Returns false if the dictionary was full and has been reset. */
@@ -25,7 +25,7 @@ export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
     if (lastCode === 1 << codeBits) codeBits++;
     if (lastCode < DICTIONARY_SIZE - 1) return true;
     out.put(CLEAR, codeBits);
-    [lastCode, codeBits] = [END, CODE_BITS_MIN];
+    [lastCode, codeBits] = [END, MIN_CODE_BITS];
     dictionary.clear();
     return false;
   };
@@ -48,11 +48,11 @@ export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
 
 /**
  * Decompresses in two passes, so that the input is validated before the output is allocated. Throws
- * Corrupt for invalid data, and TooLarge if the output would exceed `sizeMax` bytes.
+ * Corrupt for invalid data, and TooLarge if the output would exceed `maxSize` bytes.
  */
-export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<ArrayBuffer> {
-  const out = new Uint8Array(expand(bytes, sizeMax));
-  expand(bytes, sizeMax, out);
+export function lzwDecompress(bytes: Uint8Array, maxSize: number): Uint8Array<ArrayBuffer> {
+  const out = new Uint8Array(expand(bytes, maxSize));
+  expand(bytes, maxSize, out);
   return out;
 }
 
@@ -64,17 +64,17 @@ const sizes = new Uint32Array(DICTIONARY_SIZE);
  * Returns the decompressed size, which the codes alone determine. Writes the data only if `out` is
  * given.
  */
-function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
+function expand(bytes: Uint8Array, maxSize: number, out?: Uint8Array): number {
   const input = new BitReader(bytes);
   let size = 0;
   let lastCode = END;
-  let codeBits = CODE_BITS_MIN;
+  let codeBits = MIN_CODE_BITS;
   let previous: { start: number; size: number } | undefined;
   for (;;) {
     const code = input.take(codeBits);
     if (code === END) return size;
     if (code === CLEAR) {
-      [lastCode, codeBits, previous] = [END, CODE_BITS_MIN, undefined];
+      [lastCode, codeBits, previous] = [END, MIN_CODE_BITS, undefined];
       continue;
     }
     // The previous sequence plus the first byte of this one form a new code, which may be the
@@ -88,7 +88,7 @@ function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
     if (code > lastCode) throw new Corrupt(`invalid LZW code ${code}, the last is ${lastCode}`);
     const start = size;
     size += code < CLEAR ? 1 : sizes[code]!;
-    if (size > sizeMax) throw new TooLarge(`message unpacks to more than ${sizeMax} bytes`);
+    if (size > maxSize) throw new TooLarge(`message unpacks to more than ${maxSize} bytes`);
     if (out !== undefined) {
       if (code < CLEAR) out[start] = code;
       // Copy byte by byte, since the ranges may overlap.
@@ -97,7 +97,7 @@ function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
     previous = { start, size: size - start };
     // The compressor's dictionary is one entry ahead of this one, so widen the codes one entry
     // early.
-    if (lastCode + 1 >= 1 << codeBits && codeBits < CODE_BITS_MAX) codeBits++;
+    if (lastCode + 1 >= 1 << codeBits && codeBits < MAX_CODE_BITS) codeBits++;
   }
 }
 
@@ -123,7 +123,7 @@ class BitWriter {
 
 class BitReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
   #bits = 0;
   #bitCount = 0;
 
@@ -133,8 +133,8 @@ class BitReader {
 
   take(codeBits: number): number {
     for (; this.#bitCount < codeBits; this.#bitCount += 8) {
-      if (this.#at === this.#bytes.length) throw new Corrupt("LZW data has no end code");
-      this.#bits |= this.#bytes[this.#at++]! << this.#bitCount;
+      if (this.#offset === this.#bytes.length) throw new Corrupt("LZW data has no end code");
+      this.#bits |= this.#bytes[this.#offset++]! << this.#bitCount;
     }
     const code = this.#bits & ((1 << codeBits) - 1);
     this.#bits >>>= codeBits;

@@ -38,7 +38,7 @@ export interface GossipDeps {
 }
 
 /** The limit on packets being decoded at once. */
-const PACKETS_MAX = 4096;
+const MAX_PACKETS_IN_FLIGHT = 4096;
 /** How often a leaving member checks whether its broadcasts have been sent. */
 const FLUSH_POLL_MS = 50;
 
@@ -93,7 +93,7 @@ export class GossipMember {
     return this.#state.healthScore;
   }
 
-  /** Does a push/pull with each address, and returns how many were reached. */
+  /** Exchanges full state (a "push/pull") with each address, and returns how many were reached. */
   async join(addresses: readonly PeerAddress[]): Promise<number> {
     const { logger } = this.#deps;
     const reached = await Promise.all(
@@ -115,8 +115,8 @@ export class GossipMember {
   }
 
   setMeta(meta: Uint8Array): void {
-    if (meta.length > META_SIZE_MAX)
-      throw new BadRequest(`member metadata has ${meta.length} bytes, at most ${META_SIZE_MAX}`);
+    if (meta.length > MAX_META_SIZE)
+      throw new BadRequest(`member metadata has ${meta.length} bytes, at most ${MAX_META_SIZE}`);
     this.#dispatch({ kind: "meta", meta });
   }
 
@@ -223,7 +223,7 @@ export class GossipMember {
     meter.count("loki_memberlist_tcp_transport_packets_received_total", 1);
     meter.count("loki_memberlist_tcp_transport_packets_received_bytes_total", packet.length);
     // Dropping is safe, because gossip retransmits.
-    if (this.#packetsInFlight >= PACKETS_MAX) return;
+    if (this.#packetsInFlight >= MAX_PACKETS_IN_FLIGHT) return;
     this.#packetsInFlight++;
     try {
       const messages = decodePacket(await envelope.unwrapPacket(packet));
@@ -237,4 +237,4 @@ export class GossipMember {
   }
 }
 
-const META_SIZE_MAX = 512;
+const MAX_META_SIZE = 512;

@@ -40,6 +40,10 @@ export interface PingSource {
 
 export interface Alive {
   readonly kind: "alive";
+  /**
+   * The version of the member's state. Only the member itself raises it, and the highest version
+   * wins.
+   */
   readonly incarnation: number;
   readonly node: string;
   readonly address: PeerAddress;
@@ -47,7 +51,10 @@ export interface Alive {
   readonly versions: Versions;
 }
 
-/** A `dead` message from the node itself means that it is leaving. */
+/**
+ * Member `from` reports that member `node` is suspect or dead. A `dead` message that a member sends
+ * about itself means that it is leaving.
+ */
 export interface SuspectOrDead {
   readonly kind: "suspect" | "dead";
   readonly incarnation: number;
@@ -130,7 +137,10 @@ export function bytesOrNil(bytes: Uint8Array): Uint8Array | undefined {
   return bytes.length === 0 ? undefined : bytes;
 }
 
-/** Returns undefined for an unknown type or a wrapper type. */
+/**
+ * Decodes one message. Returns undefined for an unknown type, and for framing types such as
+ * `compound`.
+ */
 export function decodeMessage(bytes: Uint8Array): GossipMessage | undefined {
   const type = bytes[0];
   if (type === TYPE.user) return { kind: "user", payload: bytes.subarray(1) };

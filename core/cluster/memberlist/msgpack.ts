@@ -22,6 +22,7 @@ export class IncompleteInput extends Corrupt {
   }
 }
 
+/** Appends the MessagePack encoding of a value to `out`. */
 export function pack(out: ByteWriter, value: Packed): void {
   if (value === undefined) out.u8(0xc0);
   else if (typeof value === "boolean") out.u8(value ? 0xc3 : 0xc2);
@@ -69,6 +70,7 @@ function packRaw(out: ByteWriter, bytes: Uint8Array): void {
 /** Reads consecutive values. Throws IncompleteInput if the input ends early. */
 export class Unpacker {
   readonly bytes: Uint8Array;
+  /** The offset of the next byte to read. */
   at: number;
   readonly #view: DataView;
 
@@ -90,7 +92,7 @@ export class Unpacker {
             ? this.#readUint(4)
             : undefined;
     if (size === undefined) throw new Corrupt(`expected a map at ${this.at - 1}, got ${typeByte}`);
-    if (size > FIELDS_MAX) throw new Corrupt(`a map of ${size} fields, at most ${FIELDS_MAX}`);
+    if (size > MAX_FIELDS) throw new Corrupt(`a map of ${size} fields, at most ${MAX_FIELDS}`);
     const fields = new Map<string, Value>();
     for (let index = 0; index < size; index++) {
       const key = this.#readValue(0);
@@ -114,7 +116,7 @@ export class Unpacker {
   }
 
   #readValue(depth: number): Value {
-    if (depth > DEPTH_MAX) throw new Corrupt(`values nested deeper than ${DEPTH_MAX}`);
+    if (depth > MAX_DEPTH) throw new Corrupt(`values nested deeper than ${MAX_DEPTH}`);
     const typeByte = this.#readUint(1);
     if (typeByte < 0x80) return typeByte;
     if (typeByte >= 0xe0) return typeByte - 256;
@@ -152,8 +154,8 @@ export class Unpacker {
 
 type Value = undefined | boolean | number | Uint8Array;
 
-const FIELDS_MAX = 256;
-const DEPTH_MAX = 16;
+const MAX_FIELDS = 256;
+const MAX_DEPTH = 16;
 
 function toSigned(value: number, width: number): number {
   const half = 2 ** (8 * width - 1);

@@ -1,9 +1,9 @@
 /**
- * Frames messages into packets. The layers, from the inside out:
+ * Frames gossip messages into packets. Each layer starts with a type byte. From the inside out:
  *
- * 1. one message, or a compound: 07 count sizes bodies
- * 2. compression, if it is shorter: 09 {Algo, Buf}
- * 3. a checksum, if the receiver supports it: 0C crc
+ * 1. one message, or a compound of several: 0x07, count (u8), sizes (u16 each), messages
+ * 2. compression, if the result is shorter: 0x09, the MessagePack map {Algo, Buf}
+ * 3. a checksum, if the receiver supports it: 0x0C, CRC-32, contents
  *
  * envelope.ts adds encryption and the cluster label around these.
  */
@@ -11,7 +11,7 @@
 import { crc32 } from "../../lib/bytes/crc32.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { MAX_MESSAGE_BYTES } from "./limits.ts";
 import { lzwCompress, lzwDecompress } from "./lzw.ts";
 import { decodeMessage, type GossipMessage, TYPE } from "./messages.ts";
 import { pack, Unpacker } from "./msgpack.ts";
@@ -23,12 +23,12 @@ export interface PacketOptions {
 }
 
 /** The limits on the number and size of parts in a compound message. */
-const PARTS_MAX = 255;
-const PART_SIZE_MAX = 65_535;
+const MAX_PARTS = 255;
+const MAX_PART_SIZE = 65_535;
 
 /** The overhead of a compound message, and of each part. */
-export const COMPOUND_SIZE = 2;
-export const PART_SIZE = 2;
+export const COMPOUND_OVERHEAD = 2;
+export const PART_OVERHEAD = 2;
 
 /**
  * Usually returns one packet; more if there are too many messages, or one is too long for a
@@ -38,10 +38,10 @@ export function encodePackets(
   messages: readonly Uint8Array[],
   { compress, crc }: PacketOptions,
 ): Uint8Array[] {
-  const short = messages.filter(({ length }) => length <= PART_SIZE_MAX);
-  const plain = messages.filter(({ length }) => length > PART_SIZE_MAX);
-  for (let at = 0; at < short.length; at += PARTS_MAX)
-    plain.push(encodeCompound(short.slice(at, at + PARTS_MAX)));
+  const short = messages.filter(({ length }) => length <= MAX_PART_SIZE);
+  const plain = messages.filter(({ length }) => length > MAX_PART_SIZE);
+  for (let at = 0; at < short.length; at += MAX_PARTS)
+    plain.push(encodeCompound(short.slice(at, at + MAX_PARTS)));
   return plain.map((bytes) => {
     const compressed = compress ? compressMessage(bytes) : bytes;
     const shorter = compressed.length < bytes.length ? compressed : bytes;
@@ -53,7 +53,7 @@ export function encodePackets(
 export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   if (messages.length === 1) return messages[0]!;
   const out = new ByteWriter(
-    messages.reduce((sum, { length }) => sum + PART_SIZE + length, COMPOUND_SIZE),
+    messages.reduce((sum, { length }) => sum + PART_OVERHEAD + length, COMPOUND_OVERHEAD),
   );
   out.u8(TYPE.compound);
   out.u8(messages.length);
@@ -79,13 +79,13 @@ function withCrc(bytes: Uint8Array): Uint8Array {
 }
 
 /** The maximum number of messages per packet, across all nested compounds. */
-const MESSAGES_MAX = 4096;
+const MAX_MESSAGES = 4096;
 /** A compressed compound with a CRC has depth three. Much deeper nesting is an attack. */
-const DEPTH_MAX = 5;
+const MAX_DEPTH = 5;
 
 /** Skips unknown message types. Throws Corrupt if the packet is invalid. */
 export function decodePacket(bytes: Uint8Array): GossipMessage[] {
-  return unwrap(bytes, 0, { bytes: MESSAGE_BYTES_MAX, messages: MESSAGES_MAX });
+  return unwrap(bytes, 0, { bytes: MAX_MESSAGE_BYTES, messages: MAX_MESSAGES });
 }
 
 /**
@@ -97,8 +97,8 @@ function unwrap(
   depth: number,
   budget: { bytes: number; messages: number },
 ): GossipMessage[] {
-  if (budget.messages-- === 0) throw new Corrupt(`packet has more than ${MESSAGES_MAX} messages`);
-  if (depth > DEPTH_MAX) throw new Corrupt("messages are nested too deeply");
+  if (budget.messages-- === 0) throw new Corrupt(`packet has more than ${MAX_MESSAGES} messages`);
+  if (depth > MAX_DEPTH) throw new Corrupt("messages are nested too deeply");
   switch (bytes[0]) {
     case TYPE.crc: {
       const rest = bytes.subarray(5);
@@ -121,14 +121,14 @@ function unwrap(
 }
 
 /** Throws IncompleteInput if more bytes are needed. */
-export function decompressMessage(bytes: Uint8Array, sizeMax: number): Uint8Array {
+export function decompressMessage(bytes: Uint8Array, maxSize: number): Uint8Array {
   const fields = new Unpacker(bytes, 1).map();
   const algorithm = fields.number("Algo");
   if (algorithm !== 0) throw new Corrupt(`unknown compression ${algorithm}`);
-  return lzwDecompress(fields.bytes("Buf"), sizeMax);
+  return lzwDecompress(fields.bytes("Buf"), maxSize);
 }
 
-/** Omits the parts that are missing from a truncated packet. */
+/** Returns the messages of a compound, omitting those that are missing from a truncated packet. */
 function splitCompound(bytes: Uint8Array): Uint8Array[] {
   const count = bytes[1] ?? 0;
   let at = 2 + 2 * count;

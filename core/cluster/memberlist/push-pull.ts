@@ -5,7 +5,7 @@
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { MAX_MESSAGE_BYTES } from "./limits.ts";
 import { bytesOrNil, decodeVersions, TYPE, type Versions } from "./messages.ts";
 import { IncompleteInput, pack, Unpacker } from "./msgpack.ts";
 import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
@@ -29,7 +29,7 @@ export interface PushPull {
   readonly userState: Uint8Array;
 }
 
-const NODES_MAX = 100_000;
+const MAX_NODES = 100_000;
 
 export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array<ArrayBuffer> {
   const out = new ByteWriter(1024 + userState.length);
@@ -57,9 +57,9 @@ export function decodePushPull(bytes: Uint8Array): PushPull {
   const header = reader.map();
   const count = header.number("Nodes");
   const size = header.number("UserStateLen");
-  if (count > NODES_MAX || size > MESSAGE_BYTES_MAX)
+  if (count > MAX_NODES || size > MAX_MESSAGE_BYTES)
     throw new Corrupt(
-      `a push/pull of ${count} nodes and ${size} bytes is too large, the limits are ${NODES_MAX} and ${MESSAGE_BYTES_MAX}`,
+      `a push/pull of ${count} nodes and ${size} bytes is too large, the limits are ${MAX_NODES} and ${MAX_MESSAGE_BYTES}`,
     );
   // Report the minimum size early, so that the caller does not parse again before that much has
   // arrived.

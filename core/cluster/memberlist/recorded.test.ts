@@ -13,7 +13,7 @@ import {
 } from "./packet.ts";
 import { decodePushPull, encodePushPull } from "./push-pull.ts";
 
-const SIZE_MAX = 1 << 20;
+const MAX_SIZE = 1 << 20;
 
 test("recorded packets round-trip byte for byte", () => {
   const counts: Partial<Record<GossipMessage["kind"], number>> = {};
@@ -26,7 +26,7 @@ test("recorded packets round-trip byte for byte", () => {
 
     const crc = packet[0] === TYPE.crc;
     const inner = crc ? packet.subarray(5) : packet;
-    const plain = inner[0] === TYPE.compress ? decompressMessage(inner, SIZE_MAX) : inner;
+    const plain = inner[0] === TYPE.compress ? decompressMessage(inner, MAX_SIZE) : inner;
     const [reencoded] = encodePackets([plain], { compress: true, crc });
     assert.equal(toHex(reencoded!), toHex(packet), `at ${connection.atMs} ms`);
     if (messages.length === 1) assert.equal(toHex(encodeMessage(messages[0]!)), toHex(plain));
@@ -40,7 +40,7 @@ test("recorded push/pulls round-trip byte for byte", () => {
     if (client[0] !== 2) continue;
     for (const bytes of [client.subarray(1), server]) {
       if (bytes.length === 0) continue;
-      const plain = decompressMessage(bytes, SIZE_MAX);
+      const plain = decompressMessage(bytes, MAX_SIZE);
       assert.equal(toHex(compressMessage(plain)), toHex(bytes));
       const reencoded = encodePushPull(decodePushPull(plain));
       assert.equal(toHex(reencoded), toHex(plain), `at ${atMs} ms`);

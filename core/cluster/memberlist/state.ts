@@ -1,4 +1,9 @@
-/** The immutable state, events and effects of the state machine in swim.ts. */
+/**
+ * The immutable state, events (inputs) and effects (outputs) of the gossip state machine in
+ * swim.ts. A member probes another by sending a ping and awaiting an ack. If none arrives, the
+ * member asks relays to ping the target; a relay that gets no ack either replies with a nack. A
+ * push/pull, also called a sync, is an exchange of full state between two members.
+ */
 import type { Random } from "../../ports/clock.ts";
 import type { Broadcast, Broadcasts } from "./broadcasts.ts";
 import type { GossipMessage, PingSource } from "./messages.ts";
@@ -40,8 +45,9 @@ export interface GossipState {
   readonly self: string;
   readonly nodes: ReadonlyMap<string, GossipNode>;
   readonly isLeaving: boolean;
-  /** Lifeguard's local health score; 0 is healthy. A higher score delays suspecting others. */
+  /** This member's own health; 0 is healthy. A higher score makes it slower to suspect others. */
   readonly healthScore: number;
+  /** The sequence number of the last ping that this member sent. */
   readonly seq: number;
   /** The member names in probe order, and the index of the next. */
   readonly order: readonly string[];

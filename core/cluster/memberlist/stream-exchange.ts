@@ -22,7 +22,7 @@ interface StreamExchangeDeps extends StreamOptions {
 }
 
 /** The limit on concurrent incoming streams. */
-const STREAMS_MAX = 128;
+const MAX_STREAMS = 128;
 
 export class StreamExchange {
   readonly #deps: StreamExchangeDeps;
@@ -56,7 +56,7 @@ export class StreamExchange {
 
   async handleIncoming(stream: GossipStream): Promise<void> {
     const { application, logger } = this.#deps;
-    if (this.#activeStreams >= STREAMS_MAX) {
+    if (this.#activeStreams >= MAX_STREAMS) {
       stream.close();
       return;
     }

@@ -4,7 +4,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { GossipStream } from "../../ports/gossip-transport.ts";
 import type { Envelope } from "./envelope.ts";
-import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { MAX_MESSAGE_BYTES } from "./limits.ts";
 import { decodeMessage, encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
 import { IncompleteInput, Unpacker } from "./msgpack.ts";
 import { compressMessage, decompressMessage } from "./packet.ts";
@@ -49,15 +49,15 @@ export async function readMessage(
     } catch (error) {
       if (!(error instanceof IncompleteInput)) throw error;
       neededBytes = Math.max(buffer.size + 1, error.size);
-      if (neededBytes > MESSAGE_BYTES_MAX)
-        throw new Corrupt(`${stream.from} sent more than ${MESSAGE_BYTES_MAX} bytes`);
+      if (neededBytes > MAX_MESSAGE_BYTES)
+        throw new Corrupt(`${stream.from} sent more than ${MAX_MESSAGE_BYTES} bytes`);
     }
   }
 }
 
 function decodeStream(bytes: Uint8Array): StreamMessage {
   if (bytes[0] !== TYPE.compress) return decodePlain(bytes);
-  const plain = decompressMessage(bytes, MESSAGE_BYTES_MAX);
+  const plain = decompressMessage(bytes, MAX_MESSAGE_BYTES);
   try {
     return decodePlain(plain);
   } catch (error) {

@@ -1,7 +1,16 @@
 /**
- * memberlist's protocol (SWIM with Lifeguard) as a pure state machine: a state and an event give
- * the next state and a list of effects. Sockets, timers and randomness are external, so a test can
- * simulate a hundred members for ten minutes in a second.
+ * memberlist's membership protocol (SWIM with the Lifeguard extension) as a pure state machine: a
+ * state and an event give the next state and a list of effects. Sockets, timers and randomness are
+ * external, so tests can simulate a large cluster quickly.
+ *
+ * Each member pings the others in turn, first directly and then through relays (other members). A
+ * member that does not respond becomes a suspect, and is declared dead unless it refutes the
+ * suspicion in time by raising its incarnation, the version number of its state. Such changes
+ * spread by gossip to random members. A periodic push/pull (also called sync) exchanges the full
+ * state with one member, which repairs lost messages.
+ *
+ * A member's `versions` are the minimum, maximum and current version of the memberlist protocol,
+ * followed by the same three for the application.
  */
 
 import { bytesEqual } from "../../lib/bytes/equal.ts";
@@ -14,7 +23,7 @@ import {
   type SuspectOrDead,
   type Versions,
 } from "./messages.ts";
-import { COMPOUND_SIZE, encodeCompound } from "./packet.ts";
+import { COMPOUND_OVERHEAD, encodeCompound } from "./packet.ts";
 import { type PeerAddress, toDialAddress } from "./peer-address.ts";
 import type { NodeInfo } from "./push-pull.ts";
 import type { GossipSettings } from "./settings.ts";
@@ -184,11 +193,14 @@ function gossip(context: StepContext): void {
 }
 
 /** Above this many members, push/pull becomes less frequent. */
-const SYNC_MEMBERS = 32;
+const PUSH_PULL_SCALE_THRESHOLD = 32;
 
 function startPushPull({ state, nowMs, random, effects }: StepContext): void {
   const members = countLive(state.nodes.values());
-  const scale = members <= SYNC_MEMBERS ? 1 : Math.ceil(Math.log2(members / SYNC_MEMBERS)) + 1;
+  const scale =
+    members <= PUSH_PULL_SCALE_THRESHOLD
+      ? 1
+      : Math.ceil(Math.log2(members / PUSH_PULL_SCALE_THRESHOLD)) + 1;
   state.nextSyncMs = nowMs + state.settings.syncIntervalMs * scale;
   const others = [...state.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== state.self,
@@ -212,7 +224,7 @@ function advanceProbe(context: StepContext): void {
   }
   if (state.probe !== undefined || nowMs < state.nextProbeMs) return;
   state.nextProbeMs = nowMs + state.settings.probeIntervalMs;
-  const node = nextNode(context);
+  const node = nextProbeTarget(context);
   if (node !== undefined) ping(context, node);
 }
 
@@ -297,7 +309,7 @@ function suspectTarget(context: StepContext): void {
  * Returns the next live member. After each round, the order is shuffled and long-dead members are
  * removed.
  */
-function nextNode(context: StepContext): GossipNode | undefined {
+function nextProbeTarget(context: StepContext): GossipNode | undefined {
   const { state } = context;
   for (let checked = 0; checked <= state.order.length; checked++) {
     if (state.orderAt >= state.order.length) startRound(context);
@@ -380,10 +392,10 @@ function dropRelay({ state }: StepContext, seq: number): void {
 // alive < suspect < dead. A member refutes its own suspicion or death by raising its incarnation,
 // which only it may do.
 
-const HEALTH_SCORE_MAX = 7;
+const MAX_HEALTH_SCORE = 7;
 
 function adjustHealthScore({ state }: StepContext, delta: number): void {
-  state.healthScore = Math.min(HEALTH_SCORE_MAX, Math.max(0, state.healthScore + delta));
+  state.healthScore = Math.min(MAX_HEALTH_SCORE, Math.max(0, state.healthScore + delta));
 }
 
 function handleStateMessage(context: StepContext, message: Alive | SuspectOrDead): void {
@@ -612,7 +624,7 @@ const CRC_SIZE = 5;
 /** Sends a message with as many broadcasts as fit. */
 function sendTo(context: StepContext, to: PeerAddress, message: GossipMessage): void {
   const bytes = encodeMessage(message);
-  const broadcasts = takePendingBroadcasts(context, bytes.length + COMPOUND_SIZE);
+  const broadcasts = takePendingBroadcasts(context, bytes.length + COMPOUND_OVERHEAD);
   const messages = [bytes, ...broadcasts];
   const node = [...context.state.nodes.values()].find(
     ({ address }) => toDialAddress(address) === toDialAddress(to),
@@ -633,10 +645,10 @@ function takePendingBroadcasts({ state }: StepContext, usedBytes: number): reado
   if (state.broadcasts.length === 0 && state.userBroadcasts.length === 0) return [];
   const { settings, envelopeSize, nodes } = state;
   const transmitsMax = retransmitLimit(settings.retransmitFactor, nodes.size);
-  let size = settings.packetSizeMax - envelopeSize - CRC_SIZE - COMPOUND_SIZE - usedBytes;
+  let size = settings.packetSizeMax - envelopeSize - CRC_SIZE - COMPOUND_OVERHEAD - usedBytes;
   const broadcasts = takeBroadcasts(state.broadcasts, { size, transmitsMax });
   state.broadcasts = broadcasts.rest;
-  for (const { length } of broadcasts.messages) size -= length + COMPOUND_SIZE;
+  for (const { length } of broadcasts.messages) size -= length + COMPOUND_OVERHEAD;
   const user = takeBroadcasts(state.userBroadcasts, { size, transmitsMax });
   state.userBroadcasts = user.rest;
   return [...broadcasts.messages, ...user.messages];

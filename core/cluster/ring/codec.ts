@@ -4,14 +4,14 @@ import { snappyDecodeBlock, snappyEncodeBlock } from "../../lib/compress/snappy.
 import type { RingInstance, RingMembers } from "../../ports/ring.ts";
 import { decodeDesc, encodeDesc, type InstanceDesc, type RingDesc } from "./desc.ts";
 
-const RING_SIZE_MAX = 20 * 1024 * 1024;
+const MAX_RING_SIZE = 20 * 1024 * 1024;
 
 export function encodeRing(desc: RingDesc): Uint8Array {
   return snappyEncodeBlock(encodeDesc(desc));
 }
 
 export function decodeRing(bytes: Uint8Array): RingDesc {
-  return bytes.length === 0 ? new Map() : decodeDesc(snappyDecodeBlock(bytes, RING_SIZE_MAX));
+  return bytes.length === 0 ? new Map() : decodeDesc(snappyDecodeBlock(bytes, MAX_RING_SIZE));
 }
 
 /** Returns the ring's current members, omitting the tombstones of instances that have left. */

@@ -14,7 +14,7 @@ export class DeferredRingStore implements RingStore {
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
   readonly #local = new MemoryRingStore();
-  readonly #current = new Map<string, RingStore>();
+  readonly #activeStoreByKey = new Map<string, RingStore>();
 
   constructor(server: RingStore, clock: Clock, signal: AbortSignal) {
     this.#server = server;
@@ -23,38 +23,41 @@ export class DeferredRingStore implements RingStore {
   }
 
   read(key: string): RingMembers {
-    return this.#store(key).read(key);
+    return this.#selectStore(key).read(key);
   }
 
   update(key: string, change: Parameters<RingStore["update"]>[1]): Promise<void> {
-    return this.#store(key).update(key, change);
+    return this.#selectStore(key).update(key, change);
   }
 
   watch(key: string, changed: () => void): () => void {
-    this.#store(key);
+    this.#selectStore(key);
     return this.#local.watch(key, changed);
   }
 
-  #store(key: string): RingStore {
-    if (!this.#current.has(key)) {
-      this.#current.set(key, this.#local);
-      void this.#connect(key);
+  #selectStore(key: string): RingStore {
+    if (!this.#activeStoreByKey.has(key)) {
+      this.#activeStoreByKey.set(key, this.#local);
+      void this.#switchToServerWhenReachable(key);
     }
-    return this.#current.get(key)!;
+    return this.#activeStoreByKey.get(key)!;
   }
 
-  async #connect(key: string): Promise<void> {
+  async #switchToServerWhenReachable(key: string): Promise<void> {
     do {
       await this.#clock.sleep(RETRY_MS, this.#signal);
       if (this.#signal.aborted) return;
     } while (!(await this.#publish(key)));
-    this.#current.set(key, this.#server);
+    this.#activeStoreByKey.set(key, this.#server);
     const notify = () => void this.#local.update(key, () => this.#server.read(key));
     this.#server.watch(key, notify);
     notify();
   }
 
-  /** Returns whether the server now has the current local entries. */
+  /**
+   * Writes the local entries to the server. Returns false if that failed, or if they changed
+   * meanwhile.
+   */
   async #publish(key: string): Promise<boolean> {
     const local = this.#local.read(key);
     return await this.#server

@@ -1,6 +1,7 @@
 /**
- * The protobuf encoding of a ring. It includes tombstones of instances that have left, so that old
- * gossip cannot resurrect them.
+ * The protobuf encoding of a hash ring's description ("desc"), which maps instance IDs to their
+ * address, state and tokens. It includes tombstones of instances that have left, so that old gossip
+ * cannot resurrect them.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
@@ -52,11 +53,11 @@ function packed(tokens: readonly number[]): Uint8Array {
   return out.view();
 }
 
-const INSTANCES_MAX = 50_000;
-const TOKENS_MAX = 1 << 21;
+const MAX_INSTANCES = 50_000;
+const MAX_TOKENS = 1 << 21;
 
 export function decodeDesc(bytes: Uint8Array): RingDesc {
-  let tokensLeft = TOKENS_MAX;
+  let tokensLeft = MAX_TOKENS;
   const desc = new Map<string, InstanceDesc>();
   const field = new ProtoReader(bytes);
   while (field.next()) {
@@ -72,8 +73,8 @@ export function decodeDesc(bytes: Uint8Array): RingDesc {
       else if (pair.number === 2) value = pair.bytes();
       else pair.skip();
     }
-    if (desc.size === INSTANCES_MAX)
-      throw new Corrupt(`ring has more than ${INSTANCES_MAX} members`);
+    if (desc.size === MAX_INSTANCES)
+      throw new Corrupt(`ring has more than ${MAX_INSTANCES} members`);
     const instance = decodeInstance(id, value, tokensLeft);
     tokensLeft -= instance.tokens.length;
     desc.set(id, instance);
@@ -90,11 +91,11 @@ function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): Inst
   let heartbeatSeconds = 0;
   let registeredSeconds = 0;
   let isReadOnly = false;
-  let unknownFieldsAt: number | undefined;
+  let unknownFieldsOffset: number | undefined;
   const tokens: number[] = [];
   const field = new ProtoReader(bytes);
   for (let start = field.at; field.next(); start = field.at) {
-    if (field.number > 8) unknownFieldsAt ??= start;
+    if (field.number > 8) unknownFieldsOffset ??= start;
     if (field.number === 1) address = field.string();
     else if (field.number === 2) heartbeatSeconds = Number(field.int64());
     else if (field.number === 3) state = field.uint();
@@ -115,7 +116,7 @@ function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): Inst
     heartbeatSeconds,
     registeredSeconds,
     ...(isReadOnly && { isReadOnly }),
-    ...(unknownFieldsAt !== undefined && { unknownFields: bytes.slice(unknownFieldsAt) }),
+    ...(unknownFieldsOffset !== undefined && { unknownFields: bytes.slice(unknownFieldsOffset) }),
   };
 }
 
@@ -123,7 +124,7 @@ function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): Inst
 function readTokens(field: ProtoReader, tokens: number[], tokensLeft: number): void {
   const add = (token: number) => {
     if (tokens.push(token) > tokensLeft)
-      throw new Corrupt(`ring has more than ${TOKENS_MAX} tokens`);
+      throw new Corrupt(`ring has more than ${MAX_TOKENS} tokens`);
   };
   if (field.wire === 0) {
     add(field.uint());

@@ -1,4 +1,8 @@
-/** A minimal etcd v3 client: three gRPC methods over the existing RPC port. */
+/**
+ * A minimal etcd v3 client for storing rings. It uses three gRPC methods: Authenticate, Range to
+ * read a key, and Txn for compare-and-swap. In the message tables, each field is `[protobuf field
+ * number, type]`.
+ */
 import { Unavailable } from "../../model/errors.ts";
 import type { KeyValueStore } from "../../ports/key-value.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";

@@ -1,6 +1,8 @@
 /**
- * Reproduces Go's seeded `math/rand`, so that shuffle sharding matches Loki's. It is an additive
- * generator with lags 607 and 273. The state is a BigUint64Array, so sums wrap at 64 bits.
+ * Reproduces Go's seeded `math/rand`, so that tenants are assigned to the same instances as in
+ * Loki. The state is a circular buffer of 607 numbers with two cursors, `tap` and `feed`, that are
+ * 273 positions apart. Each step moves both cursors back, adds the number at `tap` to the one at
+ * `feed`, and returns the sum. The buffer is a BigUint64Array, so sums wrap at 64 bits.
  */
 import { fromBase64 } from "../../lib/bytes/text.ts";
 import { RANDOM_STATE } from "./random-state.gen.ts";

@@ -1,4 +1,8 @@
-/** The ring store for `store: memberlist`, compatible with Loki's members. */
+/**
+ * The ring store for `store: memberlist`, compatible with Loki's members. An update gossips only
+ * the entries that changed. A removed instance is gossiped as a tombstone (an entry in state LEFT),
+ * so that older messages cannot bring it back.
+ */
 
 import type { Clock } from "../../ports/clock.ts";
 import type { RingMembers, RingStore } from "../../ports/ring.ts";
@@ -8,7 +12,10 @@ import type { InstanceDesc, RingDesc } from "./desc.ts";
 import { Listeners } from "./listeners.ts";
 import { mergeRings } from "./merge.ts";
 
-/** `leftTimeoutMs` is how long tombstones are kept. */
+/**
+ * Creates the codec that encodes and merges gossiped rings. Tombstones are kept for
+ * `leftTimeoutMs`.
+ */
 export function ringCodec(clock: Clock, leftTimeoutMs: number): GossipCodec<RingDesc> {
   return {
     id: "ringDesc",

@@ -114,8 +114,9 @@ export class Lifecycler implements RingMembership {
   }
 
   /**
-   * Safe to call repeatedly or before joining. Without `keepsTokens`, the next process gets new
-   * tokens.
+   * Stops the heartbeats and, if `settings.unregisters` is true, removes the ring entry. With
+   * `keepsTokens: false`, the entry is always removed and the tokens file is cleared, so the next
+   * process gets new tokens. Safe to call repeatedly or before joining.
    */
   async leave({ keepsTokens = true } = {}): Promise<void> {
     const { store, key, self, settings, tokensFile } = this.#deps;
@@ -126,7 +127,10 @@ export class Lifecycler implements RingMembership {
     await store.update(key, (members) => removeMembers(members, [self.id]));
   }
 
-  /** Reuses the entry or tokens of an earlier process. */
+  /**
+   * Writes the initial ring entry. It reuses the tokens of an earlier process, from its entry or
+   * from the tokens file (`stored`).
+   */
   #register(stored: readonly number[]): Promise<void> {
     const { settings } = this.#deps;
     return this.#writeEntry((members) => {
@@ -169,8 +173,8 @@ export class Lifecycler implements RingMembership {
   }
 
   /**
-   * Two processes with the same ID look like one member. This happens on a shared machine, where
-   * the ID is the host name.
+   * Warns if another process uses this instance's ID, which makes the two look like one member.
+   * This happens on a shared machine, where the ID is the host name.
    */
   #checkDuplicateId(): void {
     const { self, logger, key } = this.#deps;
@@ -191,8 +195,8 @@ export class Lifecycler implements RingMembership {
   }
 
   /**
-   * Prefers the ring's tokens, in which conflicts are resolved. Uses the local ones if the entry
-   * was removed.
+   * Returns this instance's tokens as recorded in the ring, where conflicts are resolved, or the
+   * local copy if the entry was removed.
    */
   #ownTokens(members: RingMembers): readonly number[] {
     return members.get(this.#deps.self.id)?.tokens ?? this.#tokens;

@@ -1,6 +1,7 @@
 /**
- * Merges two ring descriptions, independently of order. The newer entry of each instance wins, and
- * a tombstone wins a tie. Each token ends up with one owner.
+ * Merges two copies of a hash ring, independently of order. For each instance, the entry with the
+ * later heartbeat wins, and a tombstone (state LEFT) wins a tie. Each token (position on the ring)
+ * ends up with one owner.
  */
 import type { InstanceDesc, RingDesc } from "./desc.ts";
 

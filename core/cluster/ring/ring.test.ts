@@ -9,6 +9,10 @@ import { streamToken } from "./stream-token.ts";
 
 const KEY = "collectors/ring";
 
+/**
+ * Creates a ring whose instances are by default ACTIVE, with the tokens 100, 200, 300 and so on. In
+ * the result, `full` holds the complete entries and `put` replaces the stored entries.
+ */
 async function createRing(
   instances: readonly (Partial<RingInstance> & { readonly id: string })[],
   settings: Partial<RingSettings> = {},
@@ -98,12 +102,12 @@ test("the full replication set tolerates as many failures as replication covers"
   const five = ["a", "b", "c", "d", "e"].map((id) => ({ id }));
   const { ring, clock, put, full } = await createRing(five);
   assert.equal(ring.allReplicas("read").errorsMax, 1);
-  const beat = (id: string) => (id === "a" ? 0 : 120);
+  const heartbeatAdvanceSeconds = (id: string) => (id === "a" ? 0 : 120);
   await clock.advance(120_000);
   await put(
     full.map(([id, member]) => [
       id,
-      { ...member, heartbeatSeconds: member.heartbeatSeconds + beat(id) },
+      { ...member, heartbeatSeconds: member.heartbeatSeconds + heartbeatAdvanceSeconds(id) },
     ]),
   );
   assert.deepEqual(

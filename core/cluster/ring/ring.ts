@@ -1,4 +1,10 @@
-/** The consistent hash ring: replica lookups, quorums and health, over a ring store. */
+/**
+ * The consistent hash ring, which assigns data to instances. Each instance owns tokens, which are
+ * positions on a circle of 32-bit numbers. The replicas of a hash are the first `replicationFactor`
+ * distinct instances clockwise from it. A lookup returns the healthy replicas and how many of them
+ * may fail without losing the quorum; it throws Unavailable if too few are healthy. Membership is
+ * read from a `RingStore`.
+ */
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
@@ -62,7 +68,7 @@ export class StoredRing implements Ring {
   replicas(token: number, operation: RingOperation): ReplicationSet {
     const table = this.#currentTable();
     if (table.instances.length === 0) throw new Unavailable("empty ring");
-    const found = this.#walk(table, token, operation);
+    const found = this.#findReplicas(table, token, operation);
     const { replicationFactor, quorum, zoneAware } = this.#deps.settings;
     const healthy = this.#filterHealthy(found, operation);
     const needed =
@@ -74,6 +80,7 @@ export class StoredRing implements Ring {
     return { instances: healthy, errorsMax: healthy.length - needed };
   }
 
+  /** Returns the instances to call for an operation that must cover all data, such as a query. */
   allReplicas(operation: RingOperation): ReplicationSet {
     const { instances } = this.#currentTable();
     if (instances.length === 0) throw new Unavailable("empty ring");
@@ -100,6 +107,10 @@ export class StoredRing implements Ring {
     return this.#currentTable().instances;
   }
 
+  /**
+   * Returns the subring of about `size` instances that serves a tenant. A size of 0 means the whole
+   * ring.
+   */
   shard(tenant: string, size: number): Ring {
     if (size <= 0) return this;
     const { zoneAware } = this.#deps.settings;
@@ -139,13 +150,17 @@ export class StoredRing implements Ring {
   }
 
   /** Returns a token's replicas regardless of health, one per zone if the ring is zone-aware. */
-  #walk(table: TokenTable, token: number, operation: RingOperation): readonly RingInstance[] {
+  #findReplicas(
+    table: TokenTable,
+    token: number,
+    operation: RingOperation,
+  ): readonly RingInstance[] {
     const { replicationFactor, zoneAware } = this.#deps.settings;
     const { instances, zoneCount } = table;
     const found = new Set<RingInstance>();
     const zones = new Set<string>();
     let targetCount = replicationFactor;
-    for (const owner of table.from(token)) {
+    for (const owner of table.ownersClockwiseFrom(token)) {
       if (found.size >= Math.min(instances.length, targetCount) || zones.size >= zoneCount) break;
       const instance = instances[owner]!;
       if (found.has(instance) || zones.has(instance.zone)) continue;
@@ -182,12 +197,12 @@ function selectHealthyZones(
   const failing = new Set(
     instances.filter((instance) => !alive.has(instance)).map(({ zone }) => zone),
   );
-  const failingMax = Math.floor(Math.min(zones.size, replicationFactor) / 2);
-  if (failing.size > failingMax) throw new Unavailable(TOO_MANY_UNHEALTHY);
+  const maxFailingZones = Math.floor(Math.min(zones.size, replicationFactor) / 2);
+  if (failing.size > maxFailingZones) throw new Unavailable(TOO_MANY_UNHEALTHY);
   return {
     instances: healthy.filter(({ zone }) => !failing.has(zone)),
     errorsMax: 0,
-    zonesFailingMax: failingMax - failing.size,
+    zonesFailingMax: maxFailingZones - failing.size,
   };
 }
 

@@ -45,7 +45,7 @@ function firstFree(
   key: number,
   chosen: ReadonlySet<RingInstance>,
 ): RingInstance | undefined {
-  for (const owner of table.from(key)) {
+  for (const owner of table.ownersClockwiseFrom(key)) {
     const instance = table.instances[owner]!;
     if (!chosen.has(instance) && instance.isReadOnly !== true) return instance;
   }

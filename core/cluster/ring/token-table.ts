@@ -22,18 +22,18 @@ export class TokenTable {
     const packed = new Float64Array(size);
     let at = 0;
     for (const [owner, { tokens }] of instances.entries()) {
-      for (const token of tokens) packed[at++] = token * OWNERS_MAX + owner;
+      for (const token of tokens) packed[at++] = token * MAX_OWNERS + owner;
     }
     packed.sort();
-    this.#tokens = Uint32Array.from(packed, (value) => Math.floor(value / OWNERS_MAX));
-    this.#owners = Uint32Array.from(packed, (value) => value % OWNERS_MAX);
+    this.#tokens = Uint32Array.from(packed, (value) => Math.floor(value / MAX_OWNERS));
+    this.#owners = Uint32Array.from(packed, (value) => value % MAX_OWNERS);
   }
 
   /**
    * Yields the owner of each token clockwise from a key, for one lap. A token equal to the key
    * comes last.
    */
-  *from(key: number): Generator<number> {
+  *ownersClockwiseFrom(key: number): Generator<number> {
     const count = this.#tokens.length;
     const first = this.#upperBound(key);
     for (let step = 0; step < count; step++) yield this.#owners[(first + step) % count]!;
@@ -52,7 +52,7 @@ export class TokenTable {
   }
 }
 
-const OWNERS_MAX = 1 << 21;
+const MAX_OWNERS = 1 << 21;
 
 /** Identity comparison suffices, because stores reuse the array of unchanged tokens. */
 function sameTokens(current: readonly RingInstance[], previous: readonly RingInstance[]): boolean {

@@ -3,25 +3,25 @@ import { BadRequest } from "../../model/errors.ts";
 import { literalTenant, type Tenant } from "../../model/tenant.ts";
 import type { CallOptions, ServerCallContext } from "../../ports/rpc.ts";
 
-const TENANT = "x-scope-orgid";
+const TENANT_KEY = "x-scope-orgid";
 
 /** Throws BadRequest (401) if the call has no tenant. */
 export function getCallTenant({ metadata }: ServerCallContext): Tenant {
-  const id = metadata[TENANT];
+  const id = metadata[TENANT_KEY];
   if (id === undefined) throw new BadRequest("no org id", { status: 401 });
   return literalTenant(id);
 }
 
 /** Returns the call options with the tenant added to their metadata. */
 export function asTenant(tenant: string, options: CallOptions = {}): CallOptions {
-  return { ...options, metadata: { ...options.metadata, [TENANT]: tenant } };
+  return { ...options, metadata: { ...options.metadata, [TENANT_KEY]: tenant } };
 }
 
 /** The metadata key that marks a lokits querier. Loki's ingesters ignore it. */
-export const OUR_QUERIER = "x-lokits-querier";
+export const LOKITS_QUERIER_KEY = "x-lokits-querier";
 /** The value of the querier marker if the querier sorts and deduplicates lines itself. */
 export const MERGING = "merging";
 
-export function isOurQuerier({ metadata }: ServerCallContext): boolean {
-  return OUR_QUERIER in metadata;
+export function isLokitsQuerier({ metadata }: ServerCallContext): boolean {
+  return LOKITS_QUERIER_KEY in metadata;
 }

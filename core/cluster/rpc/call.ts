@@ -47,7 +47,7 @@ export function handleUnary<Req, ResInit>(
 ): Record<string, RpcHandler> {
   const unary = async (bytes: Uint8Array, call: ServerCallContext) => {
     try {
-      return response.encode(await reply(request.decode(bytes, REQUEST_MESSAGES_MAX), call));
+      return response.encode(await reply(request.decode(bytes, MAX_REQUEST_MESSAGES), call));
     } catch (error) {
       throw toRpcFailure(error);
     }
@@ -80,7 +80,7 @@ export function handleBidiStream<Req, ResInit>(
   ) => AsyncIterable<NoInfer<ResInit> | Uint8Array>,
 ): Record<string, RpcHandler> {
   const stream = async function* (requests: AsyncIterable<Uint8Array>, call: ServerCallContext) {
-    const messages = mapStream(requests, (bytes) => request.decode(bytes, REQUEST_MESSAGES_MAX));
+    const messages = mapStream(requests, (bytes) => request.decode(bytes, MAX_REQUEST_MESSAGES));
     try {
       for await (const message of reply(messages, call))
         yield message instanceof Uint8Array ? message : response.encode(message);
@@ -106,4 +106,4 @@ export async function* singleMessage<T>(message: T): AsyncGenerator<T> {
  * The maximum number of nested messages in a request. It bounds memory use, because an empty
  * message takes two bytes on the wire but a whole object once decoded.
  */
-const REQUEST_MESSAGES_MAX = 500_000;
+const MAX_REQUEST_MESSAGES = 500_000;

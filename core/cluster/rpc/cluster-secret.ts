@@ -8,7 +8,7 @@ import type { Clock } from "../../ports/clock.ts";
 /** The HTTP header and gRPC metadata key that carries a member's token. */
 export const MEMBER_HEADER = "x-lokits-member";
 
-const SECRET_LENGTH_MIN = 20;
+const MIN_SECRET_LENGTH = 20;
 /**
  * How long a token is valid. Tokens expire because a call may leak one to an unrelated host that
  * has taken over a former member's address.
@@ -26,9 +26,9 @@ export class ClusterSecret {
   constructor(text: string, clock: Pick<Clock, "nowMs">) {
     this.#secrets = text.trim().split(/\s*\n\s*/);
     this.#clock = clock;
-    if (this.#secrets.some(({ length }) => length < SECRET_LENGTH_MIN)) {
+    if (this.#secrets.some(({ length }) => length < MIN_SECRET_LENGTH)) {
       throw new Error(
-        `a cluster secret needs at least ${SECRET_LENGTH_MIN} characters; create one with: openssl rand -hex 32`,
+        `a cluster secret needs at least ${MIN_SECRET_LENGTH} characters; create one with: openssl rand -hex 32`,
       );
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The compactor's messages: pending delete requests, and the generation that invalidates cached
- * results.
+ * The compactor's protobuf messages. They carry pending delete requests, and the cache generation,
+ * a value that changes to invalidate cached query results. Each field is `[field number, type]`.
  */
 import { message, repeated } from "./message.ts";
 import { bool, int, nanoseconds, string } from "./scalars.ts";
@@ -31,4 +31,5 @@ export const DELETE_REQUESTS_RESPONSE = message({
 
 export const CACHE_GEN_NUMBERS_RESPONSE = message({ resultsCacheGen: [1, string] });
 
+/** An ingester's reply when the compactor asks it to flush the data that delete requests cover. */
 export const FLUSH_FOR_DELETES_RESPONSE = message({ flushed: [1, bool] });

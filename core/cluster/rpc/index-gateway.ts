@@ -1,6 +1,7 @@
 /**
- * The protobuf messages of the index gateway's gRPC service. Those that it shares with ingesters
- * are in logproto.ts.
+ * The protobuf messages of the index gateway's gRPC service. Each field is `[field number, type]`.
+ * `from` and `through` are a time range in Unix milliseconds. Messages shared with ingesters are in
+ * logproto.ts.
  */
 import { CHUNK_REF_GROUP, INDEX_STATS_RESPONSE, LABEL_PAIR } from "./logproto.ts";
 import { message, repeated } from "./message.ts";

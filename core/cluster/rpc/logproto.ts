@@ -1,5 +1,6 @@
 /**
- * The ingester's push and query messages. Times are Unix nanoseconds; `from` and `through` are
+ * The protobuf messages for pushing to and querying an ingester. Each field is `[field number,
+ * type]`. Times are Unix nanoseconds, except for `from` and `through` pairs, which are
  * milliseconds. Older peers omit the fields that Loki 3.x added.
  */
 import { mapOf, message, repeated } from "./message.ts";

@@ -1,4 +1,7 @@
-/** Tests preferred members, hedging and zone failover of quorum calls. */
+/**
+ * Tests which members a quorum call contacts. Preferred members are called first; others are called
+ * when one of those fails or is slow.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
@@ -8,16 +11,24 @@ import { Quorum } from "./quorum.ts";
 
 const [FIRST, SECOND, THIRD] = ["ingester-0", "ingester-1", "ingester-2"] as const;
 
+/**
+ * Starts a call that by default needs two of three ingesters. Each responds with its own ID, except
+ * FIRST, which runs `firstResponse`. The last argument overrides fields of the replication set.
+ */
 function startCall(
-  ids: readonly string[],
+  preferredIds: readonly string[],
   firstResponse: () => Promise<string> = async () => FIRST,
-  set = {},
+  setOverrides = {},
 ) {
   const { ring, clock } = new TestIngesters(3);
   const called: string[] = [];
   const peers = { at: (id: string) => id as unknown as RpcPeer };
-  const quorum = new Quorum(() => ({ ...ring.allReplicas("read"), ...set }), { peers, clock }, {});
-  quorum.preferred = new Set(ids);
+  const quorum = new Quorum(
+    () => ({ ...ring.allReplicas("read"), ...setOverrides }),
+    { peers, clock },
+    {},
+  );
+  quorum.preferred = new Set(preferredIds);
   const responses = quorum.call(async (peer) => {
     const id = String(peer);
     called.push(id);
@@ -46,13 +57,17 @@ test("the third member replaces a hung one, also for the next call", async () =>
   assert.deepEqual([...quorum.preferred], [THIRD, SECOND]);
 });
 
-function members(zones: string) {
+/**
+ * Creates one member per character, which names its zone: "aab" is two members in zone a and one in
+ * zone b.
+ */
+function createMembersInZones(zones: string) {
   const ids = Array.from(zones, (_, index) => `ingester-${index}`);
   return ids.map((id, index) => ({ id, address: id, zone: zones[index] }));
 }
 
 test("where one response is enough, members are tried one at a time", async () => {
-  const set = { instances: members("aaa"), errorsMax: 2 };
+  const set = { instances: createMembersInZones("aaa"), errorsMax: 2 };
   const { clock, called, responses } = startCall([FIRST], () => new Promise(() => {}), set);
   await clock.advance(10_000);
   assert.deepEqual(await responses, [SECOND]);
@@ -60,7 +75,7 @@ test("where one response is enough, members are tried one at a time", async () =
 });
 
 test("a zone with a failed member is replaced by all members of another", async () => {
-  const set = { instances: members("aabcc"), errorsMax: 0, zonesFailingMax: 1 };
+  const set = { instances: createMembersInZones("aabcc"), errorsMax: 0, zonesFailingMax: 1 };
   const fail = () => Promise.reject(new Unavailable("gone"));
   const { responses } = startCall([FIRST, SECOND, THIRD], fail, set);
   assert.deepEqual(await responses, [SECOND, THIRD, "ingester-3", "ingester-4"]);

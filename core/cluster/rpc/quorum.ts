@@ -30,6 +30,7 @@ export function unaryCall<Q, A>(method: Method<unknown, Q, A, unknown>, request:
 }
 
 const RETRY_MS = 500;
+/** Each time this long passes without a quorum, one more spare member or zone is called. */
 const HEDGE_MS = 2000;
 const NOT_NEEDED = new Unavailable("quorum already reached");
 
@@ -54,8 +55,9 @@ export class Quorum {
   }
 
   /**
-   * Cancels the calls that are not needed. Throws Unavailable when too many members fail. Any other
-   * error would be the same on every member, and is thrown at once.
+   * Runs `call` on members until a quorum has responded, then cancels the remaining calls and
+   * returns the responses. Throws Unavailable when too many members fail. Any other error would be
+   * the same on every member, and is thrown at once.
    */
   async call<T>(call: PeerCall<T>): Promise<T[]> {
     const { peers, clock } = this.#network;
@@ -68,8 +70,8 @@ export class Quorum {
     // A failure domain is a zone, or without zone awareness a single member.
     const domain = ({ id, zone }: Member) => (zonesFailingMax === undefined ? id : zone);
     const domains = [...groupBy(instances, domain).values()];
-    const failuresMax = zonesFailingMax ?? errorsMax;
-    const needed = Math.max(1, domains.length - failuresMax);
+    const maxFailures = zonesFailingMax ?? errorsMax;
+    const needed = Math.max(1, domains.length - maxFailures);
     const completeDomains = (ids: { has(id: string): boolean }) =>
       domains.filter((members) => members.every(({ id }) => ids.has(id)));
     const preferred = completeDomains(this.preferred).slice(0, needed);
@@ -87,7 +89,7 @@ export class Quorum {
         if (completeDomains(responses).length >= needed) outcome.resolve([...responses]);
       } catch (error) {
         failed.add(domain(member));
-        if (!(error instanceof Unavailable) || failed.size > failuresMax)
+        if (!(error instanceof Unavailable) || failed.size > maxFailures)
           return outcome.reject(error);
         spareDomains.shift()?.forEach(callMember);
         // Retry this member as well: it may recover quickly, while its replacement may hang.

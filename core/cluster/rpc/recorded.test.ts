@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
+import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import type { MessageCodec } from "./message.ts";
 import * as services from "./methods.ts";
 
@@ -21,7 +21,7 @@ const METHODS = new Map(
     .map((method) => [method.path, method]),
 );
 
-for (const version of RECORDED) {
+for (const version of RECORDED_VERSIONS) {
   test(`recorded messages of ${version} round-trip`, () => {
     const seen = new Set<string>();
     const different: string[] = [];

@@ -1,13 +1,14 @@
 /**
- * A lokits-only call from a querier to an ingester for one metric query. The ingester holds a
- * snapshot of its lines from the first request until the call ends, and serves requests in order:
+ * The messages of a lokits-only streaming call from a querier to an ingester for one metric query.
+ * The ingester holds a snapshot of its lines from the first request until the call ends, and serves
+ * requests in order. The fields of a request select the operation:
  *
- * - `opening` returns its streams, with digests of their lines
- * - `windows` with `work` returns the aggregate of those lines
- * - `windows` alone returns the lines
+ * - `opening` lists the matching streams, with digests (hashes) for comparing replicas
+ * - `windows` (time ranges of those streams) returns the lines in the ranges
+ * - `windows` with `work` (an encoded query plan) returns the aggregate of those lines
  *
- * Requests and responses may span several messages, ending with `isLast`. An empty response is a
- * keepalive.
+ * Requests and responses may be split into several messages, ending with `isLast`. An empty
+ * response is a keepalive.
  */
 import { CHUNK_REF } from "./logproto.ts";
 import { message, repeated } from "./message.ts";
@@ -44,6 +45,9 @@ export const SNAPSHOT_REQUEST = message({
   isLast: [4, bool],
 });
 
+/**
+ * Summarises a run of one stream's lines. `storedAs` identifies their chunk if it has been flushed.
+ */
 export const SNAPSHOT_SPAN = message({
   minTime: [1, int64],
   maxTime: [2, int64],

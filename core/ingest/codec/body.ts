@@ -1,6 +1,7 @@
 /**
  * Decompresses the HTTP body of a push and picks the decoder for its content type. It handles both
- * Loki's own push API and OTLP/HTTP.
+ * Loki's own push API and OTLP/HTTP. Decoding is returned as `Steps`, a generator that the caller
+ * runs and may pause at each yield.
  */
 
 import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -37,10 +38,10 @@ interface OpenBody<T> {
 }
 
 /** Loki's own limit on a decompressed push. A larger push gets Loki's error text. */
-const LOKI_SIZE_MAX = 2_147_483_647;
+const MAX_LOKI_SIZE = 2_147_483_647;
 
 /** Snappy encodes at best 64 bytes in three, so a higher claimed ratio means corrupt input. */
-const SNAPPY_RATIO_MAX = 22;
+const MAX_SNAPPY_RATIO = 22;
 
 /**
  * Decompresses the body and returns the steps that decode it. Both throw BadRequest for invalid
@@ -135,10 +136,10 @@ function tooLarge(size: number | string, sizeMax: number): LimitExceeded {
 function decompressSnappy(bytes: Uint8Array, sizeMax: number, hold: PushBody["hold"]): Uint8Array {
   try {
     const { size } = readBlockSize(bytes);
-    if (size > LOKI_SIZE_MAX) {
-      throw new BadRequest(`received message larger than max (${size} vs ${LOKI_SIZE_MAX})`);
+    if (size > MAX_LOKI_SIZE) {
+      throw new BadRequest(`received message larger than max (${size} vs ${MAX_LOKI_SIZE})`);
     }
-    if (size > bytes.length * SNAPPY_RATIO_MAX)
+    if (size > bytes.length * MAX_SNAPPY_RATIO)
       throw new Corrupt("the declared size exceeds snappy's maximum compression ratio");
     if (size > sizeMax) throw tooLarge(size, sizeMax);
     hold?.(size);

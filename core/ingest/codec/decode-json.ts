@@ -10,9 +10,9 @@ import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import { JsonScanner } from "./json-scanner.ts";
-import { checkLabelSize, type RawStream, RawStreams } from "./raw-stream.ts";
+import { checkLabelMapSize, type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
-import { SECONDS_MAX } from "./timestamp-column.ts";
+import { MAX_SECONDS } from "./timestamp-column.ts";
 
 /**
  * Decodes a push incrementally, modifying `body`: the returned rows point into it. Invalid input
@@ -140,7 +140,7 @@ class PushReader {
       json.string(what);
       return json.text();
     });
-    for (const [name, value] of pairs) this.#rows.pair(name, value);
+    for (const [name, value] of pairs) this.#rows.addPair(name, value);
   }
 
   #readStringMap(what: string, read: (what: string) => string): Map<string, string> {
@@ -150,7 +150,7 @@ class PushReader {
     json.enter("{", what);
     for (let index = 0; json.more("}", index); index++) {
       const name = json.key();
-      if (index === MEMBERS_MAX) throw tooMany(`members of ${what}`, MEMBERS_MAX);
+      if (index === MAX_MEMBERS) throw tooMany(`members of ${what}`, MAX_MEMBERS);
       pairs.set(name, read(`the value of ${what}`));
     }
     return pairs;
@@ -171,7 +171,7 @@ class PushReader {
     // The timestamp must fit an int64, which ranges from -9223372036854775808 to
     // 9223372036854775807.
     const nanosMax = sign < 0 ? 854_775_808 : 854_775_807;
-    if (seconds > SECONDS_MAX || (seconds === SECONDS_MAX && nanos > nanosMax)) {
+    if (seconds > MAX_SECONDS || (seconds === MAX_SECONDS && nanos > nanosMax)) {
       throw this.#invalidValueError("nanoseconds of at most 64 bits");
     }
     return { seconds: sign * seconds, nanos: sign * nanos };
@@ -185,7 +185,7 @@ class PushReader {
 }
 
 /** The maximum number of members in one label or metadata object. */
-const MEMBERS_MAX = 1 << 18;
+const MAX_MEMBERS = 1 << 18;
 const SECOND = 1_000_000_000n;
 const NANO_DIGITS = 9;
 const MINUS = 0x2d;
@@ -206,7 +206,7 @@ function parseDigits(bytes: Uint8Array, start: number, end: number): number {
  * Formats labels as a protobuf push carries them, so that both formats share parsing and errors.
  */
 function printPairs(pairs: ReadonlyMap<string, string>): string {
-  checkLabelSize(pairs);
+  checkLabelMapSize(pairs);
   const sorted = [...pairs].sort(([a], [b]) => compareText(a, b));
   return `{${sorted.map(([name, value]) => `${name}=${quoteValue(value)}`).join(", ")}}`;
 }

@@ -1,6 +1,10 @@
 /**
- * Decodes `logproto.PushRequest` into columns. Lines are not copied: each row holds offsets into
- * the body. This is the hot path for Promtail and similar agents.
+ * Decodes the protobuf message `logproto.PushRequest` into columns. A request holds streams, a
+ * stream holds labels and entries, and an entry holds a timestamp, a line and metadata pairs. Lines
+ * are not copied: each row holds offsets into the body. `PushReader` accepts any valid encoding.
+ * Because this is the hot path for Promtail and similar agents, it first tries two fast paths for
+ * the usual byte layouts of entries and metadata. Every `end` parameter is the end offset of the
+ * enclosing message.
  */
 
 import { toDataView } from "../../lib/bytes/copy.ts";
@@ -33,7 +37,7 @@ const TAG = {
 
 /** A typical entry size, used to size the columns initially. */
 const ENTRY_BYTES = 128;
-const INITIAL_ROWS_MAX = 65_536;
+const MAX_INITIAL_ROWS = 65_536;
 
 /** Caches decoded strings, because most metadata names and values repeat from line to line. */
 const TEXTS = new TextCache();
@@ -51,21 +55,21 @@ export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
 class PushReader {
   readonly #body: Uint8Array;
   readonly #rows: RowsBuilder;
-  readonly #pairs: FastMetadataReader;
-  #at = 0;
+  readonly #metadataReader: FastMetadataReader;
+  #offset = 0;
 
   constructor(body: Uint8Array) {
     this.#body = body;
     this.#rows = new RowsBuilder(
-      Math.min(INITIAL_ROWS_MAX, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
+      Math.min(MAX_INITIAL_ROWS, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
     );
-    this.#pairs = new FastMetadataReader(body, this.#rows, TEXTS);
+    this.#metadataReader = new FastMetadataReader(body, this.#rows, TEXTS);
   }
 
   *request(): Steps<RawStream[]> {
     const streams = new RawStreams();
     const end = this.#body.length;
-    while (this.#at < end) {
+    while (this.#offset < end) {
       const tag = this.#readTag(end);
       if (tag === TAG.stream) streams.add(yield* this.#readStream(this.#readFieldEnd(end)));
       else this.#skip(tag, end, [1]);
@@ -80,11 +84,11 @@ class PushReader {
    */
   *#readStream(end: number): Steps<RawStream> {
     let labelText = "";
-    this.#pairs.startStream();
-    for (let field = 0; this.#at < end; field++) {
+    this.#metadataReader.startStream();
+    for (let field = 0; this.#offset < end; field++) {
       if (endsStep(field)) yield;
-      this.#at = readEntriesFast(this.#body, this.#at, end, this.#rows);
-      if (this.#at === end) break;
+      this.#offset = readEntriesFast(this.#body, this.#offset, end, this.#rows);
+      if (this.#offset === end) break;
       const tag = this.#readTag(end);
       if (tag === TAG.entry) this.#readEntry(this.#readFieldEnd(end));
       else if (tag === TAG.labels) labelText = this.#readText(end);
@@ -97,17 +101,17 @@ class PushReader {
     let seconds = 0;
     let nanos = 0;
     // An empty line has no field, but its offset must still lie between its neighbours'.
-    let start = this.#at;
+    let start = this.#offset;
     let stop = start;
-    while (this.#at < end) {
+    while (this.#offset < end) {
       const tag = this.#readTag(end);
       if (tag === TAG.line) {
         stop = this.#readFieldEnd(end);
-        start = this.#at;
-        this.#at = this.#pairs.read(stop, end);
+        start = this.#offset;
+        this.#offset = this.#metadataReader.read(stop, end);
       } else if (tag === TAG.timestamp) {
         const timeEnd = this.#readFieldEnd(end);
-        while (this.#at < timeEnd) {
+        while (this.#offset < timeEnd) {
           const part = this.#readTag(timeEnd);
           if (part === TAG.seconds) seconds = this.#readSignedVarint(timeEnd);
           else if (part === TAG.nanos) nanos = this.#readSignedVarint(timeEnd);
@@ -125,13 +129,13 @@ class PushReader {
   #readMetadata(end: number): void {
     let name = "";
     let value = "";
-    while (this.#at < end) {
+    while (this.#offset < end) {
       const tag = this.#readTag(end);
       if (tag === TAG.name) name = this.#readText(end);
       else if (tag === TAG.value) value = this.#readText(end);
       else this.#skip(tag, end, [1, 2]);
     }
-    this.#rows.pair(name, value);
+    this.#rows.addPair(name, value);
   }
 
   #readTag(end: number): number {
@@ -145,15 +149,15 @@ class PushReader {
    * content.
    */
   #readFieldEnd(end: number): number {
-    const stop = this.#uvarint(end) + this.#at;
+    const stop = this.#uvarint(end) + this.#offset;
     if (stop > end) throw new BadRequest("unexpected EOF");
     return stop;
   }
 
   #readText(end: number): string {
     const stop = this.#readFieldEnd(end);
-    const text = TEXTS.read(this.#body, this.#at, stop);
-    this.#at = stop;
+    const text = TEXTS.read(this.#body, this.#offset, stop);
+    this.#offset = stop;
     return text;
   }
 
@@ -165,12 +169,12 @@ class PushReader {
     const body = this.#body;
     let value = 0;
     // Fast path: values of up to 31 bits need only integer arithmetic.
-    for (let at = this.#at, shift = 0; at < end; shift += 7) {
+    for (let at = this.#offset, shift = 0; at < end; shift += 7) {
       const byte = body[at++]!;
       if (shift === 28 && byte > 7) break;
       value |= (byte & 0x7f) << shift;
       if (byte >= 0x80) continue;
-      this.#at = at;
+      this.#offset = at;
       return value;
     }
     return this.#wideUvarint(end);
@@ -178,7 +182,7 @@ class PushReader {
 
   #wideUvarint(end: number): number {
     const body = this.#body;
-    let at = this.#at;
+    let at = this.#offset;
     let value = 0;
     let scale = 1;
     for (let size = 0; size < 10; size++) {
@@ -186,7 +190,7 @@ class PushReader {
       const byte = body[at++]!;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
-        this.#at = at;
+        this.#offset = at;
         return value;
       }
       scale *= 128;
@@ -196,13 +200,13 @@ class PushReader {
 
   /** Reads a signed varint in two's complement, where a negative value takes all ten bytes. */
   #readSignedVarint(end: number): number {
-    const first = this.#at;
+    const first = this.#offset;
     const value = this.#uvarint(end);
     if (value < 0x8000_0000_0000_0000) return value;
     // The value is negative and was rounded as a double. Decode its small complement instead, and
     // use value = -(~value + 1).
     let inverse = 0;
-    for (let at = first, scale = 1; at < this.#at; at++, scale *= 128) {
+    for (let at = first, scale = 1; at < this.#offset; at++, scale *= 128) {
       const bits = ~this.#body[at]! & (at === first + 9 ? 0x01 : 0x7f);
       inverse += bits * scale;
     }
@@ -221,10 +225,10 @@ class PushReader {
 
   #skipValue(wire: number, end: number): void {
     if (wire === WIRE_VARINT) this.#uvarint(end);
-    else if (wire === WIRE_BYTES) this.#at = this.#readFieldEnd(end);
+    else if (wire === WIRE_BYTES) this.#offset = this.#readFieldEnd(end);
     else if (wire === WIRE_FIXED64 || wire === WIRE_FIXED32) {
-      this.#at += wire === WIRE_FIXED64 ? 8 : 4;
-      if (this.#at > end) throw new BadRequest("unexpected EOF");
+      this.#offset += wire === WIRE_FIXED64 ? 8 : 4;
+      if (this.#offset > end) throw new BadRequest("unexpected EOF");
     } else if (wire === WIRE_GROUP) this.#skipGroup(end);
     else if (wire === WIRE_GROUP_END) {
       throw new BadRequest("proto: wiretype end group for non-group");
@@ -249,15 +253,15 @@ class PushReader {
 //
 // Sizes have one or two bytes, seconds five (1978 to 2038), and zero nanos are omitted.
 
-const ENTRY = 0x12;
-const TIME = 0x0a;
-const SECONDS = 0x08;
-const NANOS = 0x10;
-const LINE = 0x12;
+const ENTRY_TAG = 0x12;
+const TIME_TAG = 0x0a;
+const SECONDS_TAG = 0x08;
+const NANOS_TAG = 0x10;
+const LINE_TAG = 0x12;
 /** Bytes from the tag of the time to the end of its seconds. */
 const SECONDS_END = 8;
 /** The size of an entry with a one-byte line. */
-const ENTRY_MIN = 2 + SECONDS_END + 3;
+const MIN_ENTRY_BYTES = 2 + SECONDS_END + 3;
 
 /**
  * Adds entries from `at` while they have this layout, and returns the offset of the first other
@@ -269,19 +273,20 @@ export function readEntriesFast(
   end: number,
   rows: RowsBuilder,
 ): number {
-  while (end - at >= ENTRY_MIN && body[at] === ENTRY) {
-    const time = at + (body[at + 1]! < 0x80 ? 2 : 3);
-    const stop = time + readExactVarint(body, at + 1, time);
-    const line = time + 2 + body[time + 1]!;
-    const nanosAt = time + SECONDS_END;
-    if (stop > end || line < nanosAt || line + 3 > stop) break;
-    if (body[time] !== TIME || body[time + 2] !== SECONDS || body[line] !== LINE) break;
-    const hasNanos = line > nanosAt;
-    if (hasNanos && body[nanosAt] !== NANOS) break;
-    const seconds = readExactVarint(body, time + 3, nanosAt);
-    const nanos = hasNanos ? readExactVarint(body, nanosAt + 1, line) : 0;
-    const start = line + (body[line + 1]! < 0x80 ? 2 : 3);
-    const size = readExactVarint(body, line + 1, start);
+  while (end - at >= MIN_ENTRY_BYTES && body[at] === ENTRY_TAG) {
+    const timeAt = at + (body[at + 1]! < 0x80 ? 2 : 3);
+    const stop = timeAt + readExactVarint(body, at + 1, timeAt);
+    const lineAt = timeAt + 2 + body[timeAt + 1]!;
+    const nanosAt = timeAt + SECONDS_END;
+    if (stop > end || lineAt < nanosAt || lineAt + 3 > stop) break;
+    if (body[timeAt] !== TIME_TAG || body[timeAt + 2] !== SECONDS_TAG || body[lineAt] !== LINE_TAG)
+      break;
+    const hasNanos = lineAt > nanosAt;
+    if (hasNanos && body[nanosAt] !== NANOS_TAG) break;
+    const seconds = readExactVarint(body, timeAt + 3, nanosAt);
+    const nanos = hasNanos ? readExactVarint(body, nanosAt + 1, lineAt) : 0;
+    const start = lineAt + (body[lineAt + 1]! < 0x80 ? 2 : 3);
+    const size = readExactVarint(body, lineAt + 1, start);
     if ((seconds | nanos | size) < 0 || nanos >= 1e9 || start + size !== stop) break;
     rows.add(seconds, nanos, start, stop);
     at = stop;
@@ -312,18 +317,22 @@ function readExactVarint(body: Uint8Array, from: number, to: number): number {
 // Most pairs, or at least their names, equal the pair at the same position in the previous entry.
 // Comparing the bytes then avoids decoding the text and looking up its symbol.
 
-const PAIR = 0x1a;
-const NAME = 0x0a;
-const VALUE = 0x12;
-const CACHED_PAIRS_MAX = 128;
+const PAIR_TAG = 0x1a;
+const NAME_TAG = 0x0a;
+const VALUE_TAG = 0x12;
+const MAX_CACHED_PAIRS = 128;
 
 class FastMetadataReader {
   readonly #body: Uint8Array;
   readonly #view: DataView;
   readonly #rows: RowsBuilder;
   readonly #texts: TextCache;
-  /** Three numbers for each position: the offset of its last pair, and that pair's two symbols. */
-  readonly #last: number[] = [];
+  /**
+   * Caches the latest pair at each position within an entry. For the nth pair, `slot` is 3 * n, and
+   * the three numbers from there are its offset in the body and the symbol (string table) indexes
+   * of its name and value.
+   */
+  readonly #pairCache: number[] = [];
   #cachedSlots = 0;
 
   constructor(body: Uint8Array, rows: RowsBuilder, texts: TextCache) {
@@ -344,38 +353,43 @@ class FastMetadataReader {
    */
   read(at: number, end: number): number {
     const body = this.#body;
-    const last = this.#last;
+    const pairCache = this.#pairCache;
     for (
       let slot = 0;
-      slot < 3 * CACHED_PAIRS_MAX && end - at >= 8 && body[at] === PAIR;
+      slot < 3 * MAX_CACHED_PAIRS && end - at >= 8 && body[at] === PAIR_TAG;
       slot += 3
     ) {
       const size = body[at + 1]!;
       const stop = at + 2 + size;
       if (size >= 0x80 || size < 6 || stop > end) break;
-      const isRepeat = slot < this.#cachedSlots && this.#equals(last[slot]!, at, 2 + size);
+      const isRepeat = slot < this.#cachedSlots && this.#equals(pairCache[slot]!, at, 2 + size);
       if (!isRepeat && !this.#decode(slot, at, stop)) break;
-      this.#rows.symbolPair(last[slot + 1]!, last[slot + 2]!);
+      this.#rows.addSymbolPair(pairCache[slot + 1]!, pairCache[slot + 2]!);
       at = stop;
     }
     return at;
   }
 
-  /** Returns false if the pair has another layout or an empty value. */
+  /**
+   * Decodes a pair into its cache slot. Returns false if the pair has another layout or an empty
+   * value.
+   */
   #decode(slot: number, at: number, stop: number): boolean {
     const body = this.#body;
-    const last = this.#last;
+    const pairCache = this.#pairCache;
     const nameEnd = at + 4 + body[at + 3]!;
-    if (body[at + 2] !== NAME || nameEnd + 2 >= stop) return false;
-    if (body[nameEnd] !== VALUE || nameEnd + 2 + body[nameEnd + 1]! !== stop) return false;
+    if (body[at + 2] !== NAME_TAG || nameEnd + 2 >= stop) return false;
+    if (body[nameEnd] !== VALUE_TAG || nameEnd + 2 + body[nameEnd + 1]! !== stop) return false;
     // The compared range includes the name's tag and size, and the value's tag.
     const nameSize = nameEnd - at - 1;
     const isSameName =
-      slot < this.#cachedSlots && nameSize >= 4 && this.#equals(last[slot]! + 2, at + 2, nameSize);
-    last[slot] = at;
+      slot < this.#cachedSlots &&
+      nameSize >= 4 &&
+      this.#equals(pairCache[slot]! + 2, at + 2, nameSize);
+    pairCache[slot] = at;
     if (!isSameName)
-      last[slot + 1] = this.#rows.nameSymbol(this.#texts.read(body, at + 4, nameEnd));
-    last[slot + 2] = this.#rows.symbol(this.#texts.read(body, nameEnd + 2, stop));
+      pairCache[slot + 1] = this.#rows.internName(this.#texts.read(body, at + 4, nameEnd));
+    pairCache[slot + 2] = this.#rows.internSymbol(this.#texts.read(body, nameEnd + 2, stop));
     if (slot === this.#cachedSlots) this.#cachedSlots += 3;
     return true;
   }

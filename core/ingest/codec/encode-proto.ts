@@ -1,6 +1,11 @@
 /**
- * Encodes streams as the protobuf message `logproto.PushRequest`. The hex literals are the field
- * tags listed in decode-proto.ts, which reads this format.
+ * Encodes streams as the protobuf message `logproto.PushRequest`. The hex literals are field tags:
+ *
+ * - request: 0x0a stream
+ * - stream: 0x0a labels, 0x12 entry, 0x18 hash
+ * - entry: 0x0a timestamp, 0x12 line, 0x1a metadata pair
+ * - timestamp: 0x08 seconds, 0x10 nanoseconds
+ * - metadata pair: 0x0a name, 0x12 value
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { EncodedSymbols } from "../../lib/bytes/encoded-symbols.ts";
@@ -16,10 +21,10 @@ import type { PushStream } from "../../model/push.ts";
 const ENTRY_BYTES = 24;
 
 /** Streams up to this size reuse a scratch buffer, since allocating costs as much as writing. */
-const SCRATCH_BYTES_MAX = 512 << 10;
+const MAX_SCRATCH_BYTES = 512 << 10;
 let scratch: ByteWriter | undefined;
-const prefix = new ByteWriter(32);
-const suffix = new ByteWriter(256);
+const beforeLine = new ByteWriter(32);
+const afterLine = new ByteWriter(256);
 
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const sizes = streams.map(
@@ -28,7 +33,7 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
   const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
   const largest = sizes.reduce((max, size) => Math.max(max, size), 0);
   const stream =
-    largest > SCRATCH_BYTES_MAX ? new ByteWriter(largest) : (scratch ??= new ByteWriter());
+    largest > MAX_SCRATCH_BYTES ? new ByteWriter(largest) : (scratch ??= new ByteWriter());
   for (const { labels, labelText, rows } of streams) {
     stream.reset();
     stream.u8(0x0a);
@@ -40,7 +45,7 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
       stream.uvarint64(hash);
     }
     // Drops a scratch buffer that metadata has grown too large.
-    if (stream.size > 2 * SCRATCH_BYTES_MAX) scratch = undefined;
+    if (stream.size > 2 * MAX_SCRATCH_BYTES) scratch = undefined;
     out.u8(0x0a);
     out.uvarint(stream.size);
     out.raw(stream.view());
@@ -55,26 +60,26 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
 function writeEntries(out: ByteWriter, rows: Block): void {
   const { starts, ends, metadata } = rows;
   const text = toDataView(rows.text);
-  const lanes = toLanes(rows.times);
+  const timeHalves = toLanes(rows.times);
   const symbols = metadata && new EncodedSymbols(metadata.symbols);
-  suffix.reset();
+  afterLine.reset();
   for (let row = 0; row < rows.rows; row++) {
-    prefix.reset();
-    writeTime(prefix, lanes[2 * row]!, lanes[2 * row + 1]! | 0);
+    beforeLine.reset();
+    writeTime(beforeLine, timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0);
     const size = ends[row]! - starts[row]!;
     if (size > 0) {
-      prefix.u8(0x12);
-      prefix.uvarint(size);
+      beforeLine.u8(0x12);
+      beforeLine.uvarint(size);
     }
     if (metadata !== undefined) {
-      suffix.reset();
-      writePairs(suffix, metadata, row, symbols!);
+      afterLine.reset();
+      writePairs(afterLine, metadata, row, symbols!);
     }
     out.u8(0x12);
-    out.uvarint(prefix.size + size + suffix.size);
-    out.append(prefix);
+    out.uvarint(beforeLine.size + size + afterLine.size);
+    out.append(beforeLine);
     out.copy(text, starts[row]!, ends[row]!);
-    if (metadata !== undefined) out.append(suffix);
+    if (metadata !== undefined) out.append(afterLine);
   }
 }
 

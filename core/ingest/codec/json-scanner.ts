@@ -11,7 +11,7 @@ import { TextCache } from "../../lib/bytes/text-cache.ts";
 import { JsonCursor, QUOTE } from "./json-cursor.ts";
 
 /** The nesting limit for skipped values, which prevents a stack overflow. */
-const DEPTH_MAX = 100;
+const MAX_DEPTH = 100;
 
 const COMMA = 0x2c;
 const COLON = 0x3a;
@@ -66,7 +66,7 @@ export class JsonScanner extends JsonCursor {
 
   /** Skips a value of any kind. */
   skip(depth = 0): void {
-    if (depth > DEPTH_MAX) throw this.error(`values nested deeper than ${DEPTH_MAX}`);
+    if (depth > MAX_DEPTH) throw this.error(`values nested deeper than ${MAX_DEPTH}`);
     switch (this.peek()) {
       case 0x7b:
         this.at++;

@@ -12,10 +12,10 @@ export interface ParsedLabels {
 }
 
 /** The capacity in characters: about 50,000 Kubernetes label sets. */
-const CHARS_MAX = 8 * 1024 * 1024;
+const MAX_CHARS = 8 * 1024 * 1024;
 
 /** A longer text is not cached, since it would evict thousands of others. */
-const TEXT_MAX = 64 * 1024;
+const MAX_CACHED_TEXT_LENGTH = 64 * 1024;
 
 export class LabelCache {
   /** The parsed labels by source text. The oldest entry is evicted first. */
@@ -23,7 +23,7 @@ export class LabelCache {
   readonly #charsMax: number;
   #chars = 0;
 
-  constructor(charsMax = CHARS_MAX) {
+  constructor(charsMax = MAX_CHARS) {
     this.#charsMax = charsMax;
   }
 
@@ -35,7 +35,7 @@ export class LabelCache {
     const canonical = printLabels(labels);
     // Most clients send the canonical form, so the key's string is shared.
     const parsed = { labels, text: canonical === text ? text : canonical };
-    if (text.length <= TEXT_MAX) this.#insert(text, parsed);
+    if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, parsed);
     return parsed;
   }
 

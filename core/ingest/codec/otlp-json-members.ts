@@ -1,9 +1,14 @@
-/** Reads OTLP JSON fields in every form that proto3 allows. `what` names the field in errors. */
+/**
+ * Reads the fields of an OpenTelemetry (OTLP) JSON request in every form that proto3 allows. Each
+ * method consumes one value at the scanner's position; its `what` parameter names the value in
+ * errors. Methods that return `Steps` are generators that yield so that the caller can pause a long
+ * decode.
+ */
 
 import { fromBase64 } from "../../lib/bytes/text.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import type { JsonScanner } from "./json-scanner.ts";
-import type { Lanes } from "./otlp-record.ts";
+import type { TimestampHalves } from "./otlp-record.ts";
 import { setTime } from "./timestamp-column.ts";
 
 /** Scratch space for the two halves of a parsed timestamp. */
@@ -20,7 +25,7 @@ export class JsonMembers {
    * Reads an object that has a header member (a resource or scope) and a list that depends on it.
    * If the list comes first in the JSON, it is skipped and read after the header.
    */
-  *headThenList({ head, readHead, onMissingHead, list, item }: HeadThenList): Steps {
+  *readHeaderThenList({ head, readHead, onMissingHead, list, item }: HeadThenList): Steps {
     const json = this.#json;
     let hasHead = false;
     const deferredOffsets: number[] = [];
@@ -29,7 +34,7 @@ export class JsonMembers {
         hasHead = true;
         readHead();
       } else if (key !== list) json.skip();
-      else if (hasHead) yield* this.listInSteps(list, item);
+      else if (hasHead) yield* this.readListInSteps(list, item);
       else {
         deferredOffsets.push(json.at);
         json.skipRaw();
@@ -39,7 +44,7 @@ export class JsonMembers {
     const end = json.at;
     for (const at of deferredOffsets) {
       json.at = at;
-      yield* this.listInSteps(list, item);
+      yield* this.readListInSteps(list, item);
     }
     json.at = end;
   }
@@ -50,13 +55,13 @@ export class JsonMembers {
     if (json.null()) return;
     json.enter("{", what);
     for (let index = 0; json.more("}", index); index++) {
-      const key = this.#key();
+      const key = this.#readKey();
       if (!json.null()) yield key;
     }
   }
 
   /** Reads a list, yielding after each item. */
-  *listInSteps(what: string, item: () => Steps | undefined): Steps {
+  *readListInSteps(what: string, item: () => Steps | undefined): Steps {
     const json = this.#json;
     if (json.null()) return;
     json.enter("[", what);
@@ -67,64 +72,64 @@ export class JsonMembers {
     }
   }
 
-  #key(): string {
+  #readKey(): string {
     const name = this.#json.key();
     return name.includes("_") ? camelCase(name) : name;
   }
 
   /** Visits an object's members, skipping null ones and those for which `read` returns false. */
-  object(what: string, read: (key: string) => boolean): void {
+  readObject(what: string, read: (key: string) => boolean): void {
     const json = this.#json;
     if (json.null()) return;
     json.enter("{", what);
     for (let index = 0; json.more("}", index); index++) {
-      const key = this.#key();
+      const key = this.#readKey();
       if (!json.null() && !read(key)) json.skip();
     }
   }
 
-  list(what: string, item: () => void): void {
+  readList(what: string, item: () => void): void {
     const json = this.#json;
     if (json.null()) return;
     json.enter("[", what);
     for (let index = 0; json.more("]", index); index++) item();
   }
 
-  text(what: string): string {
+  readString(what: string): string {
     this.#json.string(what);
     return this.#json.text();
   }
 
   /** Reads a hexadecimal trace or span ID. An all-zero ID is returned as "". */
-  id(what: string): string {
-    const id = this.text(what).toLowerCase();
+  readHexId(what: string): string {
+    const id = this.readString(what).toLowerCase();
     if (!/^[0-9a-f]*$/.test(id) || id.length % 2 !== 0)
       throw this.#invalid(`${what} in hexadecimal`);
     return /^0*$/.test(id) ? "" : id;
   }
 
-  bytes(): Uint8Array {
-    const text = this.text("bytes in base64").replaceAll("-", "+").replaceAll("_", "/");
+  readBase64(): Uint8Array {
+    const text = this.readString("bytes in base64").replaceAll("-", "+").replaceAll("_", "/");
     const bytes = fromBase64(text);
     if (bytes === undefined) throw this.#invalid("bytes in base64");
     return bytes;
   }
 
   /** Reads a nanosecond timestamp given as a string or a number. */
-  time(): Lanes {
+  readTimestamp(): TimestampHalves {
     const text = this.#json.scalar("nanoseconds");
     if (!/^\d{1,20}$/.test(text)) throw this.#invalid("decimal nanoseconds");
     setTime(TIME, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
     return [TIME[0]!, TIME[1]!];
   }
 
-  integer(): bigint {
+  readInteger(): bigint {
     const text = this.#json.scalar("a whole number");
     if (!/^-?\d{1,20}$/.test(text)) throw this.#invalid("a whole number");
     return BigInt.asIntN(64, BigInt(text));
   }
 
-  number(what: string): number {
+  readNumber(what: string): number {
     const text = this.#json.scalar(what);
     const special = NON_FINITE_NUMBERS.get(text);
     if (special !== undefined) return special;
@@ -136,10 +141,10 @@ export class JsonMembers {
   /**
    * Reads a severity given as a number or an enum name. For example, `SEVERITY_NUMBER_INFO2` is 10.
    */
-  severity(): number {
+  readSeverity(): number {
     const text = this.#json.scalar("a severity's number");
     const named = SEVERITY.exec(text);
-    if (named === null && !(/^\d{1,10}$/.test(text) && Number(text) <= INT32_MAX))
+    if (named === null && !(/^\d{1,10}$/.test(text) && Number(text) <= MAX_INT32))
       throw this.#invalid("a severity's number");
     if (named === null) return Number(text);
     if (named[1] === "UNSPECIFIED") return 0;
@@ -170,7 +175,7 @@ const NON_FINITE_NUMBERS: ReadonlyMap<string, number> = new Map([
   ["Infinity", Number.POSITIVE_INFINITY],
   ["-Infinity", Number.NEGATIVE_INFINITY],
 ]);
-const INT32_MAX = 0x7fffffff;
+const MAX_INT32 = 0x7fffffff;
 const SEVERITIES = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 const SEVERITY = /^SEVERITY_NUMBER_(UNSPECIFIED|TRACE|DEBUG|INFO|WARN|ERROR|FATAL)([234]?)$/;
 

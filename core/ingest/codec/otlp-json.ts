@@ -8,7 +8,7 @@ import { JsonScanner } from "./json-scanner.ts";
 import { JsonMembers } from "./otlp-json-members.ts";
 import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
 import type { OtlpStreams } from "./otlp-streams.ts";
-import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
+import { MAX_OTLP_DEPTH, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 const BRACE = 0x7b;
 
@@ -36,108 +36,109 @@ class OtlpJsonReader {
     do {
       for (const key of this.#members.keys("a request")) {
         if (key === "resourceLogs")
-          yield* this.#members.listInSteps(key, () => this.#resourceLogs());
+          yield* this.#members.readListInSteps(key, () => this.#readResourceLogs());
         else this.#json.skip();
       }
     } while (this.#json.peek() === BRACE);
   }
 
-  #resourceLogs(): Steps {
-    return this.#members.headThenList({
+  #readResourceLogs(): Steps {
+    return this.#members.readHeaderThenList({
       head: "resource",
-      readHead: () => this.#resource(),
-      onMissingHead: () => this.#builder.resource(new Map(), 0),
+      readHead: () => this.#readResource(),
+      onMissingHead: () => this.#builder.beginResource(new Map(), 0),
       list: "scopeLogs",
-      item: () => this.#scopeLogs(),
+      item: () => this.#readScopeLogs(),
     });
   }
 
-  #scopeLogs(): Steps {
+  #readScopeLogs(): Steps {
     const emptyScope = { name: "", version: "", attributes: new Map(), dropped: 0 };
-    return this.#members.headThenList({
+    return this.#members.readHeaderThenList({
       head: "scope",
-      readHead: () => this.#scope(),
-      onMissingHead: () => this.#builder.scope(emptyScope),
+      readHead: () => this.#readScope(),
+      onMissingHead: () => this.#builder.beginScope(emptyScope),
       list: "logRecords",
-      item: () => this.#record(),
+      item: () => this.#readRecord(),
     });
   }
 
-  #resource(): void {
+  #readResource(): void {
     let attributes: OtlpMap = new Map();
     let dropped = 0;
-    this.#members.object("a resource", (key) => {
-      if (key === "attributes") attributes = this.#attributes(0);
-      else if (key === "droppedAttributesCount") dropped = this.#members.number("a count");
+    this.#members.readObject("a resource", (key) => {
+      if (key === "attributes") attributes = this.#readAttributes(0);
+      else if (key === "droppedAttributesCount") dropped = this.#members.readNumber("a count");
       else return false;
       return true;
     });
-    this.#builder.resource(attributes, dropped);
+    this.#builder.beginResource(attributes, dropped);
   }
 
-  #scope(): void {
+  #readScope(): void {
     let attributes: OtlpMap = new Map();
     const scope = { name: "", version: "", dropped: 0 };
-    this.#members.object("a scope", (key) => {
-      if (key === "name") scope.name = this.#members.text("a name");
-      else if (key === "version") scope.version = this.#members.text("a version");
-      else if (key === "attributes") attributes = this.#attributes(0);
-      else if (key === "droppedAttributesCount") scope.dropped = this.#members.number("a count");
+    this.#members.readObject("a scope", (key) => {
+      if (key === "name") scope.name = this.#members.readString("a name");
+      else if (key === "version") scope.version = this.#members.readString("a version");
+      else if (key === "attributes") attributes = this.#readAttributes(0);
+      else if (key === "droppedAttributesCount")
+        scope.dropped = this.#members.readNumber("a count");
       else return false;
       return true;
     });
-    this.#builder.scope({ ...scope, attributes });
+    this.#builder.beginScope({ ...scope, attributes });
   }
 
-  #record(): undefined {
+  #readRecord(): undefined {
     const record = createEmptyRecord();
-    this.#members.object("a log record", (key) => {
+    this.#members.readObject("a log record", (key) => {
       switch (key) {
         case "timeUnixNano":
-          record.time = this.#members.time();
+          record.time = this.#members.readTimestamp();
           return true;
         case "observedTimeUnixNano":
-          record.observed = this.#members.time();
+          record.observed = this.#members.readTimestamp();
           return true;
         case "severityNumber":
-          record.severityNumber = this.#members.severity();
+          record.severityNumber = this.#members.readSeverity();
           return true;
         case "severityText":
-          record.severityText = this.#members.text("a severity");
+          record.severityText = this.#members.readString("a severity");
           return true;
         case "body":
-          record.body = this.#body();
+          record.body = this.#readBody();
           return true;
         case "attributes":
-          record.attributes = this.#attributes(0);
+          record.attributes = this.#readAttributes(0);
           return true;
         case "droppedAttributesCount":
-          record.dropped = this.#members.number("a count");
+          record.dropped = this.#members.readNumber("a count");
           return true;
         case "flags":
-          record.flags = this.#members.number("flags");
+          record.flags = this.#members.readNumber("flags");
           return true;
         case "traceId":
-          record.traceId = this.#members.id("a trace id");
+          record.traceId = this.#members.readHexId("a trace id");
           return true;
         case "spanId":
-          record.spanId = this.#members.id("a span id");
+          record.spanId = this.#members.readHexId("a span id");
           return true;
         case "eventName":
-          record.eventName = this.#members.text("the name of an event");
+          record.eventName = this.#members.readString("the name of an event");
           return true;
         default:
           return false;
       }
     });
-    this.#builder.record(record);
+    this.#builder.addRecord(record);
   }
 
   /** Returns a string body as a byte range, and any other body as a decoded value. */
-  #body(): OtlpRecord["body"] {
+  #readBody(): OtlpRecord["body"] {
     const json = this.#json;
     let body: OtlpRecord["body"] = null;
-    this.#members.object("a body", (key) => {
+    this.#members.readObject("a body", (key) => {
       if (key === "stringValue") {
         json.string("a body");
         body = { bytes: json.bytes, start: json.start, end: json.end };
@@ -150,15 +151,15 @@ class OtlpJsonReader {
     return body;
   }
 
-  #attributes(depth: number): OtlpMap {
+  #readAttributes(depth: number): OtlpMap {
     const attributes = new Map<string, OtlpValue>();
-    this.#members.list("attributes", () => {
-      this.#builder.values.add();
+    this.#members.readList("attributes", () => {
+      this.#builder.valueLimiter.add();
       let name = "";
       let value: OtlpValue = null;
-      this.#members.object("an attribute", (key) => {
-        if (key === "key") name = this.#members.text("a key");
-        else if (key === "value") value = this.#value(depth);
+      this.#members.readObject("an attribute", (key) => {
+        if (key === "key") name = this.#members.readString("a key");
+        else if (key === "value") value = this.#readValue(depth);
         else return false;
         return true;
       });
@@ -167,12 +168,12 @@ class OtlpJsonReader {
     return attributes;
   }
 
-  #value(depth: number): OtlpValue {
-    if (depth > OTLP_DEPTH_MAX) {
-      throw this.#json.unexpected(`a value nested at most ${OTLP_DEPTH_MAX} deep`);
+  #readValue(depth: number): OtlpValue {
+    if (depth > MAX_OTLP_DEPTH) {
+      throw this.#json.unexpected(`a value nested at most ${MAX_OTLP_DEPTH} deep`);
     }
     let value: OtlpValue = null;
-    this.#members.object("a value", (key) => {
+    this.#members.readObject("a value", (key) => {
       const found = this.#readAnyValue(key, depth);
       if (found !== undefined) value = found;
       return found !== undefined;
@@ -184,29 +185,29 @@ class OtlpJsonReader {
   #readAnyValue(key: string, depth: number): OtlpValue | undefined {
     switch (key) {
       case "stringValue":
-        return this.#members.text("a text");
+        return this.#members.readString("a text");
       case "boolValue":
         return this.#json.scalar("true or false") === "true";
       case "intValue":
-        return this.#members.integer();
+        return this.#members.readInteger();
       case "doubleValue":
-        return this.#members.number("a number");
+        return this.#members.readNumber("a number");
       case "bytesValue":
-        return this.#members.bytes();
+        return this.#members.readBase64();
       case "arrayValue": {
         const items: OtlpValue[] = [];
-        this.#values("an array", () =>
-          this.#members.list("the values", () => {
-            this.#builder.values.add();
-            items.push(this.#value(depth + 1));
+        this.#readValuesMember("an array", () =>
+          this.#members.readList("the values", () => {
+            this.#builder.valueLimiter.add();
+            items.push(this.#readValue(depth + 1));
           }),
         );
         return items;
       }
       case "kvlistValue": {
         let map: OtlpMap = new Map();
-        this.#values("a map", () => {
-          map = this.#attributes(depth + 1);
+        this.#readValuesMember("a map", () => {
+          map = this.#readAttributes(depth + 1);
         });
         return map;
       }
@@ -215,8 +216,8 @@ class OtlpJsonReader {
     }
   }
 
-  #values(what: string, read: () => void): void {
-    this.#members.object(what, (key) => {
+  #readValuesMember(what: string, read: () => void): void {
+    this.#members.readObject(what, (key) => {
       if (key !== "values") return false;
       read();
       return true;

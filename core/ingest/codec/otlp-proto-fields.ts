@@ -1,11 +1,15 @@
-/** The field tags of OTLP logs in protobuf, and a reader for their values. */
+/**
+ * The field tags of OpenTelemetry (OTLP) logs in protobuf, and a reader for their values. A request
+ * nests resources, then scopes, then log records. The tags of all these messages share one table,
+ * so numbers repeat.
+ */
 
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { WIRE } from "../../lib/bytes/proto.ts";
 import { TextCache } from "../../lib/bytes/text-cache.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { hexId, type Lanes } from "./otlp-record.ts";
-import { RECORDS_MAX, RESOURCES_AND_SCOPES_MAX } from "./otlp-streams.ts";
+import { hexId, type TimestampHalves } from "./otlp-record.ts";
+import { MAX_RECORDS, MAX_RESOURCES_AND_SCOPES } from "./otlp-streams.ts";
 import { tooMany } from "./rows-builder.ts";
 
 /** The tag of each field: its number times 8, plus its wire type. */
@@ -44,7 +48,7 @@ export const FIELD = {
   item: 1 * 8 + WIRE.bytes,
 } as const;
 
-type Spans = [start: number, end: number][];
+type ByteRanges = [start: number, end: number][];
 
 /**
  * Reads protobuf values. Each `end` parameter is the end offset of the enclosing message. Invalid
@@ -61,85 +65,93 @@ export class ProtoFields {
   }
 
   /** Calls `read` with the tag of each field. The callback must consume the field's value. */
-  fields(end: number, read: (tag: number, end: number) => void): void {
+  forEachField(end: number, read: (tag: number, end: number) => void): void {
     const cursor = this.cursor;
     while (cursor.at < end) {
-      read(this.tag(), end);
+      read(this.readTag(), end);
       if (cursor.at > end) throw new Corrupt(`field reaches past its message at ${cursor.at}`);
     }
   }
 
-  tag(): number {
+  readTag(): number {
     const tag = this.cursor.uvarint();
     if (tag < 8) throw new Corrupt(`illegal tag 0 at ${this.cursor.at}`);
     return tag;
   }
 
   /** Calls `read` for every field in each of the byte ranges. */
-  fieldsInRanges(spans: Spans, read: (tag: number, end: number) => void): void {
-    for (const [start, end] of spans) {
+  fieldsInRanges(ranges: ByteRanges, read: (tag: number, end: number) => void): void {
+    for (const [start, end] of ranges) {
       this.cursor.at = start;
-      this.fields(end, read);
+      this.forEachField(end, read);
     }
   }
 
-  /** Scans to `end` and returns the byte ranges of the fields with each of two tags. */
-  split(end: number, items: "scopes" | "records", ...tags: [number, number]): [Spans, Spans] {
-    const spans: [Spans, Spans] = [[], []];
-    this.fields(end, (tag) => {
+  /**
+   * Scans a message to `end` and returns two lists of byte ranges: the fields with the first tag
+   * (the resource or scope), and those with the second (its children). `items` names the children,
+   * which selects the limit on their number.
+   */
+  findFieldRanges(
+    end: number,
+    items: "scopes" | "records",
+    ...tags: [number, number]
+  ): [ByteRanges, ByteRanges] {
+    const ranges: [ByteRanges, ByteRanges] = [[], []];
+    this.forEachField(end, (tag) => {
       const index = tags.indexOf(tag);
       if (index < 0) return this.skip(tag, end);
-      const stop = this.span(end);
-      const { length } = spans[index]!;
+      const stop = this.enterField(end);
+      const { length } = ranges[index]!;
       if (index === 1 && items === "records") {
-        if (length === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
-      } else if (length === RESOURCES_AND_SCOPES_MAX)
-        throw tooMany("resources and scopes", RESOURCES_AND_SCOPES_MAX);
-      spans[index]!.push([this.cursor.at, stop]);
+        if (length === MAX_RECORDS) throw tooMany("records", MAX_RECORDS);
+      } else if (length === MAX_RESOURCES_AND_SCOPES)
+        throw tooMany("resources and scopes", MAX_RESOURCES_AND_SCOPES);
+      ranges[index]!.push([this.cursor.at, stop]);
       this.cursor.at = stop;
     });
-    return spans;
+    return ranges;
   }
 
   /**
    * Reads a field's length prefix and returns the field's end offset. The cursor is left at its
    * content.
    */
-  span(end: number): number {
+  enterField(end: number): number {
     const size = this.cursor.uvarint();
     const stop = this.cursor.at + size;
     if (stop > end) throw new Corrupt("unexpected EOF");
     return stop;
   }
 
-  bytes(end: number): Uint8Array {
-    const stop = this.span(end);
+  readBytes(end: number): Uint8Array {
+    const stop = this.enterField(end);
     return this.cursor.take(stop - this.cursor.at);
   }
 
-  text(end: number): string {
-    const stop = this.span(end);
+  readString(end: number): string {
+    const stop = this.enterField(end);
     const text = this.#texts.read(this.#body, this.cursor.at, stop);
     this.cursor.at = stop;
     return text;
   }
 
   /** Reads a trace or span ID as hexadecimal text. */
-  id(end: number): string {
-    const stop = this.span(end);
+  readHexId(end: number): string {
+    const stop = this.enterField(end);
     const id = hexId(this.#body, this.cursor.at, stop);
     this.cursor.at = stop;
     return id;
   }
 
   /** Reads a fixed64 value as its low and high 32-bit halves. */
-  lanes(end: number): Lanes {
+  readFixed64(end: number): TimestampHalves {
     this.#require(8, end);
     return [this.cursor.u32le(), this.cursor.u32le()];
   }
 
-  double(end: number): number {
-    return new Float64Array(Uint32Array.from(this.lanes(end)).buffer)[0]!;
+  readDouble(end: number): number {
+    return new Float64Array(Uint32Array.from(this.readFixed64(end)).buffer)[0]!;
   }
 
   #require(size: number, end: number): void {
@@ -159,7 +171,7 @@ export class ProtoFields {
         this.cursor.skip(8);
         return;
       case WIRE.bytes:
-        this.cursor.at = this.span(end);
+        this.cursor.at = this.enterField(end);
         return;
       case WIRE.fixed32:
         this.cursor.skip(4);

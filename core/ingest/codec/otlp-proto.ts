@@ -10,7 +10,7 @@ import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { FIELD, ProtoFields } from "./otlp-proto-fields.ts";
 import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
 import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
-import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
+import { MAX_OTLP_DEPTH, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 /**
  * Decodes the body incrementally, copying the lines. Throws BadRequest if the message is invalid.
@@ -40,76 +40,83 @@ class OtlpProtoReader {
   *request(): Steps {
     const end = this.#body.length;
     while (this.#cursor.at < end) {
-      const tag = this.#proto.tag();
-      if (tag === FIELD.resourceLogs) yield* this.#resourceLogs(this.#proto.span(end));
+      const tag = this.#proto.readTag();
+      if (tag === FIELD.resourceLogs) yield* this.#readResourceLogs(this.#proto.enterField(end));
       else this.#proto.skip(tag, end);
       yield;
     }
   }
 
   /** Reads the resource before its records, whatever the field order. */
-  *#resourceLogs(end: number): Steps {
-    const [resource, scopes] = this.#proto.split(end, "scopes", FIELD.resource, FIELD.scopeLogs);
+  *#readResourceLogs(end: number): Steps {
+    const [resource, scopes] = this.#proto.findFieldRanges(
+      end,
+      "scopes",
+      FIELD.resource,
+      FIELD.scopeLogs,
+    );
     const attributes = new Map<string, OtlpValue>();
     let dropped = 0;
     this.#proto.fieldsInRanges(resource, (tag, stop) => {
-      if (tag === FIELD.resourceAttribute) this.#keyValue(this.#proto.span(stop), attributes, 0);
+      if (tag === FIELD.resourceAttribute)
+        this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
       else if (tag === FIELD.resourceDropped) dropped = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
-    this.#builder.resource(attributes, dropped);
+    this.#builder.beginResource(attributes, dropped);
     for (const [start, stop] of scopes) {
       this.#cursor.at = start;
-      yield* this.#scopeLogs(stop);
+      yield* this.#readScopeLogs(stop);
       yield;
     }
     this.#cursor.at = end;
   }
 
-  *#scopeLogs(end: number): Steps {
-    const [scope, records] = this.#proto.split(end, "records", FIELD.scope, FIELD.record);
+  *#readScopeLogs(end: number): Steps {
+    const [scope, records] = this.#proto.findFieldRanges(end, "records", FIELD.scope, FIELD.record);
     const attributes = new Map<string, OtlpValue>();
     const scopeFields = { name: "", version: "", dropped: 0 };
     this.#proto.fieldsInRanges(scope, (tag, stop) => {
-      if (tag === FIELD.scopeName) scopeFields.name = this.#proto.text(stop);
-      else if (tag === FIELD.scopeVersion) scopeFields.version = this.#proto.text(stop);
-      else if (tag === FIELD.scopeAttribute) this.#keyValue(this.#proto.span(stop), attributes, 0);
+      if (tag === FIELD.scopeName) scopeFields.name = this.#proto.readString(stop);
+      else if (tag === FIELD.scopeVersion) scopeFields.version = this.#proto.readString(stop);
+      else if (tag === FIELD.scopeAttribute)
+        this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
       else if (tag === FIELD.scopeDropped) scopeFields.dropped = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
-    this.#builder.scope({ ...scopeFields, attributes } satisfies OtlpScope);
+    this.#builder.beginScope({ ...scopeFields, attributes } satisfies OtlpScope);
     for (const [start, stop] of records) {
       this.#cursor.at = start;
-      this.#record(stop);
+      this.#readRecord(stop);
       yield;
     }
     this.#cursor.at = end;
   }
 
-  #record(end: number): void {
+  #readRecord(end: number): void {
     const cursor = this.#cursor;
     const record = createEmptyRecord();
     const attributes = new Map<string, OtlpValue>();
     record.attributes = attributes;
-    this.#proto.fields(end, (tag, stop) => {
+    this.#proto.forEachField(end, (tag, stop) => {
       switch (tag) {
         case FIELD.time:
-          record.time = this.#proto.lanes(stop);
+          record.time = this.#proto.readFixed64(stop);
           break;
         case FIELD.observed:
-          record.observed = this.#proto.lanes(stop);
+          record.observed = this.#proto.readFixed64(stop);
           break;
         case FIELD.severityNumber:
           record.severityNumber = cursor.uvarint();
           break;
         case FIELD.severityText:
-          record.severityText = this.#proto.text(stop);
+          record.severityText = this.#proto.readString(stop);
           break;
         case FIELD.body:
-          record.body = this.#line(this.#proto.span(stop));
+          record.body = this.#readRecordBody(this.#proto.enterField(stop));
           break;
         case FIELD.attribute:
-          this.#keyValue(this.#proto.span(stop), attributes, 0);
+          this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
           break;
         case FIELD.dropped:
           record.dropped = cursor.uvarint();
@@ -118,27 +125,27 @@ class OtlpProtoReader {
           record.flags = cursor.u32le();
           break;
         case FIELD.traceId:
-          record.traceId = this.#proto.id(stop);
+          record.traceId = this.#proto.readHexId(stop);
           break;
         case FIELD.spanId:
-          record.spanId = this.#proto.id(stop);
+          record.spanId = this.#proto.readHexId(stop);
           break;
         case FIELD.eventName:
-          record.eventName = this.#proto.text(stop);
+          record.eventName = this.#proto.readString(stop);
           break;
         default:
           this.#proto.skip(tag, stop);
       }
     });
-    this.#builder.record(record);
+    this.#builder.addRecord(record);
   }
 
   /** Returns a string body as a byte range, without decoding it. */
-  #line(end: number): OtlpRecord["body"] {
+  #readRecordBody(end: number): OtlpRecord["body"] {
     const start = this.#cursor.at;
     if (start < end && this.#body[start] === FIELD.text) {
       this.#cursor.at = start + 1;
-      const stop = this.#proto.span(end);
+      const stop = this.#proto.enterField(end);
       const textStart = this.#cursor.at;
       if (stop === end) {
         this.#cursor.at = stop;
@@ -146,30 +153,30 @@ class OtlpProtoReader {
       }
       this.#cursor.at = start;
     }
-    return this.#value(end, 0);
+    return this.#readValue(end, 0);
   }
 
-  #keyValue(end: number, target: Map<string, OtlpValue>, depth: number): void {
-    this.#builder.values.add();
+  #readKeyValue(end: number, target: Map<string, OtlpValue>, depth: number): void {
+    this.#builder.valueLimiter.add();
     let key = "";
     let value: OtlpValue = null;
-    this.#proto.fields(end, (tag, stop) => {
-      if (tag === FIELD.key) key = this.#proto.text(stop);
-      else if (tag === FIELD.value) value = this.#value(this.#proto.span(stop), depth);
+    this.#proto.forEachField(end, (tag, stop) => {
+      if (tag === FIELD.key) key = this.#proto.readString(stop);
+      else if (tag === FIELD.value) value = this.#readValue(this.#proto.enterField(stop), depth);
       else this.#proto.skip(tag, stop);
     });
     target.set(key, value);
   }
 
-  #value(end: number, depth: number): OtlpValue {
-    if (depth > OTLP_DEPTH_MAX) {
-      throw new BadRequest(`proto: value nested deeper than ${OTLP_DEPTH_MAX}`);
+  #readValue(end: number, depth: number): OtlpValue {
+    if (depth > MAX_OTLP_DEPTH) {
+      throw new BadRequest(`proto: value nested deeper than ${MAX_OTLP_DEPTH}`);
     }
     let value: OtlpValue = null;
-    this.#proto.fields(end, (tag, stop) => {
+    this.#proto.forEachField(end, (tag, stop) => {
       switch (tag) {
         case FIELD.text:
-          value = this.#proto.text(stop);
+          value = this.#proto.readString(stop);
           break;
         case FIELD.bool:
           value = this.#cursor.uvarint64() !== 0n;
@@ -178,16 +185,16 @@ class OtlpProtoReader {
           value = BigInt.asIntN(64, this.#cursor.uvarint64());
           break;
         case FIELD.double:
-          value = this.#proto.double(stop);
+          value = this.#proto.readDouble(stop);
           break;
         case FIELD.array:
-          value = this.#array(this.#proto.span(stop), depth + 1);
+          value = this.#readArray(this.#proto.enterField(stop), depth + 1);
           break;
         case FIELD.map:
-          value = this.#map(this.#proto.span(stop), depth + 1);
+          value = this.#readMap(this.#proto.enterField(stop), depth + 1);
           break;
         case FIELD.bytes:
-          value = this.#proto.bytes(stop);
+          value = this.#proto.readBytes(stop);
           break;
         default:
           this.#proto.skip(tag, stop);
@@ -196,21 +203,21 @@ class OtlpProtoReader {
     return value;
   }
 
-  #array(end: number, depth: number): OtlpValue[] {
+  #readArray(end: number, depth: number): OtlpValue[] {
     const items: OtlpValue[] = [];
-    this.#proto.fields(end, (tag, stop) => {
+    this.#proto.forEachField(end, (tag, stop) => {
       if (tag === FIELD.item) {
-        this.#builder.values.add();
-        items.push(this.#value(this.#proto.span(stop), depth));
+        this.#builder.valueLimiter.add();
+        items.push(this.#readValue(this.#proto.enterField(stop), depth));
       } else this.#proto.skip(tag, stop);
     });
     return items;
   }
 
-  #map(end: number, depth: number): OtlpMap {
+  #readMap(end: number, depth: number): OtlpMap {
     const map = new Map<string, OtlpValue>();
-    this.#proto.fields(end, (tag, stop) => {
-      if (tag === FIELD.item) this.#keyValue(this.#proto.span(stop), map, depth);
+    this.#proto.forEachField(end, (tag, stop) => {
+      if (tag === FIELD.item) this.#readKeyValue(this.#proto.enterField(stop), map, depth);
       else this.#proto.skip(tag, stop);
     });
     return map;

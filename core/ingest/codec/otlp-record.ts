@@ -6,12 +6,12 @@ import { toHex } from "../../lib/bytes/text.ts";
 import type { OtlpMap, OtlpValue } from "./otlp-value.ts";
 
 /** A nanosecond timestamp as two 32-bit halves. Zero means that it is not set. */
-export type Lanes = readonly [low: number, high: number];
+export type TimestampHalves = readonly [low: number, high: number];
 
 export interface OtlpRecord {
-  readonly time: Lanes;
+  readonly time: TimestampHalves;
   /** When the collector observed the record. */
-  readonly observed: Lanes;
+  readonly observed: TimestampHalves;
   readonly severityNumber: number;
   readonly severityText: string;
   /** A byte range for a string body, otherwise the decoded value. */
@@ -26,7 +26,7 @@ export interface OtlpRecord {
   readonly eventName: string;
 }
 
-const NO_TIME: Lanes = [0, 0];
+const NO_TIME: TimestampHalves = [0, 0];
 const NO_ATTRIBUTES: OtlpMap = new Map();
 
 export function createEmptyRecord() {
@@ -67,6 +67,6 @@ export function hexId(bytes: Uint8Array, start: number, end: number): string {
   return "";
 }
 
-export function isTimeSet(time: Lanes): boolean {
+export function isTimeSet(time: TimestampHalves): boolean {
   return time[0] !== 0 || time[1] !== 0;
 }

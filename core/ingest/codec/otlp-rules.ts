@@ -50,7 +50,7 @@ export class AttributeRules {
     if (cached !== undefined) return cached;
     const rule = this.#rules.find(({ names, regex }) => names.has(name) || regex?.test(name));
     const action = rule?.action ?? "structured_metadata";
-    if (this.#cache.size < CACHED_NAMES_MAX && name.length <= NAME_MAX)
+    if (this.#cache.size < MAX_CACHED_NAMES && name.length <= MAX_CACHED_NAME_LENGTH)
       this.#cache.set(name, action);
     return action;
   }
@@ -63,5 +63,5 @@ interface Rule {
 }
 
 /** Limits on the number and length of cached names. */
-const CACHED_NAMES_MAX = 4096;
-const NAME_MAX = 256;
+const MAX_CACHED_NAMES = 4096;
+const MAX_CACHED_NAME_LENGTH = 256;

@@ -9,17 +9,17 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import { addFields, isTimeSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
+import { addFields, isTimeSet, type OtlpRecord, type TimestampHalves } from "./otlp-record.ts";
 import type { AttributeRules, OtlpRules } from "./otlp-rules.ts";
 import {
   flattenOtlp,
   type OtlpMap,
   type OtlpValue,
   printOtlpValue,
-  ValueCount,
+  ValueLimiter,
 } from "./otlp-value.ts";
-import { checkLabelSize, LabelCount } from "./raw-stream.ts";
-import { PushMetadata, RowsBuilder, STREAMS_MAX, tooMany } from "./rows-builder.ts";
+import { checkLabelMapSize, LabelSizeLimiter } from "./raw-stream.ts";
+import { MAX_STREAMS, PushMetadata, RowsBuilder, tooMany } from "./rows-builder.ts";
 import { SERVICE_NAME, UNKNOWN_SERVICE } from "./service-name.ts";
 
 /** One stream of a push in OTLP. */
@@ -42,12 +42,12 @@ export interface OtlpScope {
  * Limits on the records, and on the resources plus scopes, in one push. Even a small body can
  * contain a huge number of empty ones.
  */
-export const RECORDS_MAX = 500_000;
-export const RESOURCES_AND_SCOPES_MAX = 500_000;
+export const MAX_RECORDS = 500_000;
+export const MAX_RESOURCES_AND_SCOPES = 500_000;
 /** The limit on the total length of flattened names, each of which repeats its parents' names. */
-const NESTED_NAMES_MAX = 1 << 26;
+const MAX_NESTED_NAME_CHARS = 1 << 26;
 /** The limit on the total length of the JSON that arrays and maps are formatted as. */
-const PRINTED_MAX = 1 << 25;
+const MAX_PRINTED_CHARS = 1 << 25;
 const INITIAL_ROWS = 16;
 
 type Pair = readonly [name: string, value: string];
@@ -60,13 +60,13 @@ interface PendingStream {
 }
 
 export class OtlpStreams {
-  readonly values = new ValueCount();
-  readonly #labelCount = new LabelCount();
+  readonly valueLimiter = new ValueLimiter();
+  readonly #labelSizeLimiter = new LabelSizeLimiter();
   readonly #pushMetadata = new PushMetadata();
   #printedChars = 0;
   readonly #rules: OtlpRules;
   /** The timestamp for records that have none. */
-  readonly #now: Lanes;
+  readonly #now: TimestampHalves;
   readonly #text = new ByteWriter(1 << 14);
   readonly #streams = new Map<string, PendingStream>();
   #resourceLabels: Pair[] = [];
@@ -91,7 +91,7 @@ export class OtlpStreams {
     this.#now = [low!, high!];
   }
 
-  resource(attributes: OtlpMap, dropped: number): void {
+  beginResource(attributes: OtlpMap, dropped: number): void {
     this.#beginResourceOrScope();
     const { resource } = this.#rules;
     const labels = new Map<string, string>();
@@ -105,7 +105,7 @@ export class OtlpStreams {
     this.#hasServiceName = service !== undefined && service !== null && service !== "";
   }
 
-  scope({ name, version, attributes, dropped }: OtlpScope): void {
+  beginScope({ name, version, attributes, dropped }: OtlpScope): void {
     this.#beginResourceOrScope();
     const target = new Map([
       ...textPair("scope_name", name),
@@ -116,8 +116,8 @@ export class OtlpStreams {
     this.#scopeMetadata = target;
   }
 
-  record(record: OtlpRecord): void {
-    if (this.#records++ === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
+  addRecord(record: OtlpRecord): void {
+    if (this.#records++ === MAX_RECORDS) throw tooMany("records", MAX_RECORDS);
     const labels = this.#recordLabels;
     const metadata = this.#metadata;
     labels.clear();
@@ -129,15 +129,16 @@ export class OtlpStreams {
       labels.set("severity_text", severityText);
     }
     const { rows } = this.#getOrCreateStream(labels);
-    this.#addPairs(rows);
+    this.#addRowMetadata(rows);
 
     const start = this.#text.size;
     this.#appendLine(record.body);
     const { time, observed } = record;
-    const lanes = isTimeSet(time) ? time : isTimeSet(observed) ? observed : this.#now;
-    rows.addLanes(lanes[0], lanes[1], start, this.#text.size);
+    const timestamp = isTimeSet(time) ? time : isTimeSet(observed) ? observed : this.#now;
+    rows.addWithTimeHalves(timestamp[0], timestamp[1], start, this.#text.size);
   }
 
+  /** Returns the finished streams. Call it after the last record. */
   take(): OtlpStream[] {
     const text = this.#text.view();
     return [...this.#streams.values()].map(({ rows, ...stream }) => ({
@@ -146,7 +147,7 @@ export class OtlpStreams {
     }));
   }
 
-  #addPairs(rows: RowsBuilder): void {
+  #addRowMetadata(rows: RowsBuilder): void {
     const recordMetadata = this.#metadata;
     const shared = (this.#sharedMetadata ??= new Map([
       ...this.#resourceMetadata,
@@ -156,16 +157,16 @@ export class OtlpStreams {
     for (const name of recordMetadata.keys()) {
       const sharedValue = shared.get(name);
       isShadowed ||= sharedValue !== undefined;
-      rows.pair(name, sharedValue ?? recordMetadata.get(name)!);
+      rows.addPair(name, sharedValue ?? recordMetadata.get(name)!);
     }
     if (!isShadowed) rows.sharedPairs(shared);
-    else for (const [name, text] of shared) if (!recordMetadata.has(name)) rows.pair(name, text);
+    else for (const [name, text] of shared) if (!recordMetadata.has(name)) rows.addPair(name, text);
   }
 
   #beginResourceOrScope(): void {
     this.#sharedMetadata = undefined;
-    if (this.#resourcesAndScopes++ === RESOURCES_AND_SCOPES_MAX)
-      throw tooMany("resources and scopes", RESOURCES_AND_SCOPES_MAX);
+    if (this.#resourcesAndScopes++ === MAX_RESOURCES_AND_SCOPES)
+      throw tooMany("resources and scopes", MAX_RESOURCES_AND_SCOPES);
   }
 
   #addAttributes(
@@ -173,7 +174,7 @@ export class OtlpStreams {
     rules: AttributeRules,
     { labels, metadata }: { labels: Map<string, string>; metadata: Map<string, string> },
   ): void {
-    this.values.release();
+    this.valueLimiter.resetRecordCount();
     for (const [name, value] of attributes) {
       const action = rules.actionFor(name);
       if (action === "drop") continue;
@@ -186,19 +187,19 @@ export class OtlpStreams {
     flattenOtlp(name, value, (key, inner) => {
       const text = this.#print(inner);
       if (key !== name) this.#nestedNameChars += key.length;
-      if (this.#nestedNameChars > NESTED_NAMES_MAX) {
-        throw tooMany("characters of names of nested attributes", NESTED_NAMES_MAX);
+      if (this.#nestedNameChars > MAX_NESTED_NAME_CHARS) {
+        throw tooMany("characters of names of nested attributes", MAX_NESTED_NAME_CHARS);
       }
       if (text === "") return;
-      target.set(this.#pushMetadata.name(key), text);
+      target.set(this.#pushMetadata.normalizeName(key), text);
     });
   }
 
   #print(value: OtlpValue): string {
     const text = printOtlpValue(value);
     if (typeof value === "object") this.#printedChars += text.length;
-    if (this.#printedChars > PRINTED_MAX)
-      throw tooMany("characters of arrays and maps", PRINTED_MAX);
+    if (this.#printedChars > MAX_PRINTED_CHARS)
+      throw tooMany("characters of arrays and maps", MAX_PRINTED_CHARS);
     return text;
   }
 
@@ -209,7 +210,7 @@ export class OtlpStreams {
   }
 
   #getOrCreateStream(recordLabels: ReadonlyMap<string, string>): PendingStream {
-    if (recordLabels.size > 0) checkLabelSize(recordLabels);
+    if (recordLabels.size > 0) checkLabelMapSize(recordLabels);
     const key = recordLabels.size === 0 ? "" : JSON.stringify([...recordLabels]);
     const cached = this.#byRecordLabels.get(key);
     if (cached !== undefined) return cached;
@@ -218,7 +219,7 @@ export class OtlpStreams {
     if (pairs.size === 0) {
       pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
     }
-    checkLabelSize(pairs);
+    checkLabelMapSize(pairs);
     const labels = createLabels(pairs);
     const labelText = printLabels(labels);
     const hasServiceName = this.#hasServiceName;
@@ -226,8 +227,8 @@ export class OtlpStreams {
     const streamKey = `${hasServiceName} ${labelText}`;
     let stream = this.#streams.get(streamKey);
     if (stream === undefined) {
-      if (this.#streams.size === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
-      this.#labelCount.add(labelText);
+      if (this.#streams.size === MAX_STREAMS) throw tooMany("streams", MAX_STREAMS);
+      this.#labelSizeLimiter.add(labelText);
       stream = {
         labels,
         labelText,

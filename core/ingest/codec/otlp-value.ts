@@ -23,33 +23,33 @@ export type OtlpValue =
 export type OtlpMap = ReadonlyMap<string, OtlpValue>;
 
 /** The maximum nesting depth of arrays and maps. */
-export const OTLP_DEPTH_MAX = 64;
+export const MAX_OTLP_DEPTH = 64;
 
 /** The maximum number of attributes and array items in one push. */
-const VALUES_MAX = 1 << 22;
+const MAX_VALUES = 1 << 22;
 /** The same limit for one record, resource or scope, whose values are in memory together. */
-const RECORD_VALUES_MAX = 1 << 18;
+const MAX_RECORD_VALUES = 1 << 18;
 /**
  * The limit on the characters in one array or map. Escaping may make its JSON six times as long.
  */
-const STRUCTURED_TEXT_MAX = 1 << 22;
+const MAX_STRUCTURED_TEXT = 1 << 22;
 
 /**
  * Enforces the limits on values during decoding, before a flood of empty values can exhaust memory.
  */
-export class ValueCount {
+export class ValueLimiter {
   #values = 0;
   #recordValues = 0;
 
   /** Resets the per-record count. Call it when a record, resource or scope is complete. */
-  release(): void {
+  resetRecordCount(): void {
     this.#recordValues = 0;
   }
 
   add(): void {
-    if (this.#recordValues++ === RECORD_VALUES_MAX)
-      throw tooMany("attributes and values in one record", RECORD_VALUES_MAX);
-    if (this.#values++ === VALUES_MAX) throw tooMany("attributes and values", VALUES_MAX);
+    if (this.#recordValues++ === MAX_RECORD_VALUES)
+      throw tooMany("attributes and values in one record", MAX_RECORD_VALUES);
+    if (this.#values++ === MAX_VALUES) throw tooMany("attributes and values", MAX_VALUES);
   }
 }
 
@@ -60,8 +60,8 @@ export function printOtlpValue(value: OtlpValue): string {
   if (typeof value === "boolean" || typeof value === "bigint") return String(value);
   if (typeof value === "number") return printDouble(value);
   if (value instanceof Uint8Array) return toBase64(value);
-  if (textLength(value) > STRUCTURED_TEXT_MAX)
-    throw tooMany("characters in one array or map", STRUCTURED_TEXT_MAX);
+  if (textLength(value) > MAX_STRUCTURED_TEXT)
+    throw tooMany("characters in one array or map", MAX_STRUCTURED_TEXT);
   return printJson(value);
 }
 

@@ -12,7 +12,7 @@ import type { OtlpConfig } from "../../model/limits.ts";
 import { otlpJsonSteps } from "./otlp-json.ts";
 import { otlpProtoSteps } from "./otlp-proto.ts";
 import { compileOtlpRules } from "./otlp-rules.ts";
-import { OtlpStreams, RECORDS_MAX } from "./otlp-streams.ts";
+import { MAX_RECORDS, OtlpStreams } from "./otlp-streams.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 const TIME = 1_763_880_372_123_456_789n;
@@ -360,12 +360,12 @@ test("truncated or corrupted protobuf throws only BadRequest", () => {
 });
 
 test("too many empty records are rejected, naming the limit", () => {
-  const records = new Uint8Array(2 * (RECORDS_MAX + 1));
+  const records = new Uint8Array(2 * (MAX_RECORDS + 1));
   for (let at = 0; at < records.length; at += 2) records[at] = 0x12;
   const body = request(new ProtoWriter().bytes(2, records)).take();
   assert.throws(() => decodeStreams(otlpProtoSteps, body), {
     name: "LimitExceeded",
     status: 413,
-    message: `push has more than ${RECORDS_MAX} records, split it into smaller pushes`,
+    message: `push has more than ${MAX_RECORDS} records, split it into smaller pushes`,
   });
 });

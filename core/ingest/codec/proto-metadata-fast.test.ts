@@ -29,6 +29,11 @@ const TEXTS = [
 /** Prepending this unknown field to a pair forces the general decoder. */
 const UNKNOWN_FIELD = [0x78, 0];
 
+/**
+ * Encodes and decodes a push. `streams[stream][entry]` lists an entry's encoded metadata pairs, and
+ * `prefix` is prepended to each pair. Returns the names and values of each entry, or the error
+ * message.
+ */
 function decode(streams: Uint8Array[][][], prefix: number[]): string[][][] | string {
   const body = new ProtoWriter();
   for (const entries of streams) {

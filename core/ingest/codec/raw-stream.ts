@@ -1,6 +1,10 @@
-/** Decoded streams whose labels are not yet parsed, and their size limits. */
+/**
+ * The output of the push decoders: streams whose labels are still unparsed text. This file also
+ * limits the size of labels, both per stream and per push, so that one request cannot exhaust
+ * memory.
+ */
 import type { Block } from "../../model/block.ts";
-import { STREAMS_MAX, tooMany } from "./rows-builder.ts";
+import { MAX_STREAMS, tooMany } from "./rows-builder.ts";
 
 export interface RawStream {
   /** The labels as the client sent them, such as `{app="x"}`. */
@@ -10,30 +14,33 @@ export interface RawStream {
 }
 
 /** The limit on label characters in a push. Parsed labels take about a hundred times their size. */
-const LABEL_CHARS_MAX = 1 << 24;
-const STREAM_LABEL_CHARS_MAX = 1 << 21;
+const MAX_LABEL_CHARS = 1 << 24;
+const MAX_STREAM_LABEL_CHARS = 1 << 21;
 
 /** Sums the label characters of a push, and throws LimitExceeded (413) above the limits. */
-export class LabelCount {
-  #chars = 0;
+export class LabelSizeLimiter {
+  #totalChars = 0;
 
   add({ length }: string): void {
-    this.#chars += length;
-    if (this.#chars > LABEL_CHARS_MAX) throw tooMany("characters of labels", LABEL_CHARS_MAX);
-    checkStreamLabels(length);
+    this.#totalChars += length;
+    if (this.#totalChars > MAX_LABEL_CHARS) throw tooMany("characters of labels", MAX_LABEL_CHARS);
+    enforcePerStreamCharLimit(length);
   }
 }
 
-/** Checks the size of one stream's labels before they are quoted, since quoting can multiply it. */
-export function checkLabelSize(labels: ReadonlyMap<string, string>): void {
+/**
+ * Applies the per-stream limit to labels that are still a map. Call it before formatting them as
+ * text, because escaping can multiply their size.
+ */
+export function checkLabelMapSize(labels: ReadonlyMap<string, string>): void {
   let chars = 0;
   for (const [name, value] of labels) chars += name.length + value.length;
-  checkStreamLabels(chars);
+  enforcePerStreamCharLimit(chars);
 }
 
-function checkStreamLabels(chars: number): void {
-  if (chars > STREAM_LABEL_CHARS_MAX)
-    throw tooMany("characters of labels in one stream", STREAM_LABEL_CHARS_MAX);
+function enforcePerStreamCharLimit(chars: number): void {
+  if (chars > MAX_STREAM_LABEL_CHARS)
+    throw tooMany("characters of labels in one stream", MAX_STREAM_LABEL_CHARS);
 }
 
 /**
@@ -42,11 +49,11 @@ function checkStreamLabels(chars: number): void {
  */
 export class RawStreams {
   readonly #streams: RawStream[] = [];
-  readonly #labels = new LabelCount();
+  readonly #labelSizeLimiter = new LabelSizeLimiter();
 
   add(stream: RawStream): void {
-    if (this.#streams.length === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
-    this.#labels.add(stream.labelText);
+    if (this.#streams.length === MAX_STREAMS) throw tooMany("streams", MAX_STREAMS);
+    this.#labelSizeLimiter.add(stream.labelText);
     this.#streams.push(stream);
   }
 

@@ -1,14 +1,16 @@
 /**
- * Builds the columnar blocks of a push as a decoder adds rows. All streams of a push get views of
- * the same buffers, which avoids allocations per stream. Metadata names and values are stored once
- * per stream, as numbered symbols.
+ * Builds the columnar blocks of a push, one per stream. For each row (log entry), a decoder adds
+ * its metadata pairs and then the row itself; `take` finishes the stream. Lines are not copied: a
+ * row stores start and end offsets into a text buffer. All streams of a push get views of the same
+ * column arrays, which avoids allocations per stream. Each distinct metadata name or value is
+ * stored once per stream as a "symbol", and a pair is two symbol indexes.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";
-import { setLanes, setTime } from "./timestamp-column.ts";
+import { setTime, setTimeHalves } from "./timestamp-column.ts";
 
 const INITIAL_ROWS = 256;
 
@@ -16,15 +18,15 @@ const INITIAL_ROWS = 256;
  * Limits on the lines and metadata pairs of a push. Empty ones are tiny on the wire but not in
  * memory.
  */
-const ROWS_MAX = 1 << 22;
-const PAIRS_MAX = 1 << 22;
+const MAX_ROWS = 1 << 22;
+const MAX_PAIRS = 1 << 22;
 /** The limit on symbols, summed over the streams of a push. */
-const SYMBOLS_MAX = 1 << 20;
-const NAME_CHARS_MAX = 1 << 18;
+const MAX_SYMBOLS = 1 << 20;
+const MAX_NAME_CHARS = 1 << 18;
 /** The limit on streams in a push, including empty ones, which take only two bytes. */
-export const STREAMS_MAX = 100_000;
+export const MAX_STREAMS = 100_000;
 
-const CACHED_NAMES_MAX = 10_000;
+const MAX_CACHED_NAMES = 10_000;
 
 /** The metadata counters and name cache that all builders of one push share. */
 export class PushMetadata {
@@ -33,12 +35,12 @@ export class PushMetadata {
   readonly #names = new Map<string, string>();
 
   /** Normalizes a name to a valid label name, as Loki 3 does, so that queries can refer to it. */
-  name(text: string): string {
+  normalizeName(text: string): string {
     const cached = this.#names.get(text);
     if (cached !== undefined) return cached;
-    if (text.length > NAME_CHARS_MAX)
-      throw tooMany("characters in one metadata name", NAME_CHARS_MAX);
-    if (this.#names.size === CACHED_NAMES_MAX) this.#names.clear();
+    if (text.length > MAX_NAME_CHARS)
+      throw tooMany("characters in one metadata name", MAX_NAME_CHARS);
+    if (this.#names.size === MAX_CACHED_NAMES) this.#names.clear();
     const name = metadataName(text);
     this.#names.set(text, name);
     return name;
@@ -48,7 +50,7 @@ export class PushMetadata {
 export class RowsBuilder {
   #times: BigInt64Array<ArrayBuffer>;
   /** A view of `#times` as 32-bit halves, with the low half first. */
-  #lanes: Uint32Array<ArrayBuffer>;
+  #timeHalves: Uint32Array<ArrayBuffer>;
   #starts: Uint32Array;
   #ends: Uint32Array;
   #rows = 0;
@@ -61,7 +63,7 @@ export class RowsBuilder {
   readonly #symbolIndexes = new Map<string, number>();
   readonly #pairs = new PairList();
   /** The index of each row's first pair within the stream, up to the last row with metadata. */
-  readonly #firsts: number[] = [];
+  readonly #firstPairByRow: number[] = [];
   #streamFirstPair = 0;
   /** The map last passed to `sharedPairs`, cached together with its symbol indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
@@ -71,7 +73,7 @@ export class RowsBuilder {
   constructor(rows = INITIAL_ROWS, push = new PushMetadata()) {
     this.#push = push;
     this.#times = new BigInt64Array(rows);
-    this.#lanes = new Uint32Array(this.#times.buffer);
+    this.#timeHalves = new Uint32Array(this.#times.buffer);
     this.#starts = new Uint32Array(rows);
     this.#ends = new Uint32Array(rows);
   }
@@ -84,28 +86,34 @@ export class RowsBuilder {
   /** Adds a row whose line is `text[start, end)`. `nanos` may be negative or above a second. */
   add(seconds: number, nanos: number, start: number, end: number): void {
     const row = this.#appendRow(start, end);
-    setTime(this.#lanes, row, seconds, nanos);
+    setTime(this.#timeHalves, row, seconds, nanos);
   }
 
   /** Adds a row from the 32-bit halves of its unsigned nanoseconds, clamped to 63 bits. */
-  addLanes(low: number, high: number, start: number, end: number): void {
+  addWithTimeHalves(low: number, high: number, start: number, end: number): void {
     const row = this.#appendRow(start, end);
     const overflows = high > 0x7fffffff;
-    setLanes(this.#lanes, row, overflows ? 0xffffffff : low, overflows ? 0x7fffffff : high);
+    setTimeHalves(
+      this.#timeHalves,
+      row,
+      overflows ? 0xffffffff : low,
+      overflows ? 0x7fffffff : high,
+    );
   }
 
   /**
    * Adds metadata to the next row. Empty values are dropped, since queries treat them as absent.
    */
-  pair(name: string, value: string): void {
+  addPair(name: string, value: string): void {
     if (value === "") return;
-    this.symbolPair(this.nameSymbol(name), this.symbol(value));
+    this.addSymbolPair(this.internName(name), this.internSymbol(value));
   }
 
   /**
-   * Like `pair`, with results of `nameSymbol` and `symbol`, which are valid until the stream ends.
+   * Adds a metadata pair to the next row, given the symbol indexes of its name and value. Symbol
+   * indexes are valid until the stream ends.
    */
-  symbolPair(name: number, value: number): void {
+  addSymbolPair(name: number, value: number): void {
     this.#beginPairs(1);
     this.#pairs.add(name, value);
   }
@@ -116,7 +124,7 @@ export class RowsBuilder {
       this.#shared = shared;
       this.#sharedSymbols = [];
       for (const [name, value] of shared)
-        if (value !== "") this.#sharedSymbols.push(this.nameSymbol(name), this.symbol(value));
+        if (value !== "") this.#sharedSymbols.push(this.internName(name), this.internSymbol(value));
     }
     const symbols = this.#sharedSymbols;
     this.#beginPairs(symbols.length / 2);
@@ -148,14 +156,14 @@ export class RowsBuilder {
 
   #beginPairs(count: number): void {
     this.#push.pairs += count;
-    if (this.#push.pairs > PAIRS_MAX) throw tooMany("metadata pairs", PAIRS_MAX);
-    while (this.#firsts.length <= this.rows)
-      this.#firsts.push(this.#pairs.count - this.#streamFirstPair);
+    if (this.#push.pairs > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
+    while (this.#firstPairByRow.length <= this.rows)
+      this.#firstPairByRow.push(this.#pairs.count - this.#streamFirstPair);
   }
 
   #resetSymbols(): void {
-    if (this.#firsts.length === 0) return;
-    this.#firsts.length = 0;
+    if (this.#firstPairByRow.length === 0) return;
+    this.#firstPairByRow.length = 0;
     this.#shared = undefined;
     this.#symbols = [];
     this.#symbolSizes = [];
@@ -164,7 +172,7 @@ export class RowsBuilder {
 
   #appendRow(start: number, end: number): number {
     const row = this.#rows;
-    if (row === ROWS_MAX) throw tooMany("lines", ROWS_MAX);
+    if (row === MAX_ROWS) throw tooMany("lines", MAX_ROWS);
     if (row === this.#starts.length) this.#grow();
     this.#starts[row] = start;
     this.#ends[row] = end;
@@ -176,24 +184,24 @@ export class RowsBuilder {
     const count = this.#pairs.count - this.#streamFirstPair;
     if (count === 0) return undefined;
     const firsts = new Uint32Array(last - first + 1).fill(count);
-    firsts.set(this.#firsts);
+    firsts.set(this.#firstPairByRow);
     return {
       symbols: this.#symbols,
       symbolSizes: this.#symbolSizes,
       firsts,
-      pairs: this.#pairs.from(this.#streamFirstPair),
+      pairs: this.#pairs.viewFrom(this.#streamFirstPair),
     };
   }
 
-  nameSymbol(name: string): number {
-    return this.symbol(this.#push.name(name));
+  internName(name: string): number {
+    return this.internSymbol(this.#push.normalizeName(name));
   }
 
-  symbol(text: string): number {
+  internSymbol(text: string): number {
     const cached = this.#symbolIndexes.get(text);
     if (cached !== undefined) return cached;
-    if (this.#push.symbols++ === SYMBOLS_MAX)
-      throw tooMany("distinct metadata names and values", SYMBOLS_MAX);
+    if (this.#push.symbols++ === MAX_SYMBOLS)
+      throw tooMany("distinct metadata names and values", MAX_SYMBOLS);
     this.#symbolIndexes.set(text, this.#symbols.length);
     this.#symbolSizes.push(utf8Size(text));
     return this.#symbols.push(text) - 1;
@@ -208,7 +216,7 @@ export class RowsBuilder {
     const times = new BigInt64Array(rows);
     times.set(this.#times);
     this.#times = times;
-    this.#lanes = new Uint32Array(times.buffer);
+    this.#timeHalves = new Uint32Array(times.buffer);
     this.#starts = growArray(this.#starts, rows);
     this.#ends = growArray(this.#ends, rows);
   }
@@ -246,7 +254,7 @@ export class PairList {
   }
 
   /** Returns a view of the pairs from `first` on. */
-  from(first: number): Uint32Array {
+  viewFrom(first: number): Uint32Array {
     return this.#numbers.subarray(2 * first, 2 * this.count);
   }
 }

@@ -1,6 +1,11 @@
 /**
  * Adds structured metadata that the distributor derives, such as log levels, to the metadata that
  * the client sent.
+ *
+ * A block's metadata has three arrays. `symbols` holds the strings. `pairs` holds two symbol
+ * indexes per pair, for its name and value. The pairs of row r are numbered from `firsts[r]` up to,
+ * but excluding, `firsts[r + 1]`. The exported functions are generators that yield regularly, so
+ * that the caller can pause.
  */
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -38,7 +43,7 @@ export function* addMetadata(
     if (endsStep(row)) yield;
   }
   if (pairs.count === 0) return block;
-  return { ...block, metadata: { symbols, firsts, pairs: pairs.from(0) } };
+  return { ...block, metadata: { symbols, firsts, pairs: pairs.viewFrom(0) } };
 }
 
 const NO_METADATA: MetadataColumn = {
@@ -60,8 +65,8 @@ class ClientPairs {
   readonly #idBySymbol: Uint32Array;
   /** For each name ID, its first pair in the last row that had it, or -1 if omitted. */
   readonly #pairByName = [-1];
-  #first = 0;
-  #end = 0;
+  #rowFirstPair = 0;
+  #rowEndPair = 0;
 
   constructor(column = NO_METADATA) {
     this.#column = column;
@@ -76,25 +81,26 @@ class ClientPairs {
   seekRow(row: number): void {
     const { firsts, pairs } = this.#column;
     if (row >= firsts.length) return;
-    this.#first = firsts[row]!;
-    this.#end = firsts[row + 1]!;
-    for (let pair = this.#end - 1; pair >= this.#first; pair--)
+    this.#rowFirstPair = firsts[row]!;
+    this.#rowEndPair = firsts[row + 1]!;
+    for (let pair = this.#rowEndPair - 1; pair >= this.#rowFirstPair; pair--)
       this.#pairByName[this.#nameId(pairs[2 * pair]!)] = pair;
   }
 
   get(name: string): string | undefined {
     const { symbols, pairs } = this.#column;
     const pair = this.#pairByName[this.#idByName.get(name) ?? 0]!;
-    return pair < this.#first ? undefined : symbols[pairs[2 * pair + 1]!];
+    return pair < this.#rowFirstPair ? undefined : symbols[pairs[2 * pair + 1]!];
   }
 
+  /** Excludes the current row's pairs with this name from `copyTo`. */
   omit(name: string): void {
     this.#pairByName[this.#idByName.get(name) ?? 0] = -1;
   }
 
   copyTo(list: PairList): void {
     const { pairs } = this.#column;
-    for (let pair = this.#first; pair < this.#end; pair++) {
+    for (let pair = this.#rowFirstPair; pair < this.#rowEndPair; pair++) {
       const name = pairs[2 * pair]!;
       if (this.#pairByName[this.#nameId(name)]! >= 0) list.add(name, pairs[2 * pair + 1]!);
     }

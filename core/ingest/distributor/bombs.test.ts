@@ -1,6 +1,8 @@
 /**
- * Tests bodies that are small on the wire but large, deep or slow to decode. Each must be rejected,
- * naming the limit, before memory is allocated.
+ * Tests push bodies that are small on the wire but large, deep or slow to decode. Each must be
+ * rejected with an error that names the limit. In the protobuf bodies, `message(n, bytes)` encodes
+ * field n, `nested([1, 2], bytes)` encodes field 2 inside field 1, and a byte pair such as `0x0a,
+ * 0` is a field tag with an empty value.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,6 +24,10 @@ import {
   surround,
 } from "./testing/bodies.ts";
 
+/**
+ * Registers a test that decoding the body throws BadRequest with this HTTP status and a short,
+ * matching message.
+ */
 function testRejects(
   name: string,
   kind: BodyFormat,
@@ -43,7 +49,7 @@ function testRejects(
   });
 }
 
-const TOO_MANY = (max: number, what: string) =>
+const limitErrorPattern = (max: number, what: string) =>
   new RegExp(`^push has more than ${max} ${what}, split it into smaller pushes$`);
 
 testRejects(
@@ -51,14 +57,14 @@ testRejects(
   "proto",
   () => repeatBytes(100_001, Uint8Array.of(0x0a, 0)),
   413,
-  TOO_MANY(100_000, "streams"),
+  limitErrorPattern(100_000, "streams"),
 );
 testRejects(
   "a flood of empty streams",
   "json",
   () => surround('{"streams":[', repeatBytes(100_001, "{},"), "{}]}"),
   413,
-  TOO_MANY(100_000, "streams"),
+  limitErrorPattern(100_000, "streams"),
 );
 testRejects(
   "an oversized label set",
@@ -68,49 +74,49 @@ testRejects(
     return utf8(`{"streams":[{"stream":{${pairs.join(",")}}}]}`);
   },
   413,
-  TOO_MANY(262_144, "members of a label"),
+  limitErrorPattern(262_144, "members of a label"),
 );
 testRejects(
   "an oversized label set",
   "proto",
   () => message(1, message(1, surround('{a="', repeatBytes(1 << 24, "x"), '"}'))),
   413,
-  TOO_MANY(1 << 24, "characters of labels"),
+  limitErrorPattern(1 << 24, "characters of labels"),
 );
 testRejects(
   "a flood of two-byte entries",
   "proto",
   () => message(1, repeatBytes((1 << 22) + 1, Uint8Array.of(0x12, 0))),
   413,
-  TOO_MANY(1 << 22, "lines"),
+  limitErrorPattern(1 << 22, "lines"),
 );
 testRejects(
   "a flood of empty resources",
   "otlp proto",
   () => repeatBytes(500_001, Uint8Array.of(0x0a, 0)),
   413,
-  TOO_MANY(500_000, "resources and scopes"),
+  limitErrorPattern(500_000, "resources and scopes"),
 );
 testRejects(
   "a flood of empty resources",
   "otlp json",
   () => surround('{"resourceLogs":[', repeatBytes(500_001, "{},"), "{}]}"),
   413,
-  TOO_MANY(500_000, "resources and scopes"),
+  limitErrorPattern(500_000, "resources and scopes"),
 );
 testRejects(
   "a flood of empty records",
   "otlp proto",
   () => nested([1, 2], repeatBytes(500_001, Uint8Array.of(0x12, 0))),
   413,
-  TOO_MANY(500_000, "records"),
+  limitErrorPattern(500_000, "records"),
 );
 testRejects(
   "a flood of empty attributes",
   "otlp proto",
   () => repeatBytes(17, otlpRecord(repeatBytes(1 << 18, Uint8Array.of(0x32, 0)))),
   413,
-  TOO_MANY(1 << 22, "attributes and values"),
+  limitErrorPattern(1 << 22, "attributes and values"),
 );
 testRejects(
   "a flood of empty array elements",
@@ -122,39 +128,39 @@ testRejects(
       "{}]}}}]}]}]}",
     ),
   413,
-  TOO_MANY(1 << 18, "attributes and values in one record"),
+  limitErrorPattern(1 << 18, "attributes and values in one record"),
 );
 testRejects(
   "a flood of records followed by corrupt data",
   "otlp proto",
   () => nested([1, 2], surround("", repeatBytes(500_001, Uint8Array.of(0x12, 0)), "\0")),
   413,
-  TOO_MANY(500_000, "records"),
+  limitErrorPattern(500_000, "records"),
 );
 testRejects(
   "an array that grows when escaped",
   "otlp proto",
   () => otlpRecord(nested([5, 5, 1, 1], new Uint8Array((1 << 22) + 1))),
   413,
-  TOO_MANY(1 << 22, "characters in one array or map"),
+  limitErrorPattern(1 << 22, "characters in one array or map"),
 );
 testRejects(
   "a huge label",
   "json",
   () => utf8(`{"streams":[{"stream":{"a":"${"x".repeat(1 << 21)}"}}]}`),
   413,
-  TOO_MANY(1 << 21, "characters of labels in one stream"),
+  limitErrorPattern(1 << 21, "characters of labels in one stream"),
 );
 testRejects(
   "a huge attribute name",
   "otlp proto",
   () => otlpRecord(attribute("a.".repeat(1 << 18), message(1, utf8("v")))),
   413,
-  TOO_MANY(1 << 18, "characters in one metadata name"),
+  limitErrorPattern(1 << 18, "characters in one metadata name"),
 );
 
 // The 100 kB name would prefix each of a thousand nested names.
-const LONG = "n".repeat(100_000);
+const LONG_NAME = "n".repeat(100_000);
 testRejects(
   "a long attribute name with many nested attributes",
   "otlp json",
@@ -164,11 +170,13 @@ testRejects(
       (_, index) => `{"key":"${index}","value":{"intValue":1}}`,
     );
     return utf8(
-      records(`{"attributes":[{"key":"${LONG}","value":{"kvlistValue":{"values":[${inner}]}}}]}`),
+      records(
+        `{"attributes":[{"key":"${LONG_NAME}","value":{"kvlistValue":{"values":[${inner}]}}}]}`,
+      ),
     );
   },
   413,
-  TOO_MANY(1 << 26, "characters of names of nested attributes"),
+  limitErrorPattern(1 << 26, "characters of names of nested attributes"),
 );
 testRejects(
   "a long attribute name with many nested attributes",
@@ -184,10 +192,10 @@ testRejects(
       ),
     );
     const map = message(6, Uint8Array.from(pairs.flatMap((bytes) => [...bytes])));
-    return otlpRecord(attribute(LONG, map));
+    return otlpRecord(attribute(LONG_NAME, map));
   },
   413,
-  TOO_MANY(1 << 26, "characters of names of nested attributes"),
+  limitErrorPattern(1 << 26, "characters of names of nested attributes"),
 );
 
 testRejects(
@@ -285,7 +293,7 @@ testRejects(
 );
 
 test("a false snappy size is rejected before that size is allocated", async () => {
-  const sized = (...size: number[]) => Uint8Array.of(...size, 0, 0x61);
+  const snappyWithSizeVarint = (...size: number[]) => Uint8Array.of(...size, 0, 0x61);
   const assertRejects = async (bytes: Uint8Array, status: number, text: RegExp) => {
     const reserved: number[] = [];
     const body = {
@@ -306,23 +314,23 @@ test("a false snappy size is rejected before that size is allocated", async () =
   };
   const CORRUPT = /^snappy: corrupt input$/;
   await assertRejects(
-    sized(0xff, 0xff, 0xff, 0xff, 0x0f),
+    snappyWithSizeVarint(0xff, 0xff, 0xff, 0xff, 0x0f),
     400,
     /^received message larger than max \(4294967295 vs 2147483647\)$/,
   );
-  await assertRejects(sized(0xff, 0xff, 0xff, 0xff, 0x07), 400, CORRUPT);
+  await assertRejects(snappyWithSizeVarint(0xff, 0xff, 0xff, 0xff, 0x07), 400, CORRUPT);
   await assertRejects(
-    sized(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01),
+    snappyWithSizeVarint(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01),
     400,
     /^(snappy: corrupt input|received message larger)/,
   );
   await assertRejects(
-    sized(0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x01),
+    snappyWithSizeVarint(0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x01),
     400,
     CORRUPT,
   );
-  await assertRejects(sized(2), 400, CORRUPT);
-  await assertRejects(sized(0), 400, CORRUPT);
+  await assertRejects(snappyWithSizeVarint(2), 400, CORRUPT);
+  await assertRejects(snappyWithSizeVarint(0), 400, CORRUPT);
   await assertRejects(
     snappyEncodeBlock(new Uint8Array(1001)),
     413,

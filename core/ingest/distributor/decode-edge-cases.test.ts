@@ -1,4 +1,8 @@
-/** Tests unusual but valid push bodies and the rows they decode to. */
+/**
+ * Tests unusual but valid push bodies and the rows they decode to. An expected stream is written as
+ * `[labels, ...rows]`, and a row as `[nanoseconds, line, ...metadata names and values]`. The test
+ * decoders give OTLP records without a timestamp the time 7.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";

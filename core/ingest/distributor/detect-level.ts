@@ -1,4 +1,9 @@
-/** Computes Loki 3's `detected_level` metadata from the labels, the metadata or the line itself. */
+/**
+ * Computes Loki 3's `detected_level` metadata for pushed lines. The level comes from the first
+ * source that has one: existing `detected_level` metadata, a level label, level metadata, the
+ * OpenTelemetry severity number, or the line. Within a line, a JSON or logfmt level field wins over
+ * a keyword such as "ERROR" in the text.
+ */
 
 import { fieldLevel, type LevelNames } from "../../analysis/logfile/field-level.ts";
 import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../analysis/logfile/line-fields.ts";
@@ -78,35 +83,36 @@ const BEFORE_VALUE = 4;
 const NAME_START = 8;
 const WORD_CHAR = 16;
 const BYTE_FLAGS = new Uint8Array(256);
-function mark(flags: number, bytes: string): void {
+function setByteFlags(flags: number, bytes: string): void {
   for (const byte of utf8(bytes)) BYTE_FLAGS[byte]! |= flags;
 }
-mark(LEFT_DELIMITER, ' \t\n\v\f\r[({"=');
-mark(RIGHT_DELIMITER, ' \t\n[](){}:,!"=');
-mark(BEFORE_VALUE, '"=');
+setByteFlags(LEFT_DELIMITER, ' \t\n\v\f\r[({"=');
+setByteFlags(RIGHT_DELIMITER, ' \t\n[](){}:,!"=');
+setByteFlags(BEFORE_VALUE, '"=');
 for (let byte = 0; byte < 128; byte++)
   if (/\w/.test(String.fromCharCode(byte))) BYTE_FLAGS[byte]! |= WORD_CHAR;
-for (const [first] of LEVEL_NAMES.keys()) mark(NAME_START, first! + first!.toUpperCase());
+for (const [first] of LEVEL_NAMES.keys()) setByteFlags(NAME_START, first! + first!.toUpperCase());
 // A non-ASCII byte may belong to Unicode whitespace.
 BYTE_FLAGS.fill(LEFT_DELIMITER, 128);
 
 const BACKSLASH = 0x5c;
 const LETTER_U = 0x75;
 const LOWERCASE_BIT = 0x20;
-const NAMES = Array.from(LEVEL_NAMES, ([name, level]) => ({
+const LEVEL_SPELLINGS = Array.from(LEVEL_NAMES, ([name, level]) => ({
   bytes: utf8(name),
   level,
   isWord: LEVEL_WORDS.has(name),
 }));
-type Name = (typeof NAMES)[number];
+type LevelSpelling = (typeof LEVEL_SPELLINGS)[number];
 
 /** The level names, indexed by the low five bits of each of their first two letters. */
-const NAMES_BY_PREFIX: (Name[] | undefined)[] = new Array(1024).fill(undefined);
-for (const name of NAMES) (NAMES_BY_PREFIX[prefixKey(name.bytes, 0)] ??= []).push(name);
+const NAMES_BY_PREFIX: (LevelSpelling[] | undefined)[] = new Array(1024).fill(undefined);
+for (const name of LEVEL_SPELLINGS) (NAMES_BY_PREFIX[prefixKey(name.bytes, 0)] ??= []).push(name);
 
 /**
- * Returns the line's level, or undefined if the line must be parsed because a field might disagree
- * with the first level keyword.
+ * Returns the level of the line `text[start, end)`, or undefined if the line must be parsed. The
+ * scan tracks the first level keyword (`keywordLevel`), and any level name that follows `=` or `"`
+ * and so might be a field's value (`valueLevel`). Parsing is needed if they disagree.
  */
 export function detectLevelFast(text: Uint8Array, start: number, end: number): string | undefined {
   let keywordLevel: string | undefined;
@@ -119,7 +125,7 @@ export function detectLevelFast(text: Uint8Array, start: number, end: number): s
     if (byte === BACKSLASH && text[at + 1] === LETTER_U) return undefined;
     // Both conditions share a branch, because either alone is badly predicted.
     const mayBegin = (previousFlags & LEFT_DELIMITER) * (flags & NAME_START) !== 0;
-    const name = mayBegin ? nameAt(text, at, end) : undefined;
+    const name = mayBegin ? matchLevelName(text, at, end) : undefined;
     if (name !== undefined) {
       if (at > start && text[at - 1]! >= 128) return undefined;
       const after = at + name.bytes.length;
@@ -139,7 +145,7 @@ function prefixKey(text: Uint8Array, at: number): number {
 }
 
 /** Returns the level name that matches the whole word at `at`, ignoring case. */
-function nameAt(text: Uint8Array, at: number, end: number): Name | undefined {
+function matchLevelName(text: Uint8Array, at: number, end: number): LevelSpelling | undefined {
   const names = NAMES_BY_PREFIX[prefixKey(text, at)];
   if (names === undefined) return undefined;
   for (const name of names) {

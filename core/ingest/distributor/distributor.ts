@@ -179,8 +179,8 @@ export class Distributor {
   }
 
   /**
-   * This is a method rather than a closure, because each new generator function has its own
-   * prototype, which would deoptimize callers.
+   * Decodes a push in Loki's format and parses its labels. This is a method rather than a closure,
+   * because each new generator function has its own prototype, which would deoptimize callers.
    */
   *#decodeLoki(steps: Steps<RawStream[]>, limits: Limits): Steps<PushStream[]> {
     const streams: PushStream[] = [];
@@ -201,8 +201,8 @@ export class Distributor {
   }
 
   /**
-   * Throws the configured status while ingestion is blocked. With status 200 the push is dropped
-   * but acknowledged.
+   * Returns false unless the tenant's ingestion is blocked. A blocked push throws the configured
+   * status, except that status 200 returns true, so that the push is dropped but acknowledged.
    */
   #isBlocked(tenant: Tenant, streams: readonly PushStream[], limits: Limits): boolean {
     const { blockIngestionUntilMs: untilMs, blockIngestionStatusCode: status } = limits;
@@ -297,7 +297,10 @@ function toPushStream(labels: ParsedLabels, rows: Block, limits: Limits): PushSt
   return { labels: set.labels, labelText: set.text, rows };
 }
 
-/** Runs after validation, because limits apply only to what the client sent. */
+/**
+ * Adds discovered fields and log levels as metadata. It runs after validation, because limits apply
+ * only to what the client sent.
+ */
 function* addDiscoveredMetadata(
   streams: readonly PushStream[],
   limits: Limits,

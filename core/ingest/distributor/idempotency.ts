@@ -7,11 +7,11 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Meter } from "../../ports/meter.ts";
 
-export const BATCH_HEADER = "Idempotency-Key";
+export const IDEMPOTENCY_HEADER = "Idempotency-Key";
 
 /** The size of one generation of keys. The cache keeps the current and the previous generation. */
-const BATCHES_MAX = 20_000;
-const ID_CHARS_MAX = 128;
+const MAX_KEYS_PER_GENERATION = 20_000;
+const MAX_ID_CHARS = 128;
 
 export class IdempotencyCache {
   readonly #meter: Meter;
@@ -31,7 +31,7 @@ export class IdempotencyCache {
     { tenant, id, bytes }: { tenant: Tenant; id: string | null; bytes: Uint8Array },
     store: () => Promise<unknown>,
   ): Promise<unknown> {
-    if (id === null || id === "" || id.length > ID_CHARS_MAX) return await store();
+    if (id === null || id === "" || id.length > MAX_ID_CHARS) return await store();
     const key = [tenant, id, bytes.length, crc32c(bytes)].join("\n");
     const inFlight = this.#inFlight.get(key);
     if (inFlight !== undefined || this.#currentKeys.has(key) || this.#previousKeys.has(key)) {
@@ -42,7 +42,7 @@ export class IdempotencyCache {
     this.#inFlight.set(key, storing);
     try {
       await storing;
-      if (this.#currentKeys.size >= BATCHES_MAX) {
+      if (this.#currentKeys.size >= MAX_KEYS_PER_GENERATION) {
         this.#previousKeys = this.#currentKeys;
         this.#currentKeys = new Set();
       }

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
+import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
 import { toHex } from "../../lib/bytes/text.ts";
@@ -21,7 +21,7 @@ import { remotePusher } from "./push-client.ts";
 test("recorded pushes re-encode to identical bytes", () => {
   const labels = new LabelCache();
   let count = 0;
-  for (const version of RECORDED) {
+  for (const version of RECORDED_VERSIONS) {
     for (const { path, messages } of recordedCalls(version)) {
       const [push] = messages;
       if (path !== PUSHER.push.path || push === undefined) continue;

@@ -6,7 +6,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 /** The maximum number of tracked tenants. An evicted tenant starts again with a full bucket. */
-const BUCKETS_MAX = 50_000;
+const MAX_BUCKETS = 50_000;
 
 export class RateLimiter {
   readonly #buckets = new Map<Tenant, TokenBucket>();
@@ -50,7 +50,7 @@ export class RateLimiter {
     if (existing !== undefined) return existing;
     const bucket = new TokenBucket(limits.ingestionBurstBytes, this.#clock.ticksMs());
     this.#buckets.set(tenant, bucket);
-    if (this.#buckets.size > BUCKETS_MAX) {
+    if (this.#buckets.size > MAX_BUCKETS) {
       const [oldest] = this.#buckets.keys();
       this.#buckets.delete(oldest!);
     }

@@ -14,7 +14,7 @@ import type {
 
 const NEWEST_WEIGHT = 0.4;
 /** A stream is forgotten once its average falls below this many bytes per second. */
-const BYTES_MIN = 1;
+const MIN_BYTES_PER_SECOND = 1;
 
 const ZERO_RATE: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
 
@@ -74,7 +74,7 @@ export class RateStore implements StreamRateLookup {
     const averages = new Map<string, TotalStreamRate>();
     for (const [key, previous] of this.#averages) {
       const average = updateAverage(previous, newest.get(key) ?? ZERO_RATE);
-      if (average.bytesPerSecond >= BYTES_MIN) averages.set(key, average);
+      if (average.bytesPerSecond >= MIN_BYTES_PER_SECOND) averages.set(key, average);
     }
     const { meter } = this.#deps;
     const expired = this.#averages.size - averages.size;

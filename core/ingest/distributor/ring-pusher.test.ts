@@ -17,6 +17,11 @@ type Behaviour = (streams: readonly PushStream[], attempt: number) => Promise<vo
 
 const STREAMS = Array.from({ length: 20 }, (_, at) => pushStream({ n: `${at}` }, [[1n, "x"]]));
 
+/**
+ * Starts pushing STREAMS with three replicas each. `behaviours` maps each ingester's ID to how it
+ * responds. In the result, `got` holds the streams that each ingester accepted, and `outcome()` is
+ * "stored", an error text, or undefined while the push is pending.
+ */
 async function startPush(behaviours: Readonly<Record<string, Behaviour>>) {
   const clock = new SimClock();
   const store = new MemoryRingStore();

@@ -30,7 +30,7 @@ export interface RingPusherDeps {
 /** The first retry delay, which doubles with each attempt. */
 const BACKOFF = { minMs: 100 };
 /** An ingester with a larger backlog is skipped, to bound memory. */
-const BACKLOG_BYTES_MAX = 16 << 20;
+const MAX_BACKLOG_BYTES = 16 << 20;
 
 export class RingPusher implements Pusher {
   readonly #deps: RingPusherDeps;
@@ -57,11 +57,11 @@ export class RingPusher implements Pusher {
       ).then(
         () => {
           inFlight.delete(replica);
-          for (const quorum of quorums) outcome.stored(quorum);
+          for (const quorum of quorums) outcome.recordSuccess(quorum);
         },
         (error) => {
           inFlight.delete(replica);
-          for (const quorum of quorums) outcome.failed(quorum, error);
+          for (const quorum of quorums) outcome.recordFailure(quorum, error);
         },
       );
       inFlight.set(replica, sent);
@@ -116,7 +116,7 @@ export class RingPusher implements Pusher {
   ): Promise<void> {
     const { pusherAt, clock, meter, retryMs } = this.#deps;
     const labels = { ingester: instance.address };
-    if ((this.#backlog.get(instance.id) ?? 0) > BACKLOG_BYTES_MAX) {
+    if ((this.#backlog.get(instance.id) ?? 0) > MAX_BACKLOG_BYTES) {
       meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
       throw new Unavailable(`ingester ${instance.address} is too far behind`);
     }
@@ -136,6 +136,10 @@ export class RingPusher implements Pusher {
   }
 }
 
+/**
+ * One ingester's part of a push. `quorums[i]` tracks `streams[i]`, and is shared with that stream's
+ * other replicas.
+ */
 interface Replica {
   readonly instance: RingInstance;
   readonly streams: PushStream[];
@@ -168,11 +172,11 @@ class PushOutcome {
     if (streams === 0) this.#resolve();
   }
 
-  stored(quorum: StreamQuorum): void {
+  recordSuccess(quorum: StreamQuorum): void {
     if (--quorum.acksNeeded === 0) this.#markStreamDecided();
   }
 
-  failed(quorum: StreamQuorum, error: unknown): void {
+  recordFailure(quorum: StreamQuorum, error: unknown): void {
     if (quorum.errorsLeft-- !== 0 || quorum.acksNeeded <= 0) return;
     if (!(error instanceof BadRequest)) {
       this.#reject(error);

@@ -23,8 +23,8 @@ import { selectRows } from "./validate.ts";
  * The maximum number of streams whose last assignment is cached. An evicted stream restarts at
  * shard 0.
  */
-const STREAMS_MAX = 100_000;
-const SHARDS_MAX = 1024;
+const MAX_STREAMS = 100_000;
+const MAX_SHARDS = 1024;
 
 export interface StreamSharderDeps {
   readonly rateOf: StreamRateLookup["rateOf"];
@@ -93,7 +93,7 @@ export class StreamSharder {
   #remember(key: string, assignment: Assignment): void {
     this.#assignments.delete(key);
     this.#assignments.set(key, assignment);
-    if (this.#assignments.size <= STREAMS_MAX) return;
+    if (this.#assignments.size <= MAX_STREAMS) return;
     const [oldest] = this.#assignments.keys();
     this.#assignments.delete(oldest!);
   }
@@ -116,7 +116,7 @@ interface Assignment {
 export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate: number): number {
   if (desiredRate <= 0) return 1;
   const expected = rate.bytesPerSecond + pushBytes * Math.min(rate.pushesPerSecond, 1);
-  return Math.min(SHARDS_MAX, Math.max(1, Math.ceil(expected / desiredRate)));
+  return Math.min(MAX_SHARDS, Math.max(1, Math.ceil(expected / desiredRate)));
 }
 
 // Moves old lines into streams labelled `__time_shard__`, each covering half the maximum chunk age.
@@ -126,7 +126,7 @@ export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate:
 const TIME_SHARD = "__time_shard__";
 
 /** The limit on time shards per pushed stream. Further lines stay in the original stream. */
-const TIME_SHARDS_MAX = 1024;
+const MAX_TIME_SHARDS = 1024;
 
 /**
  * Splits the rows older than `recentMs` (Unix milliseconds) into shards that each span `lengthMs`.
@@ -136,13 +136,13 @@ export function shardByTime(
   { recentMs, lengthMs }: { recentMs: number; lengthMs: number },
 ): readonly PushStream[] {
   const { labels, rows } = stream;
-  const lanes = toLanes(rows.times);
+  const timeHalves = toLanes(rows.times);
   const byShard = new Map<number, number[]>();
   for (let row = 0; row < rows.rows; row++) {
     // A double resolves current times to about 200 ns, and shard boundaries exactly.
-    const ms = ((lanes[2 * row + 1]! | 0) * 4294967296 + lanes[2 * row]!) / 1e6;
+    const ms = ((timeHalves[2 * row + 1]! | 0) * 4294967296 + timeHalves[2 * row]!) / 1e6;
     let shard = ms >= recentMs ? RECENT : Math.floor(ms / lengthMs);
-    if (byShard.size >= TIME_SHARDS_MAX && !byShard.has(shard)) shard = RECENT;
+    if (byShard.size >= MAX_TIME_SHARDS && !byShard.has(shard)) shard = RECENT;
     const shardRows = byShard.get(shard);
     if (shardRows === undefined) byShard.set(shard, [row]);
     else shardRows.push(row);

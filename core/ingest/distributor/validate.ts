@@ -57,11 +57,11 @@ export function* validate(
   const streams: PushStream[] = [];
   for (const stream of pushed) {
     if (stream.rows.rows === 0) continue;
-    const rows = validation.rows(stream);
+    const rows = validation.validateStream(stream);
     if (rows !== undefined) streams.push({ ...stream, rows });
     yield;
   }
-  validation.report(context.tenant, context.meter);
+  validation.recordMetrics(context.tenant, context.meter);
   let lines = 0;
   let bytes = 0;
   for (const { rows } of streams) {
@@ -93,7 +93,7 @@ class Validation {
   }
 
   /** Returns the valid rows, or undefined if there are none. */
-  rows({ labels, labelText, rows: block }: PushStream): Block | undefined {
+  validateStream({ labels, labelText, rows: block }: PushStream): Block | undefined {
     const { limits } = this.#entryValidator;
     if (limits.maxLineSizeTruncate && limits.maxLineSize > 0) this.#truncate(block, limits);
     const rejection = validateLabels(labels, labelText, {
@@ -121,7 +121,7 @@ class Validation {
   }
 
   /** Records the metrics of discarded and truncated lines. */
-  report(tenant: Tenant, meter: Meter): void {
+  recordMetrics(tenant: Tenant, meter: Meter): void {
     for (const [reason, { lines, bytes }] of this.#discarded) {
       meter.count("loki_discarded_samples_total", lines, { reason, tenant });
       meter.count("loki_discarded_bytes_total", bytes, { reason, tenant });
@@ -134,10 +134,10 @@ class Validation {
   }
 
   #filterEntries(labelText: string, block: Block): Block | undefined {
-    const lanes = toLanes(block.times);
+    const timeHalves = toLanes(block.times);
     let kept: number[] | undefined;
     for (let row = 0; row < block.rows; row++) {
-      const rejection = this.#entryValidator.validate(labelText, block, lanes, row);
+      const rejection = this.#entryValidator.validate(labelText, block, timeHalves, row);
       if (rejection === undefined) {
         kept?.push(row);
         continue;
@@ -189,9 +189,9 @@ function validateLabels(
   }: { limits: Limits; tenant: Tenant; policies: Policies; nowMs: number },
 ): Rejection | undefined {
   if (labels.length === 0) return MISSING_LABELS;
-  const namesMax = limits.maxLabelNamesPerSeries;
+  const maxNames = limits.maxLabelNamesPerSeries;
   const count = countNames(labels, limits);
-  if (namesMax > 0 && count > namesMax) return tooManyNames(text, count, namesMax);
+  if (maxNames > 0 && count > maxNames) return tooManyNames(text, count, maxNames);
   let previousName: string | undefined;
   for (const [name, value] of labels) {
     if (isLonger(name, limits.maxLabelNameLength)) return nameTooLong(text, name);
@@ -218,13 +218,13 @@ function countNames(labels: Labels, limits: Limits): number {
  * Whether the text exceeds a limit in UTF-8 bytes. A UTF-16 unit takes one to three bytes, so most
  * texts need not be encoded.
  */
-function isLonger(text: string, bytesMax: number): boolean {
-  if (bytesMax === 0 || text.length * 3 <= bytesMax) return false;
-  return text.length > bytesMax || utf8(text).length > bytesMax;
+function isLonger(text: string, maxBytes: number): boolean {
+  if (maxBytes === 0 || text.length * 3 <= maxBytes) return false;
+  return text.length > maxBytes || utf8(text).length > maxBytes;
 }
 
-// Validates the age, size and metadata of pushed entries. Timestamps are compared as 32-bit lanes,
-// so only rejected entries allocate.
+// Validates the age, size and metadata of pushed entries. Timestamps are compared as 32-bit halves
+// instead of BigInts, so only rejected entries allocate.
 
 /** A tenant's limits, with the time bounds precomputed for one push. */
 class EntryValidator {
@@ -244,12 +244,18 @@ class EntryValidator {
   }
 
   /**
-   * Returns why a row is rejected, or undefined if it is valid. `lanes` is a view of `block.times`.
+   * Returns why a row is rejected, or undefined if it is valid. `timeHalves` is a 32-bit view of
+   * `block.times`.
    */
-  validate(stream: string, block: Block, lanes: Uint32Array, row: number): Rejection | undefined {
+  validate(
+    stream: string,
+    block: Block,
+    timeHalves: Uint32Array,
+    row: number,
+  ): Rejection | undefined {
     const bounds = this.#bounds;
-    if (isBefore(lanes, row, bounds, 0)) return tooOld(stream, block.times[row]!, this);
-    if (isBefore(bounds, 1, lanes, row)) return tooNew(stream, block.times[row]!);
+    if (isBefore(timeHalves, row, bounds, 0)) return tooOld(stream, block.times[row]!, this);
+    if (isBefore(bounds, 1, timeHalves, row)) return tooNew(stream, block.times[row]!);
     const size = block.ends[row]! - block.starts[row]!;
     const { maxLineSize } = this.limits;
     if (size > maxLineSize && maxLineSize > 0) return lineTooLong(stream, size, maxLineSize);
@@ -264,10 +270,10 @@ class EntryValidator {
     const { limits } = this;
     if (!limits.allowStructuredMetadata) return metadataDisallowed(stream);
     const size = metadataBytes(metadata, row);
-    const sizeMax = limits.maxStructuredMetadataSize;
-    const countMax = limits.maxStructuredMetadataEntriesCount;
-    if (sizeMax > 0 && size > sizeMax) return metadataTooLarge(stream, size, sizeMax);
-    if (countMax > 0 && count > countMax) return metadataTooMany(stream, count, countMax);
+    const maxSize = limits.maxStructuredMetadataSize;
+    const maxCount = limits.maxStructuredMetadataEntriesCount;
+    if (maxSize > 0 && size > maxSize) return metadataTooLarge(stream, size, maxSize);
+    if (maxCount > 0 && count > maxCount) return metadataTooMany(stream, count, maxCount);
     return undefined;
   }
 }
@@ -293,15 +299,15 @@ export interface Truncated {
 }
 
 /**
- * Truncates lines in place to `sizeMax` bytes, ending in `identifier`. This is safe because the
+ * Truncates lines in place to `maxSize` bytes, ending in `identifier`. This is safe because the
  * distributor owns the buffer and lines only shrink.
  */
-function truncateLines(block: Block, sizeMax: number, identifier: string): Truncated {
-  const suffix = utf8(identifier).subarray(0, sizeMax);
+function truncateLines(block: Block, maxSize: number, identifier: string): Truncated {
+  const suffix = utf8(identifier).subarray(0, maxSize);
   let lines = 0;
   let bytes = 0;
   for (let row = 0; row < block.rows; row++) {
-    const excess = block.ends[row]! - block.starts[row]! - sizeMax;
+    const excess = block.ends[row]! - block.starts[row]! - maxSize;
     if (excess <= 0) continue;
     lines++;
     bytes += excess;
@@ -333,9 +339,9 @@ function incrementDuplicateTimestamps(block: Block): void {
 // Combines the errors of a push into one message, counting identical ones.
 
 /** The maximum number of distinct messages in a response. */
-const MESSAGES_MAX = 100;
+const MAX_MESSAGES = 100;
 /** The maximum length of one message, which may quote a stream with very many labels. */
-const MESSAGE_LENGTH_MAX = 16_384;
+const MAX_MESSAGE_LENGTH = 16_384;
 
 class GroupedErrors {
   /** The count of each distinct message, in order of first occurrence. */
@@ -344,11 +350,11 @@ class GroupedErrors {
 
   add(message: string, count = 1): void {
     const text =
-      message.length > MESSAGE_LENGTH_MAX ? `${message.slice(0, MESSAGE_LENGTH_MAX)}…` : message;
+      message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message;
     this.#count += count;
     const previous = this.#counts.get(text);
     if (previous !== undefined) this.#counts.set(text, previous + count);
-    else if (this.#counts.size < MESSAGES_MAX) this.#counts.set(text, count);
+    else if (this.#counts.size < MAX_MESSAGES) this.#counts.set(text, count);
   }
 
   /** Returns undefined if there are no errors. */

@@ -13,7 +13,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";
 import { createTimestampedKey, parseKeyTimestamp } from "../../storage/compactor/keys.ts";
-import { encodePushObject, PUSHES } from "./push-object.ts";
+import { encodePushObject, PUSHES_PREFIX } from "./push-object.ts";
 
 export interface InboxDeps {
   readonly objects: ObjectStore;
@@ -31,7 +31,7 @@ export class Inbox implements Pusher {
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
     const { objects, clock, random } = this.#deps;
-    const key = createTimestampedKey(`${PUSHES}${tenant}/`, clock.nowMs(), random);
+    const key = createTimestampedKey(`${PUSHES_PREFIX}${tenant}/`, clock.nowMs(), random);
     await objects.put(key, encodePushObject(streams));
   }
 }
@@ -44,7 +44,7 @@ export function inboxBarrier(objects: ObjectStore, logger: Logger): FlushBarrier
   return async (requests) => {
     const ready: DeleteRequest[] = [];
     for (const [tenant, tenantRequests] of groupBy(requests, (request) => request.tenant)) {
-      const oldest = await oldestPush(objects, `${PUSHES}${tenant}/`);
+      const oldest = await oldestPush(objects, `${PUSHES_PREFIX}${tenant}/`);
       const unblocked = tenantRequests.filter(
         ({ createdMs }) => oldest === undefined || createdMs < oldest.atMs,
       );

@@ -18,14 +18,14 @@ import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { decodeProto } from "../codec/decode-proto.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 
-export const PUSHES = "lokits/pushes/";
-export const DAMAGED_PUSHES = "lokits/damaged-pushes/";
+export const PUSHES_PREFIX = "lokits/pushes/";
+export const DAMAGED_PUSHES_PREFIX = "lokits/damaged-pushes/";
 
 /** The ASCII bytes "LKP1". */
 const MAGIC = 0x4c4b5031;
 const HEADER_SIZE = 8;
 /** Larger than any valid push. */
-const DECOMPRESSED_BYTES_MAX = 256 << 20;
+const MAX_DECOMPRESSED_BYTES = 256 << 20;
 
 export function encodePushObject(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const compressed = snappyEncodeBlock(encodePush(streams));
@@ -44,7 +44,7 @@ export function decodePushObject(bytes: Uint8Array): PushStream[] {
   }
   const compressed = bytes.subarray(HEADER_SIZE);
   if (view.getUint32(4) !== crc32c(compressed)) throw new Corrupt("checksum mismatch");
-  return decodeProto(snappyDecodeBlock(compressed, DECOMPRESSED_BYTES_MAX)).map(
+  return decodeProto(snappyDecodeBlock(compressed, MAX_DECOMPRESSED_BYTES)).map(
     ({ labelText, rows }) => {
       return { labels: parseLabels(labelText), labelText, rows };
     },
@@ -58,7 +58,7 @@ export function isLaterPushVersion(bytes: Uint8Array): boolean {
 
 /** Returns undefined if the key is not that of a push object. */
 export function parsePushTenant(key: string): Tenant | undefined {
-  const [name, stamp, ...extraSegments] = key.slice(PUSHES.length).split("/");
+  const [name, stamp, ...extraSegments] = key.slice(PUSHES_PREFIX.length).split("/");
   return name === undefined || stamp === undefined || extraSegments.length > 0
     ? undefined
     : storedTenant(name);

@@ -20,7 +20,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { NEW_SCHEMA } from "../../storage/store/index/discover-schema.ts";
 import { Inbox } from "./inbox.ts";
-import { PUSHES } from "./push-object.ts";
+import { PUSHES_PREFIX } from "./push-object.ts";
 import { storePushes } from "./store-pushes.ts";
 
 const NOW_MS = 1_795_418_191_500;
@@ -67,7 +67,7 @@ class Harness {
 
   async pendingKeys(): Promise<string[]> {
     const keys: string[] = [];
-    for await (const { key } of this.objects.list(PUSHES)) keys.push(key);
+    for await (const { key } of this.objects.list(PUSHES_PREFIX)) keys.push(key);
     return keys;
   }
 
@@ -126,7 +126,7 @@ test("stored pushes of several tenants are queryable and leave the inbox", async
 test("a crash before the index upload loses nothing, and one after it shows no duplicates", async () => {
   for (const fault of [
     { op: "put", path: "index/*" },
-    { op: "delete", path: `${PUSHES}*` },
+    { op: "delete", path: `${PUSHES_PREFIX}*` },
   ]) {
     const harness = new Harness();
     await harness.inbox.push(A, [createStream("web", 9, "one", "two")]);
@@ -172,7 +172,7 @@ test("a corrupt push is logged and moved out of the inbox, and the others are st
 
 test("a push of a later version stays in the inbox", async () => {
   const harness = new Harness();
-  const key = `${PUSHES}${A}/${NOW_MS}-5f3a9c0e77d1b2c4`;
+  const key = `${PUSHES_PREFIX}${A}/${NOW_MS}-5f3a9c0e77d1b2c4`;
   await harness.objects.put(key, utf8("LKP2 and its content"));
   assert.equal((await harness.store()).damaged, 1);
   assert.deepEqual(await harness.pendingKeys(), [key]);
@@ -210,7 +210,7 @@ test("a run writes no more chunks than its budget, even of a single push", async
 });
 
 test("a crash while a push is stored in part loses and duplicates nothing", async () => {
-  for (const path of ["index/*", `${PUSHES}*`]) {
+  for (const path of ["index/*", `${PUSHES_PREFIX}*`]) {
     const harness = new Harness();
     await harness.inbox.push(A, [createStream("a", 9, "one"), createStream("b", 9, "two")]);
     harness.objects.faults.add({ op: "put", path, nth: 1, stop: true });

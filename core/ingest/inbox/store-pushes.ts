@@ -19,11 +19,11 @@ import type { ChunkSink } from "../../storage/store/sink.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
 import {
-  DAMAGED_PUSHES,
+  DAMAGED_PUSHES_PREFIX,
   decodePushObject,
   encodePushObject,
   isLaterPushVersion,
-  PUSHES,
+  PUSHES_PREFIX,
   parsePushTenant,
 } from "./push-object.ts";
 
@@ -87,7 +87,7 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
     batch = [];
     bytes = 0;
   };
-  for await (const { key, size } of objects.list(PUSHES)) {
+  for await (const { key, size } of objects.list(PUSHES_PREFIX)) {
     if (totals.pushes >= budget.pushes || storedBytes >= budget.bytes || streamsLeft <= 0) break;
     if (parsePushTenant(key) === undefined) continue;
     batch.push(key);
@@ -166,7 +166,7 @@ async function quarantine(
   // A response that was damaged in transit must not replace the intact object.
   const reread = await objects.get(key);
   if (reread === undefined || !bytesEqual(reread, bytes)) return undefined;
-  const target = DAMAGED_PUSHES + key.slice(PUSHES.length);
+  const target = DAMAGED_PUSHES_PREFIX + key.slice(PUSHES_PREFIX.length);
   await objects.put(target, reread);
   await objects.delete(key);
   return target;

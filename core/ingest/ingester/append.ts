@@ -49,8 +49,9 @@ export interface PushRateDecision {
 }
 
 export interface AppendResult {
-  /** The accepted rows in order; undefined if all were accepted. */
+  /** The indexes of the accepted rows, or undefined if all were accepted. */
   readonly rows: Uint32Array | undefined;
+  /** The number of accepted rows. */
   readonly count: number;
   /** Rows that the chunk or stream already had. */
   readonly duplicates: number;
@@ -69,6 +70,10 @@ export interface Discarded {
   readonly bytes: number;
 }
 
+/**
+ * Returns how many nanoseconds an entry may lag behind its stream's newest before it counts as
+ * late.
+ */
 export function lateWindow({ maxChunkAgeMs }: IngesterSettings): bigint {
   return (BigInt(maxChunkAgeMs) * NS_PER_MS) / 2n;
 }
@@ -95,20 +100,24 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   };
 
   const { times, starts, ends } = rows;
-  // Timestamps are compared as 32-bit halves, since a BigInt per row would cost more than the
-  // append.
+  // `lanes` views each timestamp as two 32-bit halves, low half first. Comparing halves avoids a
+  // BigInt per row, which would cost more than the append.
   const lanes = toLanes(times);
   const lines = { lanes, text: rows.text, starts, ends };
-  let [highestHigh, highestLow] = splitHalves(stream.highestTime ?? 0n);
+  let [newestHigh, newestLow] = splitHalves(stream.highestTime ?? 0n);
   const { window, pushRate } = context;
-  let hasHighest = stream.highestTime !== undefined;
+  let hasNewest = stream.highestTime !== undefined;
   /** The last accepted row. While it is -1, the stream's last entry is used. */
-  let last = -1;
-  let current = ifOpen(stream.chunks.findLast(({ lateDay }) => lateDay === undefined));
+  let lastAcceptedRow = -1;
+  let openChunk = ifOpen(stream.chunks.findLast(({ lateDay }) => lateDay === undefined));
   for (let row = 0; row < rows.rows; row++) {
     const low = lanes[2 * row]!;
     const high = lanes[2 * row + 1]! | 0;
-    if (last < 0 ? stream.duplicatesLast(rows, row) : isDuplicateRow(rows, lines, last, row)) {
+    if (
+      lastAcceptedRow < 0
+        ? stream.duplicatesLast(rows, row)
+        : isDuplicateRow(rows, lines, lastAcceptedRow, row)
+    ) {
       duplicates++;
       continue;
     }
@@ -125,12 +134,11 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
         continue;
       }
     }
-    const isNewest =
-      !hasHighest || high > highestHigh || (high === highestHigh && low > highestLow);
+    const isNewest = !hasNewest || high > newestHigh || (high === newestHigh && low > newestLow);
     let lateDay: number | undefined;
     // The newest entry cannot be too old, so it skips this check.
     if (!isNewest) {
-      const oldest = joinHalves(highestHigh, highestLow) - (context.ordered ? 0n : window);
+      const oldest = joinHalves(newestHigh, newestLow) - (context.ordered ? 0n : window);
       if (times[row]! < oldest) {
         if (context.ordered) reject(row, "out_of_order", OUT_OF_ORDER);
         else if (context.acceptsLate) lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
@@ -138,16 +146,16 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
         if (lateDay === undefined) continue;
       }
     }
-    let chunk = lateDay === undefined ? current : ifOpen(stream.lateChunks?.get(lateDay));
+    let chunk = lateDay === undefined ? openChunk : ifOpen(stream.lateChunks?.get(lateDay));
     const isTimeJump =
-      isNewest && high - highestHigh > TIME_JUMP_HIGH && isTooLong(chunk, times[row]!);
+      isNewest && high - newestHigh > TIME_JUMP_HIGH && wouldSpanTooLong(chunk, times[row]!);
     if (chunk === undefined || isTimeJump || !chunk.builder.hasSpaceFor(rows, row)) {
       if (chunk !== undefined) {
         chunk.closed = true;
         filled += chunk.builder.compressedSize;
       }
       chunk = addChunk(stream, times[row]!, context, isTimeJump ? undefined : chunk);
-      if (lateDay === undefined) current = chunk;
+      if (lateDay === undefined) openChunk = chunk;
       else {
         chunk.lateDay = lateDay;
         (stream.lateChunks ??= new Map()).set(lateDay, chunk);
@@ -158,21 +166,23 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     if (row > count) accepted ??= identityIndexes(count, rows.rows);
     if (accepted !== undefined) accepted[count] = row;
     count++;
-    last = row;
+    lastAcceptedRow = row;
     if (isNewest) {
-      hasHighest = true;
-      highestHigh = high;
-      highestLow = low;
+      hasNewest = true;
+      newestHigh = high;
+      newestLow = low;
     }
   }
 
   if (count > 0) {
     stream.summary = undefined;
     stream.entryCount += count;
-    stream.keepLast(rows, last);
-    const isHighest = lanes[2 * last] === highestLow && (lanes[2 * last + 1]! | 0) === highestHigh;
+    stream.rememberLastEntry(rows, lastAcceptedRow);
+    const isHighest =
+      lanes[2 * lastAcceptedRow] === newestLow &&
+      (lanes[2 * lastAcceptedRow + 1]! | 0) === newestHigh;
     // Usually both fields can share one BigInt.
-    stream.highestTime = isHighest ? stream.lastTime : joinHalves(highestHigh, highestLow);
+    stream.highestTime = isHighest ? stream.lastTime : joinHalves(newestHigh, newestLow);
   }
   return {
     rows:
@@ -198,11 +208,11 @@ const TIME_JUMP_HIGH = 140;
  * The maximum time span of a chunk. A chunk is indexed in every day that it spans, so one line
  * dated 1970 would otherwise put it into twenty thousand tables.
  */
-const CHUNK_NS_MAX = 7n * 86_400n * 1_000_000_000n;
+const MAX_CHUNK_NS = 7n * 86_400n * 1_000_000_000n;
 
-function isTooLong(chunk: MemChunk | undefined, time: bigint): boolean {
+function wouldSpanTooLong(chunk: MemChunk | undefined, time: bigint): boolean {
   if (chunk === undefined || chunk.builder.rows === 0) return false;
-  return time - chunk.builder.bounds().minTime > CHUNK_NS_MAX;
+  return time - chunk.builder.bounds().minTime > MAX_CHUNK_NS;
 }
 
 const NOTHING_DISCARDED: ReadonlyMap<RejectionReason, Discarded> = new Map();
@@ -252,8 +262,8 @@ export function rateLimitWholePush(
 }
 
 function takeRateTokens(stream: Stream, size: number, { rate, nowMs }: RateContext): boolean {
-  stream.bucket ??= new TokenBucket(rate!.burst, nowMs);
-  return stream.bucket.take(size, rate!, nowMs);
+  stream.rateLimitBucket ??= new TokenBucket(rate!.burst, nowMs);
+  return stream.rateLimitBucket.take(size, rate!, nowMs);
 }
 
 function ifOpen(chunk: MemChunk | undefined): MemChunk | undefined {

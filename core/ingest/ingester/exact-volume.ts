@@ -1,14 +1,15 @@
 /**
- * Computes the in-memory volume of streams in exact bytes, as Loki's queriers expect.
- * IngesterSource instead rounds like the index, so that results do not change at a flush. With
- * `all`, indexed chunks that are still in memory count too.
+ * Returns the chunks, entries and uncompressed bytes that each matching stream has in memory, for
+ * Loki's queriers. A chunk that is partly inside the time range is prorated by its overlap. Sizes
+ * are not rounded to KiB, unlike those of `IngesterSource`. By default, chunks that are already in
+ * the index are skipped, because the store counts them; `all` includes them.
  */
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import { overlapFraction } from "../../storage/store/index/estimate-volume.ts";
 import type { Ingester } from "./ingester.ts";
 
-export function exactVolume(
+export function computeUnroundedVolume(
   ingester: Ingester,
   { tenant, matchers, from, through }: Select,
   { all = false } = {},
@@ -21,7 +22,6 @@ export function exactVolume(
     let entries = 0;
     let bytes = 0;
     for (const { builder, indexed } of stream.chunks) {
-      // The store counts indexed chunks.
       if ((indexed && !all) || builder.rows === 0) continue;
       const { minTime, maxTime } = builder.bounds();
       if (maxTime < from || minTime >= through) continue;

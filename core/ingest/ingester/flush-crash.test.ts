@@ -1,6 +1,8 @@
 /**
- * Crashes a batched flush at every upload and every checkpoint step. Acknowledged lines must appear
- * exactly once, also after another flush.
+ * Crashes a simulated server (`Machine`) at every upload and checkpoint step of a batched flush.
+ * Acknowledged lines must appear exactly once, also after another flush. A fault `{ op, nth, stop:
+ * true }` simulates a crash at the nth such operation. Chunks are stored under `fake/`, the default
+ * tenant.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -57,8 +57,8 @@ export async function findStreamsToFlush(
 }
 
 /**
- * Splits streams into batches of about the given limits. After each, the index can be uploaded and
- * memory freed.
+ * Splits streams into batches that end at `size` streams or once they reach `bytes` unflushed
+ * bytes. After each batch, the index can be uploaded and memory freed.
  */
 export function* splitFlushBatches(
   due: readonly DueStream[],
@@ -79,18 +79,21 @@ export function* splitFlushBatches(
 /** Returns the compressed bytes of the unflushed chunks. */
 function unflushedBytes({ stream }: DueStream): number {
   let size = 0;
-  for (const chunk of stream.chunks) size += unstoredSize(chunk);
+  for (const chunk of stream.chunks) size += unflushedChunkBytes(chunk);
   return size;
 }
 
-/** A stream's chunks are flushed one at a time, so the largest determines the memory needed. */
-export function largestChunk({ stream }: DueStream): number {
+/**
+ * Returns the compressed size of a stream's largest unflushed chunk. Chunks are flushed one at a
+ * time, so this determines the memory needed.
+ */
+export function largestUnflushedChunkBytes({ stream }: DueStream): number {
   let size = 0;
-  for (const chunk of stream.chunks) size = Math.max(size, unstoredSize(chunk));
+  for (const chunk of stream.chunks) size = Math.max(size, unflushedChunkBytes(chunk));
   return size;
 }
 
-function unstoredSize({ builder, flushedMs }: MemChunk): number {
+function unflushedChunkBytes({ builder, flushedMs }: MemChunk): number {
   return flushedMs === undefined ? builder.compressedSize : 0;
 }
 
@@ -106,13 +109,13 @@ const SUSTAINED_SHARE = 1 / 4;
 const SUSTAINED_MS = 2000;
 
 export class EarlyFlushTrigger {
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #clock: Clock;
   #bytes = 0;
   #sinceMs = 0;
 
   constructor(bytesMax: number, clock: Clock) {
-    this.#bytesMax = bytesMax;
+    this.#maxBytes = bytesMax;
     this.#clock = clock;
   }
 
@@ -123,8 +126,8 @@ export class EarlyFlushTrigger {
   }
 
   shouldFlush(): boolean {
-    if (this.#bytes < SUSTAINED_SHARE * this.#bytesMax) return false;
-    return this.#bytes >= this.#bytesMax || this.#clock.ticksMs() - this.#sinceMs >= SUSTAINED_MS;
+    if (this.#bytes < SUSTAINED_SHARE * this.#maxBytes) return false;
+    return this.#bytes >= this.#maxBytes || this.#clock.ticksMs() - this.#sinceMs >= SUSTAINED_MS;
   }
 
   /** Resets the count when a flush starts. */

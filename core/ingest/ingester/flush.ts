@@ -25,7 +25,7 @@ import {
   type FlushPolicyDeps,
   findStreamsToFlush,
   flushReason,
-  largestChunk,
+  largestUnflushedChunkBytes,
   splitFlushBatches,
 } from "./flush-policy.ts";
 import type { InstanceMap } from "./instance.ts";
@@ -121,7 +121,7 @@ export class Flusher {
     const { flushBatchStreams: size, indexUploadBytes: bytes } = settings;
     const pacer = new Pacer(clock, undefined, "ingest");
     earlyFlush.clear();
-    const empty = keepStreams ? () => {} : (stream: DueStream) => this.#remove(stream);
+    const empty = keepStreams ? () => {} : (stream: DueStream) => this.#removeStream(stream);
     const due = await findStreamsToFlush(instances, this.#deps, { force, pacer, empty });
     this.#progress = { stored: 0, due: due.length };
     const failures: unknown[] = [];
@@ -134,9 +134,9 @@ export class Flusher {
     for (const batch of splitFlushBatches(due, { size, bytes })) {
       if (signal?.aborted) break;
       failures.push(...(await this.#flushAll(batch, { force, signal, pacer })));
-      if (this.#indexIsLarge()) await upload();
+      if (this.#isUnindexedLimitReached()) await upload();
     }
-    const isUploadDue = force || this.#indexIsOld();
+    const isUploadDue = force || this.#isPeriodicUploadDue();
     if (isUploadDue) await upload();
     else await this.#retained.release({ pacer, empty });
     if (isUploadDue && uploaded) await onIndexed?.();
@@ -155,14 +155,18 @@ export class Flusher {
     const failures: unknown[] = [];
     const flush = async (candidate: DueStream) => {
       // Several flushes start at once, and encoding a full chunk takes milliseconds.
-      if (largestChunk(candidate) >= YIELD_BYTES) await pacer.yield();
+      if (largestUnflushedChunkBytes(candidate) >= YIELD_BYTES) await pacer.yield();
       await this.#flushStream(candidate, force).catch((error) => failures.push(error));
       this.#progress.stored++;
       gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);
       await pacer.step();
     };
     const bounds = { width: settings.concurrentFlushes, bytesMax: FLUSHING_BYTES };
-    await forEachConcurrent(streams, flush, { ...bounds, sizeOf: largestChunk, signal });
+    await forEachConcurrent(streams, flush, {
+      ...bounds,
+      sizeOf: largestUnflushedChunkBytes,
+      signal,
+    });
     return failures;
   }
 
@@ -202,13 +206,13 @@ export class Flusher {
    * Uploads are aligned to multiples of the period, so that replicas upload together. Statistics
    * count lines twice while one replica has indexed them and another has not.
    */
-  #indexIsOld(): boolean {
+  #isPeriodicUploadDue(): boolean {
     const { settings, clock } = this.#deps;
     const periodIndex = (ms: number) => Math.floor(ms / settings.indexUploadPeriodMs);
     return periodIndex(clock.nowMs()) > periodIndex(this.#indexedAtMs);
   }
 
-  #indexIsLarge(): boolean {
+  #isUnindexedLimitReached(): boolean {
     const { indexUploadBytes, flushBatchStreams } = this.#deps.settings;
     return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushBatchStreams;
   }
@@ -229,7 +233,7 @@ export class Flusher {
     return true;
   }
 
-  #remove({ instance, stream }: DueStream): void {
+  #removeStream({ instance, stream }: DueStream): void {
     const { meter } = this.#deps;
     instance.remove(stream);
     meter.count("loki_ingester_streams_removed_total", 1, { tenant: instance.tenant });

@@ -25,7 +25,13 @@ import { Flusher, type FlusherDeps } from "./flush.ts";
 import { EarlyFlushTrigger } from "./flush-policy.ts";
 import { type Instance, InstanceMap } from "./instance.ts";
 import type { RingSize } from "./push.ts";
-import { type AppendedBatch, type AppenderDeps, PushAppender, PushLog, splitPush } from "./push.ts";
+import {
+  type AppendedBatch,
+  type AppenderDeps,
+  PushAppender,
+  PushWalWriter,
+  splitPush,
+} from "./push.ts";
 import { type ObserveRows, observeAll } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
 import { StreamRates } from "./stream-rates.ts";
@@ -46,6 +52,7 @@ export interface IngesterDeps {
 }
 
 export class Ingester implements Pusher {
+  /** Tells the caller that the buffers of pushed rows may be reused once `push` has settled. */
   readonly returnsRows = true;
   readonly deps: IngesterDeps;
   readonly tailers = new Tailers();
@@ -54,7 +61,7 @@ export class Ingester implements Pusher {
   readonly #chunkFactory: ChunkFactory;
   readonly #appenderDeps: AppenderDeps;
   readonly #instances = new InstanceMap();
-  readonly #log = new PushLog();
+  readonly #pushWalWriter = new PushWalWriter();
   #wal: WalWriter | undefined;
   /** The error message for rejected pushes, or undefined while pushes are accepted. */
   #rejectReason: string | undefined;
@@ -105,10 +112,12 @@ export class Ingester implements Pusher {
     return this.#instances;
   }
 
+  /** Returns the tenant's set of in-memory streams (its "instance"), if it has one. */
   find(tenant: Tenant): Instance | undefined {
     return this.#instances.get(tenant);
   }
 
+  /** Like `find`, but creates the instance if it is missing. */
   instance(tenant: Tenant): Instance {
     return this.#instances.getOrCreate(tenant);
   }
@@ -178,7 +187,7 @@ export class Ingester implements Pusher {
       this.#earlyFlush.clear();
       this.#startFlush?.();
     }
-    await this.#log.write(this.#wal, tenant, batch);
+    await this.#pushWalWriter.write(this.#wal, tenant, batch);
     for (const stream of newSeries) stream.needsSeriesRecord = false;
     for (const [at, { counter, rows, selection }] of groups.entries()) {
       const stream = logged[at]!;

@@ -11,7 +11,7 @@ import { LabelIndex } from "./label-index.ts";
 import { Stream } from "./stream.ts";
 
 /** Fingerprints up to this value are reserved for resolving collisions. */
-const RESERVED_FINGERPRINT_MAX = 1n << 20n;
+const MAX_RESERVED_FINGERPRINT = 1n << 20n;
 
 export class Instance {
   readonly tenant: Tenant;
@@ -64,7 +64,7 @@ export class Instance {
     const existing = this.#byText.get(labelText);
     if (existing !== undefined) return existing;
     if (this.#byFingerprint.has(ref)) return this.create(labels, labelText);
-    if (ref <= RESERVED_FINGERPRINT_MAX) this.#mapped.set(labelText, ref);
+    if (ref <= MAX_RESERVED_FINGERPRINT) this.#mapped.set(labelText, ref);
     const stream = new Stream({ labels: internLabels(labels), labelText, fingerprint: ref });
     this.#add(stream);
     return stream;
@@ -92,7 +92,7 @@ export class Instance {
     const mapped = this.#mapped.get(labelText);
     if (mapped !== undefined) return mapped;
     const hash = fingerprint(labels);
-    if (hash > RESERVED_FINGERPRINT_MAX && !this.#byFingerprint.has(hash)) return hash;
+    if (hash > MAX_RESERVED_FINGERPRINT && !this.#byFingerprint.has(hash)) return hash;
     const used = new Set(this.#mapped.values());
     let next = 1n;
     while (used.has(next)) next++;

@@ -1,4 +1,7 @@
-/** An inverted index from labels to in-memory streams. */
+/**
+ * An inverted index from labels to in-memory streams, which are called items here. The "postings"
+ * of a label name and value are the items that have that label.
+ */
 import { compareText } from "../../lib/bytes/text.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
@@ -64,8 +67,8 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
    * selective equality and tests the other matchers, unless all items satisfy them.
    */
   select(matchers: readonly Matcher[]): Iterable<T> {
-    const { items, rest } = this.#candidates(matchers.map(compileMatcher));
-    const tested = rest.filter((matcher) => !this.#matchesAll(matcher, countPostings(items)));
+    const { items, rest } = this.#findCandidates(matchers.map(compileMatcher));
+    const tested = rest.filter((matcher) => !this.#matchesEveryItem(matcher, countPostings(items)));
     return tested.length === 0 ? items : this.#filter(items, tested);
   }
 
@@ -91,7 +94,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   }
 
   *#filter(items: Postings<T>, rest: readonly CompiledMatcher[]): Generator<T> {
-    const tests = rest.map((matcher) => this.#precompute(matcher, countPostings(items)));
+    const tests = rest.map((matcher) => this.#precomputeMatcher(matcher, countPostings(items)));
     for (const item of items) {
       if (tests.every(({ name, test }) => test(labelValue(item.labels, name)))) yield item;
     }
@@ -100,7 +103,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   /**
    * Cheaply detects a matcher that every stream satisfies, such as `.+` on a label that all have.
    */
-  #matchesAll({ name, matchesEmpty, test }: CompiledMatcher, candidates: number): boolean {
+  #matchesEveryItem({ name, matchesEmpty, test }: CompiledMatcher, candidates: number): boolean {
     const values = this.#byName.get(name);
     if (values === undefined) return matchesEmpty;
     if (values.size > candidates / 4) return false;
@@ -113,7 +116,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   }
 
   /** Returns the smallest superset of the result, and the matchers still to test. */
-  #candidates(matchers: readonly CompiledMatcher[]): {
+  #findCandidates(matchers: readonly CompiledMatcher[]): {
     items: Postings<T>;
     rest: readonly CompiledMatcher[];
   } {
@@ -133,7 +136,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
    * Speeds up a matcher by testing each label value once, if there are far fewer values than
    * candidates.
    */
-  #precompute(
+  #precomputeMatcher(
     matcher: CompiledMatcher,
     candidates: number,
   ): Pick<CompiledMatcher, "name" | "test"> {

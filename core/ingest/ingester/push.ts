@@ -1,6 +1,9 @@
 /**
- * The ingester's handling of one push: splits it into batches, appends each batch to memory under
- * the tenant's limits, collects the rejections, and writes the WAL records.
+ * The ingester's handling of one push. `splitPush` cuts the push into batches of slices, where a
+ * slice is consecutive rows of one stream. `PushAppender` appends each batch to the tenant's
+ * in-memory streams (its `Instance`), applies the limits and collects the rejections. Each batch is
+ * then written to the write-ahead log (WAL): a series record declares the labels of new streams,
+ * and an entries record holds one group of rows per slice.
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -80,7 +83,10 @@ export class PushAppender {
     this.#hasWal = hasWal;
   }
 
-  /** Looks streams up again for each batch, since a flush in between may have removed them. */
+  /**
+   * Appends a batch to memory and returns what must be written to the WAL. Streams are looked up
+   * again for each batch, since a flush in between may have removed them.
+   */
   appendBatch(batch: readonly StreamSlice[]): AppendedBatch {
     const newSeries = new Set<Stream>();
     const logged: Stream[] = [];
@@ -202,7 +208,7 @@ interface StreamSlice {
  */
 const BATCH_WEIGHT = 32_768;
 /** This many line bytes cost one unit, as does a metadata pair. */
-const LINE_BYTES = 128;
+const LINE_BYTES_PER_WEIGHT = 128;
 const STREAM_WEIGHT = 32;
 
 /** Yields at least one batch and preserves row order. */
@@ -241,7 +247,7 @@ function findSliceEnd(
   let end = first;
   let weight = 0;
   for (; end < rows.rows && weight < weightMax; end++) {
-    weight += 1 + (((ends[end]! - starts[end]!) / LINE_BYTES) | 0);
+    weight += 1 + (((ends[end]! - starts[end]!) / LINE_BYTES_PER_WEIGHT) | 0);
     if (firsts !== undefined) weight += firsts[end + 1]! - firsts[end]!;
   }
   if (end === rows.rows) return { end, weight };
@@ -293,9 +299,9 @@ function computeStreamLimit(
 // Writes a batch to the WAL: a series record for new streams, then an entries record.
 
 /** The number of record buffers pooled between pushes. */
-const POOLED_WRITERS_MAX = 8;
+const MAX_POOLED_WRITERS = 8;
 
-export class PushLog {
+export class PushWalWriter {
   readonly #writers: ByteWriter[] = [];
 
   /** Resolves once the batch has been written to the WAL. */
@@ -320,7 +326,7 @@ export class PushLog {
       await wal.log(records);
     } finally {
       out.reset();
-      if (this.#writers.length < POOLED_WRITERS_MAX) this.#writers.push(out);
+      if (this.#writers.length < MAX_POOLED_WRITERS) this.#writers.push(out);
     }
   }
 }

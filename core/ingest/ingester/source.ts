@@ -1,4 +1,10 @@
-/** Exposes the ingester's open, full and retained chunks as a LogSource. */
+/**
+ * Lets queries read the ingester's in-memory chunks through the `LogSource` interface. A `Select`
+ * gives the tenant, label matchers and time range. Line queries get one `Span` per overlapping
+ * chunk, which is a handle for reading its blocks. Label, series and volume queries first compare a
+ * stream's cached time bounds with the "inner range" (the query range rounded inward to
+ * milliseconds), and inspect its chunks only if the stream is not entirely inside.
+ */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
@@ -37,7 +43,7 @@ export class IngesterSource implements LogSource {
     const { clock } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
     // A chunk released during a yield is in the store, which is queried afterwards.
-    for (const stream of [...this.#matching(select)]) {
+    for (const stream of [...this.#findMatchingStreams(select)]) {
       const pause = pacer.step();
       if (pause !== undefined) await pause;
       if (select.wants?.(stream) === false) continue;
@@ -59,7 +65,7 @@ export class IngesterSource implements LogSource {
     }
     const names = new Set<string>();
     let last: Labels = [];
-    for (const stream of this.#matching(select)) {
+    for (const stream of this.#findMatchingStreams(select)) {
       // Consecutive streams usually have the same names, which makes further checks unnecessary.
       if (haveSameNames(last, stream.labels) || !streamOverlaps(stream, select, innerRange))
         continue;
@@ -85,7 +91,7 @@ export class IngesterSource implements LogSource {
       return listValues(groups.filter(([, streams]) => !isSubset(streams, outOfRange)));
     }
     const values = new Set<string>();
-    for (const stream of this.#matching(select)) {
+    for (const stream of this.#findMatchingStreams(select)) {
       if (streamOverlaps(stream, select, innerRange)) values.add(labelValue(stream.labels, name));
     }
     values.delete("");
@@ -95,7 +101,7 @@ export class IngesterSource implements LogSource {
   async series(select: Select): Promise<StreamId[]> {
     const innerRange = toInnerRange(select);
     const found: StreamId[] = [];
-    for (const stream of this.#matching(select)) {
+    for (const stream of this.#findMatchingStreams(select)) {
       if (streamOverlaps(stream, select, innerRange)) found.push(stream);
     }
     return found;
@@ -107,7 +113,7 @@ export class IngesterSource implements LogSource {
     const { from, through, wholeKb = false } = select;
     const bounds = { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1, wholeKb };
     const innerRange = toInnerRange(select);
-    for (const stream of this.#matching(select)) {
+    for (const stream of this.#findMatchingStreams(select)) {
       const summary = summaryIfWithin(stream, innerRange);
       if (summary !== undefined) {
         if (summary.chunks > 0) volumes.push(summary);
@@ -136,7 +142,7 @@ export class IngesterSource implements LogSource {
     return volumes;
   }
 
-  #matching({ tenant, matchers }: Select): Iterable<Stream> {
+  #findMatchingStreams({ tenant, matchers }: Select): Iterable<Stream> {
     return this.#ingester.find(tenant)?.index.select(matchers) ?? [];
   }
 }

@@ -17,7 +17,7 @@ interface RateCounter {
 }
 
 /** Limits the tracked streams, in case no distributor ever polls. */
-const STREAMS_MAX = 100_000;
+const MAX_STREAMS = 100_000;
 
 export class StreamRates implements StreamRateSource {
   readonly #clock: Clock;
@@ -36,7 +36,7 @@ export class StreamRates implements StreamRateSource {
     const key = `${unsharded} ${tenant}`;
     let counter = this.#counters.get(key);
     if (counter === undefined) {
-      if (this.#counters.size >= STREAMS_MAX) return;
+      if (this.#counters.size >= MAX_STREAMS) return;
       counter = { tenant, stream: unsharded, shards: new Set(), bytes: 0, pushes: 0 };
       this.#counters.set(key, counter);
     }

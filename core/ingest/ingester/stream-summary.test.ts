@@ -1,4 +1,8 @@
-/** Tests that cached stream summaries never change a result. */
+/**
+ * Tests that the ingester's cache of each stream's time range and size (its summary) never changes
+ * a query result. A random step pushes a line, stores all chunks ("flush"), or releases the stored
+ * chunks from memory ("drop").
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

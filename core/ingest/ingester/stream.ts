@@ -61,7 +61,7 @@ export class Stream implements StreamId {
    */
   unloggedCounter: number | undefined;
   /** The stream's rate limiter, created by the first push to which a limit applies. */
-  bucket: TokenBucket | undefined;
+  rateLimitBucket: TokenBucket | undefined;
 
   constructor(id: { labels: Labels; labelText: string; fingerprint: bigint }) {
     this.labels = id.labels;
@@ -70,7 +70,7 @@ export class Stream implements StreamId {
   }
 
   /** Copies a row as the last entry, since the push's buffer is released after the response. */
-  keepLast({ times, text, starts, ends, metadata }: Block, row: number): void {
+  rememberLastEntry({ times, text, starts, ends, metadata }: Block, row: number): void {
     this.lastTime = times[row]!;
     this.lastLine = text.slice(starts[row]!, ends[row]!);
     this.#lastPairs =

@@ -1,7 +1,10 @@
 /**
- * Replays the WAL into memory: the checkpoint, then later pushes, skipping entries whose counter
- * the stream has seen. A chunk marked as flushed is restored too, since its index may be lost and
- * storing it again is harmless.
+ * Rebuilds the ingester's in-memory streams from the write-ahead log (WAL). Checkpoint records come
+ * first, and restore whole streams with their chunks. Series records then map a numeric `ref` to a
+ * stream's labels, and entries records hold groups of rows for a `ref`. Each group carries the
+ * stream's running entry count (`counter`), so groups that the checkpoint already contains are
+ * skipped. A chunk marked as flushed is restored too, since its index may be lost and storing it
+ * again is harmless.
  */
 
 import { Corrupt } from "../../model/errors.ts";

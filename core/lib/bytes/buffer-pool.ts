@@ -11,30 +11,30 @@ import { FreeList } from "./free-list.ts";
 import { release } from "./release.ts";
 
 /** Smaller buffers are cheaper to allocate than to look up; larger ones are too rare to retain. */
-const SIZE_MIN = 32 << 10;
-const SHARED_SIZE_MIN = 8 << 10;
-const SIZE_MAX = 2 << 20;
-const POOL_BYTES_MAX = 6 << 20;
+const MIN_SIZE = 32 << 10;
+const MIN_SHARED_SIZE = 8 << 10;
+const MAX_SIZE = 2 << 20;
+const MAX_POOL_BYTES = 6 << 20;
 /**
  * The higher limit that applies after a lease ends. A lease frees many buffers at once, and the
  * next one will need as many.
  */
-const POOL_BYTES_MAX_AFTER_LEASE = 32 << 20;
+const MAX_POOL_BYTES_AFTER_LEASE = 32 << 20;
 /** After this many returns without a lease, the normal limit applies again. */
 const LEASE_EXPIRY_RETURNS = 1024;
 /** Enough for the buffers that a flush returns at once. */
-const SHARED_BYTES_MAX = 32 << 20;
+const MAX_SHARED_BYTES = 32 << 20;
 
 let returnsSinceLease = LEASE_EXPIRY_RETURNS;
 
 const plainPool = new FreeList({
   allocate: (size) => new ArrayBuffer(size),
   bytesMax: () =>
-    returnsSinceLease < LEASE_EXPIRY_RETURNS ? POOL_BYTES_MAX_AFTER_LEASE : POOL_BYTES_MAX,
+    returnsSinceLease < LEASE_EXPIRY_RETURNS ? MAX_POOL_BYTES_AFTER_LEASE : MAX_POOL_BYTES,
 });
 const sharedPool = new FreeList({
   allocate: (size) => new SharedArrayBuffer(size),
-  bytesMax: () => SHARED_BYTES_MAX,
+  bytesMax: () => MAX_SHARED_BYTES,
 });
 
 /** The reference count of each buffer in use: its owner and its leases. */
@@ -44,7 +44,7 @@ const refCounts = new WeakMap<ArrayBufferLike, number>();
  * Returns at least `size` bytes of stale content. Expose only the part that has been overwritten.
  */
 export function takeBuffer(size: number): Uint8Array {
-  if (size < SIZE_MIN || size > SIZE_MAX) return new Uint8Array(size);
+  if (size < MIN_SIZE || size > MAX_SIZE) return new Uint8Array(size);
   return acquire(plainPool, size);
 }
 
@@ -54,7 +54,7 @@ export function takeBuffer(size: number): Uint8Array {
  */
 export function takeSharedCopy(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;
-  if (length < SHARED_SIZE_MIN || length > SIZE_MAX || typeof SharedArrayBuffer === "undefined")
+  if (length < MIN_SHARED_SIZE || length > MAX_SIZE || typeof SharedArrayBuffer === "undefined")
     return toSharedMemory(bytes);
   const copy = acquire(sharedPool, length).subarray(0, length);
   copy.set(bytes);
@@ -92,6 +92,7 @@ export function releaseIdleBuffers(): void {
 export class BufferLease implements ReadLease {
   #buffers: ArrayBufferLike[] | undefined = [];
 
+  /** Leases the buffer. Returns false if it is not from the pool or the lease has ended. */
   add({ buffer }: Uint8Array): boolean {
     const count = refCounts.get(buffer);
     if (count === undefined || this.#buffers === undefined) return false;

@@ -5,7 +5,7 @@
  */
 
 /** Above this size the runtime's native copy is faster. */
-const WORD_COPY_MAX = 512;
+const MAX_WORD_COPY = 512;
 
 export function toDataView({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength);
@@ -26,7 +26,7 @@ export function copyBytes(
   const end = sourceEnd >>> 0;
   const at = targetStart >>> 0;
   const size = end - start;
-  if (size > WORD_COPY_MAX) {
+  if (size > MAX_WORD_COPY) {
     const bytes = new Uint8Array(source.buffer, source.byteOffset + start, size);
     new Uint8Array(target.buffer, target.byteOffset + at, size).set(bytes);
     return;
@@ -66,7 +66,7 @@ export function toSharedMemory(bytes: Uint8Array): Uint8Array {
 }
 
 /** Up to this many elements, copying is faster than materializing a buffer for a view. */
-const TRUNCATE_COPY_MAX = 256;
+const MAX_TRUNCATE_COPY = 256;
 
 /**
  * Returns a prefix of an array that the caller no longer needs. The first view of a typed array
@@ -74,7 +74,7 @@ const TRUNCATE_COPY_MAX = 256;
  */
 export function truncateArray<T extends Uint32Array | Float64Array>(array: T, count: number): T {
   if (count === array.length) return array;
-  return (count <= TRUNCATE_COPY_MAX ? array.slice(0, count) : array.subarray(0, count)) as T;
+  return (count <= MAX_TRUNCATE_COPY ? array.slice(0, count) : array.subarray(0, count)) as T;
 }
 
 type NumberArray = Uint8Array | Int32Array | Uint32Array | Float64Array;

@@ -11,23 +11,23 @@ const POLYNOMIAL = 0x82f63b78;
 const TABLES = makeTables(16);
 
 /** Below this, copying into the kernel costs more than the kernel saves. */
-const KERNEL_SIZE_MIN = 256;
+const MIN_KERNEL_SIZE = 256;
 /**
  * Inputs of at least this size use the kernel's faster folding algorithm (see
  * scripts/generate/wasm/crc32c-fold.ts).
  */
-const FOLD_SIZE_MIN = 3 * FOLD_REACH;
+const MIN_FOLD_SIZE = 3 * FOLD_REACH;
 
 /** Returns the CRC-32C of bytes[start, end). `seed` is the CRC of the preceding data, or 0. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
-  if (end - start < KERNEL_SIZE_MIN) return crc32cPlain(bytes, start, end, seed);
+  if (end - start < MIN_KERNEL_SIZE) return crc32cPlain(bytes, start, end, seed);
   if (kernel === undefined) kernel = startCrc() ?? null;
   if (kernel === null) return crc32cPlain(bytes, start, end, seed);
   let crc = seed;
   for (let at = start; at < end; at += WINDOW_SIZE) {
     const piece = bytes.subarray(at, Math.min(end, at + WINDOW_SIZE));
     kernel.memory.set(piece, WINDOW_OFFSET);
-    const checksum = piece.length < FOLD_SIZE_MIN ? kernel.crc32c : kernel.fold;
+    const checksum = piece.length < MIN_FOLD_SIZE ? kernel.crc32c : kernel.fold;
     crc = checksum(WINDOW_OFFSET, WINDOW_OFFSET + piece.length, crc);
   }
   return crc >>> 0;

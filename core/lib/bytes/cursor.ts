@@ -5,7 +5,7 @@
 import { Corrupt } from "../../model/errors.ts";
 
 /** 2^53, the first integer that a double cannot distinguish from its neighbours. */
-const UNSAFE = 9_007_199_254_740_992;
+const FIRST_UNSAFE_INTEGER = 9_007_199_254_740_992;
 
 /** Scratch space, so that a varint allocates one BigInt instead of three per byte. */
 const SCRATCH = new BigInt64Array(1);
@@ -89,7 +89,7 @@ export class ByteCursor {
       const byte = this.u8();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
-        if (value >= UNSAFE) throw new Corrupt(`varint is ${value} at ${this.at}`);
+        if (value >= FIRST_UNSAFE_INTEGER) throw new Corrupt(`varint is ${value} at ${this.at}`);
         return value;
       }
       scale *= 128;
@@ -119,8 +119,8 @@ export class ByteCursor {
   }
 
   /**
-   * Decodes a 64-bit zigzag varint into a column viewed as pairs of 32-bit lanes, low lane first. A
-   * BigInt per row would cost forty times as much.
+   * Decodes a 64-bit zigzag varint into two 32-bit halves (lanes): the low half at `lanes[2 * row]`
+   * and the high half after it. A BigInt per row would cost forty times as much.
    */
   varint64Into(lanes: Uint32Array, row: number): void {
     const bytes = this.bytes;

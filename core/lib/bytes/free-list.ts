@@ -10,7 +10,7 @@ import { release } from "./release.ts";
  */
 const SIZE_CLASSES = 8;
 /** A buffer may be held for long, so it is at most this many times the requested size. */
-const OVERSIZE_RATIO_MAX = 1.25;
+const MAX_OVERSIZE_RATIO = 1.25;
 
 export interface FreeListOptions {
   allocate(size: number): ArrayBufferLike;
@@ -34,7 +34,7 @@ export class FreeList {
     this.#wasTaken = true;
     for (let at = this.#free.length - 1; at >= 0; at--) {
       const { byteLength } = this.#free[at]!;
-      if (byteLength >= size && byteLength <= OVERSIZE_RATIO_MAX * size) return this.#remove(at);
+      if (byteLength >= size && byteLength <= MAX_OVERSIZE_RATIO * size) return this.#remove(at);
     }
     const step = 2 ** (31 - Math.clz32(size)) / SIZE_CLASSES;
     return this.#options.allocate(Math.ceil(size / step) * step);

@@ -5,7 +5,7 @@
  */
 
 /** Wasted byte comparisons per byte of text after which a search should fall back to this one. */
-export const WASTED_COMPARISONS_MAX = 8;
+export const MAX_WASTED_COMPARISONS = 8;
 
 /**
  * Returns the offset of the first `needle` in text[from, end), or -1. Text bytes are mapped through

@@ -1,29 +1,40 @@
 /**
- * Runs the SIMD kernels of scripts/generate/wasm/scan.as. Text is copied into their fixed memory in
- * windows that stay in the processor's cache. Callers process undecided rows themselves.
+ * Scans many log lines at once with WebAssembly SIMD functions (kernels), whose source is
+ * scripts/generate/wasm/scan.as. The text is copied into the kernels' fixed memory one window at a
+ * time, where a window is small enough to stay in the processor's cache. A kernel handles only the
+ * common cases. It reports any other line (row) as UNDECIDED, and the caller must process that line
+ * in JavaScript.
  */
 import { SCAN_WASM } from "./kernels.gen.ts";
 import { lowerBound } from "./lower-bound.ts";
 import { utf8 } from "./text.ts";
 import { startKernel } from "./wasm-kernel.ts";
 
-/** Each gives two 32-bit words for a row. */
+/** The kernels that take one byte-array argument and produce two 32-bit integers per line. */
 export type RowKernel =
-  /** Takes a NUL-terminated label name. Gives the bounds of the only value it can have, or zeros. */
+  /**
+   * Takes a NUL-terminated label name. Produces the start and end offset of that JSON field's
+   * value, or zeros if it has none.
+   */
   | "jsonField"
-  /** Takes a word table of field names. Gives the lanes of a timestamp. */
+  /**
+   * Takes field names from `encodeWordTable`. Produces the low and high half of a 64-bit timestamp.
+   */
   | "jsonTime"
   | "leadingTime"
-  /** Takes a word table of level names. Gives the code and 0. */
+  /** Takes level names from `encodeWordTable`. Produces the code of the line's level, and 0. */
   | "jsonLevel";
 
-/** Both words of a row that a kernel did not decide. The second word of no other row has it. */
+/**
+ * Both results of a line have this value if the kernel could not handle it. Checking the second
+ * result is sufficient.
+ */
 export const UNDECIDED = -1;
 
-/** Fewer rows are processed faster than a kernel is called. */
-const ROWS_MIN = 16;
+/** With fewer rows than this, the overhead of calling a kernel outweighs the gain. */
+const MIN_ROWS = 16;
 
-/** The bounds of lines, which ascend in the text. */
+/** The start and end offsets of `count` lines in a text, in ascending order. */
 interface Lines {
   readonly starts: Uint32Array;
   readonly ends: Uint32Array;
@@ -32,14 +43,17 @@ interface Lines {
 
 let results = new Int32Array(0);
 
-/** The result is valid until the next call. Undefined if no kernel ran. */
+/**
+ * Runs a kernel on the lines. The results for line i are at indexes 2i and 2i + 1, and are valid
+ * until the next call. Returns undefined if there are too few lines or WebAssembly is unavailable.
+ */
 export function scanRows(
   name: RowKernel,
   argument: Uint8Array,
   text: Uint8Array,
   { starts, ends, count }: Lines,
 ): Int32Array | undefined {
-  const kernel = count < ROWS_MIN ? null : getKernel();
+  const kernel = count < MIN_ROWS ? null : getKernel();
   if (kernel === null) return undefined;
   const run = kernel.exports[name] as (count: number, shift: number) => void;
   if (results.length < 2 * count) results = new Int32Array(3 * count);
@@ -82,8 +96,9 @@ export function splitWindow(text: Uint8Array, from: number): Lines | undefined {
 const ENTRY_BYTES = 32;
 
 /**
- * Encodes lower-case ASCII words of up to 30 bytes. A header has the first entry of each length. An
- * entry starts with its word and ends with its code.
+ * Encodes a lookup table from lower-case ASCII words of up to 30 bytes to one-byte codes. Entries
+ * are 32 bytes long and sorted by word length; each starts with its word and ends with its code.
+ * They follow a 32-byte header whose byte n is the number of words shorter than n.
  */
 export function encodeWordTable(words: readonly (readonly [word: string, code: number])[]) {
   const table = new Uint8Array(ENTRY_BYTES * (words.length + 1));

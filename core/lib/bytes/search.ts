@@ -3,7 +3,7 @@
  * fast, so the search scans for the needle's rarest byte and compares the whole needle at each hit.
  */
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import { findLinear, WASTED_COMPARISONS_MAX } from "./linear-search.ts";
+import { findLinear, MAX_WASTED_COMPARISONS } from "./linear-search.ts";
 
 export const portableSearch: ByteSearch = { indexOf };
 
@@ -13,7 +13,7 @@ function indexOf(text: Uint8Array, needle: Uint8Array, from: number): number {
   const pivot = findRarestByte(needle);
   const byte = needle[pivot]!;
   const last = text.length - size + pivot;
-  let budget = WASTED_COMPARISONS_MAX * (text.length - from);
+  let budget = MAX_WASTED_COMPARISONS * (text.length - from);
   for (let at = text.indexOf(byte, from + pivot); at !== -1 && at <= last; ) {
     const start = at - pivot;
     const matched = matchedBytes(text, needle, start);

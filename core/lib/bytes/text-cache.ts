@@ -6,7 +6,7 @@ import { fromUtf8 } from "./text.ts";
 
 const SLOTS = 512;
 /** Longer strings are not cached. A container id fits. */
-const SIZE_MAX = 80;
+const MAX_SIZE = 80;
 
 export class TextCache {
   readonly #texts: string[] = new Array(SLOTS).fill("");
@@ -14,7 +14,7 @@ export class TextCache {
   read(bytes: Uint8Array, start: number, end: number): string {
     const size = end - start;
     if (size === 0) return "";
-    if (size > SIZE_MAX) return fromUtf8(bytes, start, end);
+    if (size > MAX_SIZE) return fromUtf8(bytes, start, end);
     const middle = bytes[start + (size >> 1)]!;
     const slot = (size * 131 + bytes[start]! * 31 + middle * 7 + bytes[end - 1]!) % SLOTS;
     const cached = this.#texts[slot]!;

@@ -1,6 +1,8 @@
 /**
- * Compares, searches and sorts 64-bit timestamp columns as pairs of 32-bit lanes, low lane first.
- * BigInt arithmetic costs forty times as much per row. All supported runtimes are little-endian.
+ * Compares, searches and sorts arrays of 64-bit timestamps without BigInt arithmetic, which costs
+ * forty times as much per row. The array is viewed as 32-bit halves, called lanes: row r has its
+ * low half at index 2r and its signed high half at 2r + 1. This relies on all supported runtimes
+ * being little-endian.
  */
 
 /** Returns a view that shares the column's memory. */
@@ -20,8 +22,8 @@ export function compareTimes(left: Uint32Array, a: number, right: Uint32Array, b
 /** Returns the first row at or after `time` in an ascending column, or `rows` if there is none. */
 export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): number {
   // A bound, such as an open end, may not fit in 64 bits.
-  if (time > TIME_MAX) return rows;
-  if (time < TIME_MIN) return 0;
+  if (time > MAX_TIME) return rows;
+  if (time < MIN_TIME) return 0;
   TARGET_TIME[0] = time;
   return firstRowBeyond(lanes, rows, -1);
 }
@@ -40,7 +42,9 @@ export function firstRowAfter(lanes: Uint32Array, rows: number, row: number): nu
 const TARGET_TIME = new BigInt64Array(1);
 const TARGET = toLanes(TARGET_TIME);
 
-/** Returns the first row whose comparison with the target is greater than `order`. */
+/**
+ * Returns the first row at or after TARGET if `order` is -1, or strictly after TARGET if it is 0.
+ */
 function firstRowBeyond(lanes: Uint32Array, rows: number, order: -1 | 0): number {
   let low = 0;
   let high = rows;
@@ -52,8 +56,8 @@ function firstRowBeyond(lanes: Uint32Array, rows: number, order: -1 | 0): number
   return low;
 }
 
-const TIME_MAX = 2n ** 63n - 1n;
-const TIME_MIN = -(2n ** 63n);
+const MAX_TIME = 2n ** 63n - 1n;
+const MIN_TIME = -(2n ** 63n);
 
 /**
  * Returns the row indexes in stable ascending time order, or undefined if they are already sorted.

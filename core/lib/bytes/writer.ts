@@ -7,14 +7,14 @@ import { writeVarint64 } from "./varint.ts";
 
 const ENCODER = new TextEncoder();
 
-const SHORT_TEXT_MAX = 64;
+const MAX_SHORT_TEXT = 64;
 
-const EXACT_MAX = BigInt(Number.MAX_SAFE_INTEGER);
+const MAX_EXACT = BigInt(Number.MAX_SAFE_INTEGER);
 
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #view: DataView<ArrayBuffer>;
-  #at = 0;
+  #offset = 0;
 
   constructor(capacity = 1024) {
     this.#bytes = new Uint8Array(capacity);
@@ -23,7 +23,7 @@ export class ByteWriter {
 
   /** Bytes written so far. */
   get size(): number {
-    return this.#at;
+    return this.#offset;
   }
 
   u8(value: number): void {
@@ -69,7 +69,7 @@ export class ByteWriter {
       value = value > 0x7fffffff ? Math.floor(value / 128) : value >>> 7;
     }
     bytes[at++] = value;
-    this.#at = at;
+    this.#offset = at;
   }
 
   /**
@@ -77,7 +77,7 @@ export class ByteWriter {
    */
   uvarint64(value: bigint): void {
     const unsigned = BigInt.asUintN(64, value);
-    if (unsigned <= EXACT_MAX) {
+    if (unsigned <= MAX_EXACT) {
       this.uvarint(Number(unsigned));
       return;
     }
@@ -95,7 +95,7 @@ export class ByteWriter {
   /** Like `varint64`, for one row of a 64-bit column viewed as 32-bit halves, low half first. */
   varint64From(lanes: Uint32Array, row: number): void {
     const at = this.#reserve(10);
-    this.#at = writeVarint64(this.#bytes, at, lanes[2 * row]! | 0, lanes[2 * row + 1]! | 0);
+    this.#offset = writeVarint64(this.#bytes, at, lanes[2 * row]! | 0, lanes[2 * row + 1]! | 0);
   }
 
   raw(bytes: Uint8Array): void {
@@ -124,7 +124,7 @@ export class ByteWriter {
   }
 
   /** Appends all or part of another writer's output. */
-  append(other: ByteWriter, start = 0, end = other.#at): void {
+  append(other: ByteWriter, start = 0, end = other.#offset): void {
     this.copy(other.#view, start, end);
   }
 
@@ -137,31 +137,31 @@ export class ByteWriter {
   text(text: string): void {
     const at = this.#reserve(text.length * 3);
     // Fast path: short text is usually ASCII, which avoids the allocations of `encodeInto`.
-    if (text.length <= SHORT_TEXT_MAX && this.#ascii(text, at)) return;
+    if (text.length <= MAX_SHORT_TEXT && this.#tryWriteAscii(text, at)) return;
     const { written } = ENCODER.encodeInto(text, this.#bytes.subarray(at));
-    this.#at = at + written;
+    this.#offset = at + written;
   }
 
   /** Writes the text at `at`, or returns false if it is not ASCII. */
-  #ascii(text: string, at: number): boolean {
+  #tryWriteAscii(text: string, at: number): boolean {
     const bytes = this.#bytes;
     for (let index = 0; index < text.length; index++) {
       const code = text.charCodeAt(index);
       if (code >= 0x80) return false;
       bytes[at + index] = code;
     }
-    this.#at = at + text.length;
+    this.#offset = at + text.length;
     return true;
   }
 
   /** Writes a uvarint length followed by the text as UTF-8. */
   string(text: string): void {
     // Fast path: short ASCII has its length in one byte.
-    if (text.length <= SHORT_TEXT_MAX) {
+    if (text.length <= MAX_SHORT_TEXT) {
       const at = this.#reserve(1 + text.length);
       this.#bytes[at] = text.length;
-      if (this.#ascii(text, at + 1)) return;
-      this.#at = at;
+      if (this.#tryWriteAscii(text, at + 1)) return;
+      this.#offset = at;
     }
     const bytes = ENCODER.encode(text);
     this.uvarint(bytes.length);
@@ -180,20 +180,20 @@ export class ByteWriter {
 
   /** Returns a view of the output. The next write may invalidate it. */
   view(from = 0): Uint8Array<ArrayBuffer> {
-    return this.#bytes.subarray(from, this.#at);
+    return this.#bytes.subarray(from, this.#offset);
   }
 
   /** Returns a copy of the output. */
   take(): Uint8Array<ArrayBuffer> {
-    return this.#bytes.slice(0, this.#at);
+    return this.#bytes.slice(0, this.#offset);
   }
 
   reset(): void {
-    this.#at = 0;
+    this.#offset = 0;
   }
 
   #reserve(size: number): number {
-    const at = this.#at;
+    const at = this.#offset;
     const end = at + size;
     if (end > this.#bytes.length) {
       const larger = new Uint8Array(Math.max(end, this.#bytes.length * 2));
@@ -201,7 +201,7 @@ export class ByteWriter {
       this.#bytes = larger;
       this.#view = new DataView(larger.buffer);
     }
-    this.#at = end;
+    this.#offset = end;
     return at;
   }
 }

@@ -53,16 +53,17 @@ export function createStreamingGzip(): StreamingCompressor {
 }
 
 /**
- * Throws Corrupt on damage, and as soon as the output exceeds `sizeMax`. Raw deflate has no
- * checksum and Deno returns partial output for truncated input; chunk checksums detect that.
+ * Throws Corrupt on damage, and as soon as the output exceeds the size limit. Raw deflate has no
+ * checksum, and Deno returns partial output for truncated input, so only a chunk's own checksum
+ * detects truncation there.
  */
 export async function inflate(
   format: DeflateFormat,
   bytes: Uint8Array,
-  sizeMax: number,
+  maxSize: number,
 ): Promise<Uint8Array> {
   try {
-    return await collect(new DecompressionStream(format), bytes, sizeMax);
+    return await collect(new DecompressionStream(format), bytes, maxSize);
   } catch (error) {
     if (error instanceof Corrupt) throw error;
     throw new Corrupt(`${format} data of ${bytes.length} bytes is damaged`, { cause: error });
@@ -99,12 +100,12 @@ export async function* gunzipStream(
 
 type Transform = ReadableWritablePair<Uint8Array, BufferSource>;
 
-async function collect(transform: Transform, bytes: Uint8Array, sizeMax: number) {
+async function collect(transform: Transform, bytes: Uint8Array, maxSize: number) {
   const feeding = feed(transform.writable.getWriter(), bytes);
   // The reader sees the same failure. This prevents an unhandled rejection.
   feeding.catch(() => {});
   const output = await readAll(transform.readable, (size) => {
-    if (size > sizeMax) throw new TooLarge(`${bytes.length} bytes hold over ${sizeMax}`);
+    if (size > maxSize) throw new TooLarge(`${bytes.length} bytes hold over ${maxSize}`);
   });
   await feeding;
   return output;

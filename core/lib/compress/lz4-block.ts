@@ -18,22 +18,23 @@ export function lz4BlockSize(bytes: Uint8Array, start: number, end: number): num
   let size = 0;
   for (let at = start; at < end; ) {
     const token = bytes[at++]!;
-    let literals = token >>> 4;
-    if (literals === 15) {
+    let literalLength = token >>> 4;
+    if (literalLength === 15) {
       let byte = 255;
-      for (; byte === 255; literals += byte) byte = at < end ? bytes[at++]! : throwTruncated(at);
+      for (; byte === 255; literalLength += byte)
+        byte = at < end ? bytes[at++]! : throwTruncated(at);
     }
-    at += literals;
-    size += literals;
+    at += literalLength;
+    size += literalLength;
     if (at === end) return size;
     if (at + 2 > end) throwTruncated(at);
     at += 2;
-    let match = (token & 15) + 4;
-    if (match === 19) {
+    let matchLength = (token & 15) + 4;
+    if (matchLength === 19) {
       let byte = 255;
-      for (; byte === 255; match += byte) byte = at < end ? bytes[at++]! : throwTruncated(at);
+      for (; byte === 255; matchLength += byte) byte = at < end ? bytes[at++]! : throwTruncated(at);
     }
-    size += match;
+    size += matchLength;
   }
   return throwTruncated(end);
 }
@@ -50,48 +51,49 @@ export function lz4DecodeBlock(
   at: number,
   base: number,
 ): number {
-  let from = start;
+  let inputOffset = start;
   for (;;) {
-    const token = bytes[from++]!;
-    let literals = token >>> 4;
-    if (literals === 15) {
+    const token = bytes[inputOffset++]!;
+    let literalLength = token >>> 4;
+    if (literalLength === 15) {
       let byte = 255;
-      for (; byte === 255; literals += byte) byte = bytes[from++]!;
+      for (; byte === 255; literalLength += byte) byte = bytes[inputOffset++]!;
     }
-    if (literals > LOOP_SIZE_MAX) {
-      out.set(bytes.subarray(from, from + literals), at);
-      at += literals;
-      from += literals;
+    if (literalLength > MAX_LOOP_SIZE) {
+      out.set(bytes.subarray(inputOffset, inputOffset + literalLength), at);
+      at += literalLength;
+      inputOffset += literalLength;
     } else {
-      for (const last = from + literals; from < last; ) out[at++] = bytes[from++]!;
+      for (const last = inputOffset + literalLength; inputOffset < last; )
+        out[at++] = bytes[inputOffset++]!;
     }
-    if (from >= end) return at;
+    if (inputOffset >= end) return at;
 
-    const offset = bytes[from]! | (bytes[from + 1]! << 8);
-    from += 2;
+    const offset = bytes[inputOffset]! | (bytes[inputOffset + 1]! << 8);
+    inputOffset += 2;
     if (offset === 0 || offset > at - base) {
       throw new Corrupt(`lz4 match reaches back ${offset} of ${at - base} bytes`);
     }
-    let match = (token & 15) + 4;
-    if (match === 19) {
+    let matchLength = (token & 15) + 4;
+    if (matchLength === 19) {
       let byte = 255;
-      for (; byte === 255; match += byte) byte = bytes[from++]!;
+      for (; byte === 255; matchLength += byte) byte = bytes[inputOffset++]!;
     }
-    if (match > LOOP_SIZE_MAX && offset >= match) {
-      out.copyWithin(at, at - offset, at - offset + match);
-      at += match;
+    if (matchLength > MAX_LOOP_SIZE && offset >= matchLength) {
+      out.copyWithin(at, at - offset, at - offset + matchLength);
+      at += matchLength;
     } else {
-      for (const last = at + match; at < last; at++) out[at] = out[at - offset]!;
+      for (const last = at + matchLength; at < last; at++) out[at] = out[at - offset]!;
     }
   }
 }
 
 /** Up to this many bytes, copying in a loop is faster than creating a view. */
-const LOOP_SIZE_MAX = 32;
+const MAX_LOOP_SIZE = 32;
 
 const HASH_BITS = 14;
-const OFFSET_MAX = 65_535;
-const MATCH_SIZE_MIN = 4;
+const MAX_OFFSET = 65_535;
+const MIN_MATCH_SIZE = 4;
 /** No match starts within this many bytes of the end of a block. */
 const LAST_MATCH_START = 12;
 /** This many bytes at the end of a block are always literals. */
@@ -100,7 +102,7 @@ const LAST_LITERALS = 5;
 const hashTable = new Int32Array(1 << HASH_BITS);
 
 /** Returns the worst-case encoded size. */
-export function lz4SizeMax(size: number): number {
+export function lz4MaxEncodedSize(size: number): number {
   return size + Math.ceil(size / 255) + 16;
 }
 
@@ -118,7 +120,7 @@ export function lz4EncodeBlock(
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const limit = end - LAST_MATCH_START;
   hashTable.fill(-1);
-  let literal = start;
+  let literalStart = start;
   let misses = 0;
   for (let position = start; position < limit; ) {
     const word = view.getInt32(position, true);
@@ -127,7 +129,7 @@ export function lz4EncodeBlock(
     hashTable[slot] = position;
     if (
       candidate < 0 ||
-      position - candidate > OFFSET_MAX ||
+      position - candidate > MAX_OFFSET ||
       view.getInt32(candidate, true) !== word
     ) {
       position += 1 + (misses++ >>> 6); // Skip ahead faster through incompressible data.
@@ -135,19 +137,19 @@ export function lz4EncodeBlock(
     }
     misses = 0;
     const size = matchSize(bytes, candidate, position, end - LAST_LITERALS);
-    at = writeSequence(out, at, bytes, literal, position, position - candidate, size);
+    at = writeSequence(out, at, bytes, literalStart, position, position - candidate, size);
     position += size;
-    literal = position;
+    literalStart = position;
     if (position < limit) {
       hashTable[Math.imul(view.getInt32(position - 2, true), 0x9e3779b1) >>> (32 - HASH_BITS)] =
         position - 2;
     }
   }
-  return writeLiterals(out, at, bytes, literal, end, 0);
+  return writeLiterals(out, at, bytes, literalStart, end, 0);
 }
 
 function matchSize(bytes: Uint8Array, candidate: number, position: number, end: number): number {
-  let size = MATCH_SIZE_MIN;
+  let size = MIN_MATCH_SIZE;
   while (position + size < end && bytes[candidate + size] === bytes[position + size]) size++;
   return size;
 }
@@ -159,9 +161,9 @@ function writeSequence(
   start: number,
   end: number,
   offset: number,
-  match: number,
+  matchLength: number,
 ): number {
-  const rest = match - MATCH_SIZE_MIN;
+  const rest = matchLength - MIN_MATCH_SIZE;
   at = writeLiterals(out, at, bytes, start, end, Math.min(rest, 15));
   out[at++] = offset;
   out[at++] = offset >>> 8;
@@ -180,7 +182,7 @@ function writeLiterals(
   const size = end - start;
   out[at++] = (Math.min(size, 15) << 4) | matchNibble;
   if (size >= 15) at = writeExtendedLength(out, at, size - 15);
-  if (size > LOOP_SIZE_MAX) {
+  if (size > MAX_LOOP_SIZE) {
     out.set(bytes.subarray(start, end), at);
     return at + size;
   }

@@ -13,13 +13,13 @@
 import { Corrupt, TooLarge } from "../../model/errors.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ByteWriter } from "../bytes/writer.ts";
-import { lz4BlockSize, lz4DecodeBlock, lz4EncodeBlock, lz4SizeMax } from "./lz4-block.ts";
+import { lz4BlockSize, lz4DecodeBlock, lz4EncodeBlock, lz4MaxEncodedSize } from "./lz4-block.ts";
 import { xxhash32 } from "./xxhash32.ts";
 
 const MAGIC = 0x184d2204;
 /** The upper 28 bits of the sixteen magic numbers of skippable frames. */
 const SKIPPABLE = 0x184d2a5;
-const STORED = 0x80000000;
+const UNCOMPRESSED_BIT = 0x80000000;
 /** The FLG byte that the encoder writes: version 1 with independent blocks. */
 const FLAGS_WRITTEN = 0x60;
 
@@ -42,12 +42,12 @@ export function lz4Frame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
   out.u32le(MAGIC);
   out.raw(descriptor);
   out.u8(headerChecksum(descriptor, 0, 2));
-  const compressed = new Uint8Array(lz4SizeMax(Math.min(blockSize, bytes.length)));
+  const compressed = new Uint8Array(lz4MaxEncodedSize(Math.min(blockSize, bytes.length)));
   for (let start = 0; start < bytes.length; start += blockSize) {
     const end = Math.min(start + blockSize, bytes.length);
     const size = lz4EncodeBlock(bytes, start, end, compressed, 0);
     const stored = size >= end - start;
-    out.u32le(stored ? STORED + (end - start) : size);
+    out.u32le(stored ? UNCOMPRESSED_BIT + (end - start) : size);
     out.raw(stored ? bytes.subarray(start, end) : compressed.subarray(0, size));
   }
   out.u32le(0);
@@ -55,11 +55,11 @@ export function lz4Frame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
 }
 
 /**
- * Decodes all frames. Throws Corrupt on damage, and before allocating if the output exceeds
- * `sizeMax`.
+ * Decodes all frames. Throws Corrupt on damage, and before allocating if the output exceeds the
+ * size limit.
  */
-export function lz4Unframe(bytes: Uint8Array, sizeMax: number): Uint8Array {
-  const frames = readFrames(bytes, sizeMax);
+export function lz4Unframe(bytes: Uint8Array, maxSize: number): Uint8Array {
+  const frames = readFrames(bytes, maxSize);
   const out = new Uint8Array(frames.reduce((sum, frame) => sum + frame.size, 0));
   let at = 0;
   for (const frame of frames) {
@@ -88,11 +88,12 @@ interface Frame {
 interface Block {
   readonly start: number;
   readonly end: number;
+  /** Whether the block is uncompressed. */
   readonly stored: boolean;
 }
 
 /** Walks all headers, so that the whole size is known before anything is decoded. */
-function readFrames(bytes: Uint8Array, sizeMax: number): Frame[] {
+function readFrames(bytes: Uint8Array, maxSize: number): Frame[] {
   const frames: Frame[] = [];
   const cursor = new ByteCursor(bytes);
   let total = 0;
@@ -103,27 +104,27 @@ function readFrames(bytes: Uint8Array, sizeMax: number): Frame[] {
       continue;
     }
     if (magic !== MAGIC) throw new Corrupt(`lz4 frame magic is ${magic.toString(16)}`);
-    const frame = readFrame(cursor, sizeMax - total);
+    const frame = readFrame(cursor, maxSize - total);
     total += frame.size;
     frames.push(frame);
   }
   return frames;
 }
 
-function readFrame(cursor: ByteCursor, sizeMax: number): Frame {
+function readFrame(cursor: ByteCursor, maxSize: number): Frame {
   const { flags, blockSize, declared } = readDescriptor(cursor);
   const blocks: Block[] = [];
   let size = 0;
   for (let word = cursor.u32le(); word !== 0; word = cursor.u32le()) {
-    const stored = word >= STORED;
+    const stored = word >= UNCOMPRESSED_BIT;
     const start = cursor.at;
-    cursor.skip(stored ? word - STORED : word);
+    cursor.skip(stored ? word - UNCOMPRESSED_BIT : word);
     const end = cursor.at;
     const decodedSize = stored ? end - start : lz4BlockSize(cursor.bytes, start, end);
     if (decodedSize > blockSize)
       throw new Corrupt(`lz4 block holds ${decodedSize} bytes, limit ${blockSize}`);
     size += decodedSize;
-    if (size > sizeMax) throw new TooLarge(`lz4 frame holds over ${sizeMax} bytes`);
+    if (size > maxSize) throw new TooLarge(`lz4 frame holds over ${maxSize} bytes`);
     if (flags & BLOCK_CHECKSUM) verifyChecksum(cursor.bytes, start, end, cursor.u32le());
     blocks.push({ start, end, stored });
   }

@@ -11,10 +11,10 @@
 import { Corrupt, TooLarge } from "../../model/errors.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import {
-  encodedSizeMax,
   FRAGMENT_MEMORY,
   FRAGMENT_OUTPUT,
   FRAGMENT_SIZE,
+  maxEncodedSize,
   snappyDecodeBlock,
   writeSize,
 } from "./snappy.ts";
@@ -28,9 +28,9 @@ const CRC_SIZE = 4;
 /** Header, crc and declared size of a frame. */
 const FRAME_OVERHEAD = HEADER_SIZE + CRC_SIZE + 5;
 const COMPRESSED = 0x00;
-const STORED = 0x01;
+const UNCOMPRESSED = 0x01;
 const FIRST_SKIPPABLE = 0x80;
-const STREAM = 0xff;
+const STREAM_IDENTIFIER_TYPE = 0xff;
 
 /** Encodes the bytes as a framed stream. */
 export function snappyFrame(bytes: Uint8Array): Uint8Array {
@@ -49,24 +49,24 @@ export function snappyFrame(bytes: Uint8Array): Uint8Array {
  */
 let scratch = new Uint8Array(0);
 /** Larger buffers are not reused. */
-const SCRATCH_SIZE_MAX = 1 << 20;
+const MAX_SCRATCH_SIZE = 1 << 20;
 
 /** Returns a buffer for the worst-case encoding of `size` bytes. */
 function getOutputBuffer(size: number): Uint8Array {
   const frames = Math.ceil(size / FRAGMENT_SIZE);
-  const worst = IDENTIFIER.length + frames * (FRAME_OVERHEAD + encodedSizeMax(FRAGMENT_SIZE));
+  const worst = IDENTIFIER.length + frames * (FRAME_OVERHEAD + maxEncodedSize(FRAGMENT_SIZE));
   if (worst <= scratch.length) return scratch;
   const buffer = new Uint8Array(worst);
-  if (worst <= SCRATCH_SIZE_MAX) scratch = buffer;
+  if (worst <= MAX_SCRATCH_SIZE) scratch = buffer;
   return buffer;
 }
 
 /**
  * Decodes a framed stream. Throws Corrupt on damage, and before allocating if the output exceeds
- * `sizeMax`.
+ * the size limit.
  */
-export function snappyUnframe(bytes: Uint8Array, sizeMax: number): Uint8Array {
-  const frames = readFrames(bytes, sizeMax);
+export function snappyUnframe(bytes: Uint8Array, maxSize: number): Uint8Array {
+  const frames = readFrames(bytes, maxSize);
   const out = new Uint8Array(frames.reduce((sum, frame) => sum + frame.size, 0));
   let at = 0;
   for (const frame of frames) {
@@ -84,13 +84,14 @@ interface Frame {
   /** The offsets of the payload in the stream. */
   readonly start: number;
   readonly end: number;
+  /** Whether the payload is uncompressed. */
   readonly stored: boolean;
   /** The decoded size in bytes. */
   readonly size: number;
 }
 
 /** Lists the data frames from their headers, so that the total size is known before decoding. */
-function readFrames(bytes: Uint8Array, sizeMax: number): Frame[] {
+function readFrames(bytes: Uint8Array, maxSize: number): Frame[] {
   const frames: Frame[] = [];
   let total = 0;
   let at = 0;
@@ -101,12 +102,13 @@ function readFrames(bytes: Uint8Array, sizeMax: number): Frame[] {
     const end = start + (readWord(bytes, at) >>> 8);
     if (end > bytes.length)
       throw new Corrupt(`snappy frame at ${at} ends at ${end} of ${bytes.length}`);
-    if (at === 0 && type !== STREAM) throw new Corrupt("snappy stream has no identifier");
-    if (type === STREAM) checkIdentifier(bytes, at, end);
-    else if (type === COMPRESSED || type === STORED) {
-      const frame = readFrame(bytes, start + CRC_SIZE, end, type === STORED);
+    if (at === 0 && type !== STREAM_IDENTIFIER_TYPE)
+      throw new Corrupt("snappy stream has no identifier");
+    if (type === STREAM_IDENTIFIER_TYPE) checkIdentifier(bytes, at, end);
+    else if (type === COMPRESSED || type === UNCOMPRESSED) {
+      const frame = readFrame(bytes, start + CRC_SIZE, end, type === UNCOMPRESSED);
       total += frame.size;
-      if (total > sizeMax) throw new TooLarge(`snappy stream holds over ${sizeMax} bytes`);
+      if (total > maxSize) throw new TooLarge(`snappy stream holds over ${maxSize} bytes`);
       frames.push(frame);
     } else if (type < FIRST_SKIPPABLE) {
       throw new Corrupt(`snappy frame type is ${type} at ${at}`);
@@ -131,7 +133,10 @@ function checkIdentifier(bytes: Uint8Array, start: number, end: number): void {
   }
 }
 
-/** Decodes a frame to out[at] and returns its CRC. */
+/**
+ * Decodes a frame to out[at], with the WebAssembly decoder (the kernel) if possible. Returns the
+ * CRC of the decoded bytes.
+ */
 function decodeFrame(bytes: Uint8Array, frame: Frame, out: Uint8Array, at: number): number {
   const { start, end, stored, size } = frame;
   if (stored) {
@@ -165,7 +170,11 @@ function writeFrame(out: Uint8Array, start: number, text: Uint8Array): number {
   const stored = end - payload >= text.length - Math.floor(text.length / 8);
   if (stored) out.set(text, payload);
   const frameEnd = stored ? payload + text.length : end;
-  writeWord(out, start, ((frameEnd - start - HEADER_SIZE) << 8) | (stored ? STORED : COMPRESSED));
+  writeWord(
+    out,
+    start,
+    ((frameEnd - start - HEADER_SIZE) << 8) | (stored ? UNCOMPRESSED : COMPRESSED),
+  );
   writeWord(out, start + HEADER_SIZE, maskCrc(crc));
   return frameEnd;
 }

@@ -28,14 +28,16 @@ export interface SnappyKernel {
   /** CRC-32C of memory[at, end). */
   crc32c(at: number, end: number): number;
   /**
-   * Grows the memory to hold `size` bytes at `INPUT` and returns it. Earlier views become invalid.
+   * Grows the memory to hold `size` bytes at `INPUT_OFFSET` and returns it. Earlier views become
+   * invalid.
    */
   reserve(size: number): Uint8Array;
 }
 
 /**
- * The offset of the tag table. Each tag has four u16 fields: the element's output size, its input
- * size, a mask for the two bytes after the tag, and the value added to them to get the copy offset.
+ * The offset of a lookup table indexed by tag, the first byte of an element. Each entry has four
+ * u16 fields: the element's output size, its input size, a mask for the two bytes after the tag,
+ * and the value added to those bytes to get the copy offset.
  */
 export const TAGS = CRC32C_TABLES_SIZE;
 const TAGS_END = TAGS + 8 * 256;
@@ -61,20 +63,20 @@ function installTags(memory: Uint8Array): void {
 }
 
 const HASH_TABLE = TAGS_END;
-const HASH_BITS_MAX = 14;
-const HASH_BITS_MIN = 8;
+const MAX_HASH_BITS = 14;
+const MIN_HASH_BITS = 8;
 const PAGE = 65_536;
 
 /** The offset in the kernel's memory to which input is copied. */
-export const INPUT_OFFSET = HASH_TABLE + 2 * (1 << HASH_BITS_MAX);
+export const INPUT_OFFSET = HASH_TABLE + 2 * (1 << MAX_HASH_BITS);
 /** Bytes to leave free after input and after output. */
 export const SLOP = 64;
 
 /** Below this an element could be read or compared past the end of the input. */
-const ENCODE_SIZE_MIN = 16;
+const MIN_ENCODE_SIZE = 16;
 
 /** The limit on the kernel's memory, which never shrinks. */
-const MEMORY_SIZE_MAX = 32 * 1024 * 1024;
+const MAX_MEMORY_SIZE = 32 * 1024 * 1024;
 
 let instance: SnappyKernel | null | undefined;
 
@@ -83,7 +85,7 @@ let instance: SnappyKernel | null | undefined;
  * memory limit.
  */
 export function snappyKernel(size: number): SnappyKernel | undefined {
-  if (size > MEMORY_SIZE_MAX) return undefined;
+  if (size > MAX_MEMORY_SIZE) return undefined;
   if (instance === undefined) instance = instantiate() ?? null;
   return instance ?? undefined;
 }
@@ -122,8 +124,8 @@ function instantiate(): SnappyKernel | undefined {
  * costs more than it gains. Returns 0 for an input so short that it becomes one literal.
  */
 function hashBits(size: number): number {
-  if (size < ENCODE_SIZE_MIN) return 0;
-  let bits = HASH_BITS_MIN;
-  while (bits < HASH_BITS_MAX && 1 << bits < size) bits++;
+  if (size < MIN_ENCODE_SIZE) return 0;
+  let bits = MIN_HASH_BITS;
+  while (bits < MAX_HASH_BITS && 1 << bits < size) bits++;
   return bits;
 }

@@ -22,7 +22,9 @@ export function decodePortable(block: Uint8Array): Uint8Array {
 }
 
 /**
- * Checks that elements stay in the block, copies refer to existing output, and the total is `size`.
+ * Validates the block's elements. Each starts with a tag byte whose low two bits give its kind: 0
+ * for literal bytes, or 1 to 3 for a copy of earlier output. Elements must stay in the block,
+ * copies must refer to existing output, and the total output must be `size`.
  */
 function checkElements(block: Uint8Array, at: number, size: number): void {
   let produced = 0;

@@ -14,7 +14,7 @@ import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
 import { snappyKernel } from "./snappy-kernel.ts";
 import { decodePortable, encodePortable } from "./snappy-portable.ts";
 
-const SIZE_MAX = 1 << 22;
+const MAX_SIZE = 1 << 22;
 
 test("snappyKernel() starts on this runtime", () => {
   assert.ok(snappyKernel(1));
@@ -26,7 +26,7 @@ test("the kernel and snappyjs decode each other's blocks", () => {
     const ours = snappyEncodeBlock(text);
     const theirs = encodePortable(text);
     for (const block of [ours, theirs]) {
-      assert.deepEqual(snappyDecodeBlock(block, SIZE_MAX), text, `${text.length} bytes`);
+      assert.deepEqual(snappyDecodeBlock(block, MAX_SIZE), text, `${text.length} bytes`);
       assert.deepEqual(decodePortable(block), text, `${text.length} bytes`);
     }
     if (text.length > 0) assert.deepEqual(new Uint8Array(uncompress(ours)), text);

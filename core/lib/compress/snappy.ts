@@ -12,16 +12,16 @@ import { readBlockSize } from "./snappy-size.ts";
 export const FRAGMENT_SIZE = 65_536;
 
 /**
- * Decodes a raw block. Throws Corrupt on damage, and before allocating if it declares more than
- * `sizeMax`. `allocate` may be used for the output, and must return at least the requested size.
+ * Decodes a raw block. Throws Corrupt on damage, and before allocating if the declared size exceeds
+ * the limit. `allocate` may be used for the output, and must return at least the requested size.
  */
 export function snappyDecodeBlock(
   bytes: Uint8Array,
-  sizeMax: number,
+  maxSize: number,
   allocate?: (size: number) => Uint8Array,
 ): Uint8Array {
   const { size, at } = readBlockSize(bytes);
-  if (size > sizeMax) throw new Corrupt(`snappy block holds ${size} bytes, limit ${sizeMax}`);
+  if (size > maxSize) throw new Corrupt(`snappy block holds ${size} bytes, limit ${maxSize}`);
   const kernel = snappyKernel(bytes.length + size + 2 * SLOP);
   if (kernel === undefined) return decodePortable(bytes);
 
@@ -47,9 +47,9 @@ export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
   if (kernel === undefined) return encodePortable(bytes);
 
   const memory = kernel.reserve(FRAGMENT_MEMORY);
-  const sizeMax = 5 + encodedSizeMax(bytes.length);
+  const maxSize = 5 + maxEncodedSize(bytes.length);
   const out =
-    sizeMax > SCRATCH_SIZE ? new Uint8Array(sizeMax) : (scratch ??= new Uint8Array(SCRATCH_SIZE));
+    maxSize > SCRATCH_SIZE ? new Uint8Array(maxSize) : (scratch ??= new Uint8Array(SCRATCH_SIZE));
   let at = writeSize(out, 0, bytes.length);
   for (let start = 0; start < bytes.length; start += FRAGMENT_SIZE) {
     const fragment = bytes.subarray(start, start + FRAGMENT_SIZE);
@@ -62,7 +62,7 @@ export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
 }
 
 /** Returns the worst-case encoded size: literals and their tags. */
-export function encodedSizeMax(size: number): number {
+export function maxEncodedSize(size: number): number {
   return 32 + size + Math.ceil(size / 6);
 }
 
@@ -70,7 +70,7 @@ export function encodedSizeMax(size: number): number {
  * The offset of a fragment's output in the kernel's memory, and the memory that a fragment needs.
  */
 export const FRAGMENT_OUTPUT = INPUT_OFFSET + FRAGMENT_SIZE + SLOP;
-export const FRAGMENT_MEMORY = FRAGMENT_SIZE + SLOP + encodedSizeMax(FRAGMENT_SIZE) + SLOP;
+export const FRAGMENT_MEMORY = FRAGMENT_SIZE + SLOP + maxEncodedSize(FRAGMENT_SIZE) + SLOP;
 
 /** Writes a block's leading size varint and returns the offset after it. */
 export function writeSize(out: Uint8Array, at: number, size: number): number {

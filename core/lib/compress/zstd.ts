@@ -19,20 +19,22 @@ const MAGIC_SIZE = 4;
 const SKIPPABLE = 0x184d2a5;
 
 /**
- * A window up to this size is accepted even if it exceeds `sizeMax`; 8 MiB is zstd's usual decoder
- * limit.
+ * A window up to this size is accepted even if it exceeds the caller's size limit. 8 MiB is zstd's
+ * usual decoder limit.
  */
-const WINDOW_SIZE_MAX = 8 * 1024 * 1024;
+const MAX_WINDOW_SIZE = 8 * 1024 * 1024;
 
 const RLE_BLOCK = 1;
 const RESERVED_BLOCK = 3;
 
-/** Decodes all frames. Throws Corrupt on damage, and as soon as the output exceeds `sizeMax`. */
-export function zstdDecode(bytes: Uint8Array, sizeMax: number): Uint8Array {
+/**
+ * Decodes all frames. Throws Corrupt on damage, and as soon as the output exceeds the size limit.
+ */
+export function zstdDecode(bytes: Uint8Array, maxSize: number): Uint8Array {
   const outputs: Uint8Array[] = [];
   let total = 0;
-  for (const { start, end, declared, checksum } of readZstdFrames(bytes, sizeMax)) {
-    const output = decodeFrame(bytes.subarray(start, end), sizeMax - total);
+  for (const { start, end, declared, checksum } of readZstdFrames(bytes, maxSize)) {
+    const output = decodeFrame(bytes.subarray(start, end), maxSize - total);
     if (declared !== undefined && declared !== output.length) {
       throw new Corrupt(`zstd frame holds ${output.length} bytes, not ${declared}`);
     }
@@ -54,26 +56,26 @@ export interface ZstdFrame {
 
 /**
  * Lists the frames by walking their block headers. It checks that each is complete, has an
- * acceptable window, and declares at most `sizeMax`.
+ * acceptable window, and declares a size within the limit.
  */
-export function readZstdFrames(bytes: Uint8Array, sizeMax: number): ZstdFrame[] {
+export function readZstdFrames(bytes: Uint8Array, maxSize: number): ZstdFrame[] {
   const cursor = new ByteCursor(bytes);
   const frames: ZstdFrame[] = [];
   while (cursor.left > 0) {
     const magic = cursor.u32le();
     if (magic >>> 4 === SKIPPABLE) cursor.skip(cursor.u32le());
-    else if (magic === MAGIC) frames.push(readFrame(cursor, sizeMax));
+    else if (magic === MAGIC) frames.push(readFrame(cursor, maxSize));
     else throw new Corrupt(`zstd frame magic is ${magic.toString(16)}`);
   }
   return frames;
 }
 
-function decodeFrame(frame: Uint8Array, sizeMax: number): Uint8Array {
+function decodeFrame(frame: Uint8Array, maxSize: number): Uint8Array {
   const parts: Uint8Array[] = [];
   let size = 0;
   const decoder = new Decompress((part) => {
     size += part.length;
-    if (size > sizeMax) throw new TooLarge(`zstd frame holds over ${sizeMax} bytes`);
+    if (size > maxSize) throw new TooLarge(`zstd frame holds over ${maxSize} bytes`);
     parts.push(part);
   });
   try {
@@ -86,13 +88,13 @@ function decodeFrame(frame: Uint8Array, sizeMax: number): Uint8Array {
 }
 
 /** Reads a frame from after its magic number to its end. */
-function readFrame(cursor: ByteCursor, sizeMax: number): ZstdFrame {
+function readFrame(cursor: ByteCursor, maxSize: number): ZstdFrame {
   const start = cursor.at - MAGIC_SIZE;
   const { window, declared, hasChecksum } = readHeader(cursor);
-  if (declared !== undefined && declared > sizeMax) {
-    throw new TooLarge(`zstd frame holds ${declared} bytes, limit ${sizeMax}`);
+  if (declared !== undefined && declared > maxSize) {
+    throw new TooLarge(`zstd frame holds ${declared} bytes, limit ${maxSize}`);
   }
-  if (window > Math.max(sizeMax, WINDOW_SIZE_MAX)) {
+  if (window > Math.max(maxSize, MAX_WINDOW_SIZE)) {
     throw new Corrupt(`zstd window is ${window} bytes`);
   }
   for (let last = false; !last; ) {

@@ -7,9 +7,9 @@ export interface Backoff {
 }
 
 /** Keeps the power of two finite: 0 times Infinity would be NaN. */
-const DOUBLINGS_MAX = 40;
+const MAX_DOUBLINGS = 40;
 
 /** Returns the delay after this many consecutive failures: `minMs` after the first, then doubling. */
 export function backoffMs({ minMs, maxMs = Infinity }: Backoff, failures: number): number {
-  return Math.min(maxMs, minMs * 2 ** Math.min(failures - 1, DOUBLINGS_MAX));
+  return Math.min(maxMs, minMs * 2 ** Math.min(failures - 1, MAX_DOUBLINGS));
 }

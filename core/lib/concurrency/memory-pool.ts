@@ -23,7 +23,9 @@ const OPTIONAL_FRACTION = 1 / 2;
 
 /** A reservation's pool and priority as plain data, for a worker thread of the same task. */
 export interface MemoryClaim {
+  /** The pool's counters, in shared memory. */
   readonly cells: Int32Array;
+  /** Whether the reservation has priority. */
   readonly isFirst: boolean;
 }
 
@@ -40,10 +42,12 @@ export class MemoryPool {
     }
   }
 
+  /** The pool's limit in bytes. */
   get allowed(): number {
     return 1024 * this.#counters[ALLOWED]!;
   }
 
+  /** The bytes reserved by all tasks together. */
   get held(): number {
     return 1024 * Atomics.load(this.#counters, HELD);
   }

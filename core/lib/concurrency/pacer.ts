@@ -1,4 +1,8 @@
-/** Cooperative yielding and cancellation for long work on the event loop. */
+/**
+ * Keeps long-running work from blocking the event loop. The work calls `step` regularly. Once it
+ * has run for a time slice of a few milliseconds, it waits until the scheduler gives its job
+ * another turn. The same call checks for cancellation.
+ */
 import type { Clock, Job, WorkClass } from "../../ports/clock.ts";
 import { newJob, queryJob, TIME_SLICE_MS } from "./scheduler.ts";
 

@@ -10,7 +10,7 @@ export type Steps<T = void> = Generator<void, T, void>;
 /** Rows per step. Reading the clock for each row would cost as much as the row itself. */
 const STEP_ROWS = 256;
 
-/** Whether a step ends with this row. */
+/** Whether a loop over rows should yield after the row with this index. */
 export function endsStep(row: number): boolean {
   return (row & (STEP_ROWS - 1)) === STEP_ROWS - 1;
 }

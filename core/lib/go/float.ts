@@ -62,7 +62,7 @@ function formatSpecial(value: number, zeroHasDigits = false): string | undefined
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 const HEX = /^([+-]?)0[xX]([\da-fA-F]*)(?:\.([\da-fA-F]*))?[pP]([+-]?\d+)$/;
 /** The number of hex digits that are converted, about ten times the precision of a double. */
-const HEX_DIGITS_MAX = 128;
+const MAX_HEX_DIGITS = 128;
 const INFINITY = /^([+-]?)inf(?:inity)?$/i;
 
 /**
@@ -118,7 +118,7 @@ function readHex(text: string): number | undefined {
   if (digits === "") return sign === "-" ? -0 : 0;
   // Further digits affect rounding only by being non-zero, and would make the power of five too
   // slow.
-  const kept = digits.slice(0, HEX_DIGITS_MAX);
+  const kept = digits.slice(0, MAX_HEX_DIGITS);
   const rest = digits.length - kept.length;
   const hasNonZeroTail = rest > 0 && /[^0]/.test(digits.slice(kept.length));
   const mantissa = BigInt(`0x${kept}${hasNonZeroTail ? "1" : "0"}`);

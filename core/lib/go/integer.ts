@@ -7,7 +7,7 @@ const MAX = 2n ** 63n - 1n;
  * No int64 has more digits than this, even in binary. Longer input is rejected without converting
  * it.
  */
-const DIGITS_MAX = 64;
+const MAX_DIGITS = 64;
 
 /**
  * Go's integer literals: 0x1F, 0b11, 0o17, 017 and 42. Underscores may follow the prefix or
@@ -36,7 +36,7 @@ export function parseGoInt(text: string): bigint | undefined {
 function parseGoUint(text: string): bigint | undefined {
   if (!FORMS.some((form) => form.test(text))) return undefined;
   const digits = text.replaceAll("_", "").toLowerCase();
-  if (digits.replace(/^0[xbo]?0*/, "").length > DIGITS_MAX) return undefined;
+  if (digits.replace(/^0[xbo]?0*/, "").length > MAX_DIGITS) return undefined;
   return BigInt(/^0[0-7]/.test(digits) ? `0o${digits.slice(1)}` : digits);
 }
 
@@ -44,7 +44,7 @@ function parseGoUint(text: string): bigint | undefined {
 export function parseDecimal(text: string): bigint | string {
   const errorPrefix = `strconv.ParseInt: parsing ${quote(text)}`;
   if (!/^[+-]?\d+$/.test(text)) return `${errorPrefix}: invalid syntax`;
-  if (text.replace(/^[+-]?0*/, "").length > DIGITS_MAX) return `${errorPrefix}: value out of range`;
+  if (text.replace(/^[+-]?0*/, "").length > MAX_DIGITS) return `${errorPrefix}: value out of range`;
   const value = BigInt(text.replace(/^\+/, ""));
   return value < MIN || value > MAX ? `${errorPrefix}: value out of range` : value;
 }

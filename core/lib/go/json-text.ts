@@ -5,7 +5,7 @@
 import type { Labels } from "../../model/labels.ts";
 
 const PLAIN = /^[\w./:@ -]*$/;
-const PLAIN_MAX = 64;
+const MAX_PLAIN = 64;
 const HTML = /[<>&\u2028\u2029]/;
 const HTML_ALL = /[<>&\u2028\u2029]/g;
 const SEPARATORS = /[\u2028\u2029]/g;
@@ -41,7 +41,7 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 };
 
 function isPlain(text: string): boolean {
-  return text.length <= PLAIN_MAX && PLAIN.test(text);
+  return text.length <= MAX_PLAIN && PLAIN.test(text);
 }
 
 function escapeUnit(char: string): string {

@@ -17,13 +17,13 @@ const ELEMENT = new RegExp(
 );
 
 const CACHE = new Map<string, readonly Token[]>();
-const CACHE_SIZE_MAX = 256;
+const MAX_CACHE_SIZE = 256;
 
 export function tokenizeLayout(layout: string): readonly Token[] {
   let tokens = CACHE.get(layout);
   if (tokens === undefined) {
     tokens = tokenize(layout);
-    if (CACHE.size >= CACHE_SIZE_MAX) CACHE.clear();
+    if (CACHE.size >= MAX_CACHE_SIZE) CACHE.clear();
     CACHE.set(layout, tokens);
   }
   return tokens;

@@ -24,14 +24,14 @@ export function fixedZone(name: string, seconds: number): Zone {
 }
 
 const ZONES = new Map<string, Zone | undefined>();
-const ZONES_MAX = 1024;
+const MAX_ZONES = 1024;
 
 /** Looks up an IANA time zone, or returns undefined for an unknown name. "Local" means UTC. */
 export function loadZone(name: string): Zone | undefined {
   if (name === "" || name === "UTC" || name === "Local") return UTC;
   if (ZONES.has(name)) return ZONES.get(name);
   const zone = isZoneName(name) ? new DatabaseZone(name) : undefined;
-  if (ZONES.size < ZONES_MAX) ZONES.set(name, zone);
+  if (ZONES.size < MAX_ZONES) ZONES.set(name, zone);
   return zone;
 }
 
@@ -47,7 +47,7 @@ function isZoneName(name: string): boolean {
 
 /** Transitions happen on quarter hours, so offsets are cached per quarter hour. */
 const QUARTER_SECONDS = 900;
-const QUARTERS_MAX = 4096;
+const MAX_QUARTERS = 4096;
 
 class DatabaseZone implements Zone {
   readonly name: string;
@@ -73,17 +73,17 @@ class DatabaseZone implements Zone {
     const quarter = Math.floor(unixSeconds / QUARTER_SECONDS);
     let offset = this.#quarters.get(quarter);
     if (offset === undefined) {
-      const seconds = this.#secondsAt(quarter * QUARTER_SECONDS);
+      const seconds = this.#computeOffsetSeconds(quarter * QUARTER_SECONDS);
       const timeMs = quarter * QUARTER_SECONDS * 1000;
       offset = { seconds, abbreviation: abbreviate(this.name, timeMs, seconds) };
-      if (this.#quarters.size >= QUARTERS_MAX) this.#quarters.clear();
+      if (this.#quarters.size >= MAX_QUARTERS) this.#quarters.clear();
       this.#quarters.set(quarter, offset);
     }
     return offset;
   }
 
   /** Computes the offset as the local time, read as UTC, minus the timestamp. */
-  #secondsAt(unixSeconds: number): number {
+  #computeOffsetSeconds(unixSeconds: number): number {
     const parts = new Map<string, string>();
     for (const { type, value } of this.#formatter.formatToParts(unixSeconds * 1000)) {
       parts.set(type, value);

@@ -47,7 +47,7 @@ function compilePredicate({ op, value: operand }: Matcher): (value: string) => b
 }
 
 const WORDS = /^[\w|-]*$/;
-const WORDS_CHARS_MAX = 1000;
+const MAX_WORDS_CHARS = 1000;
 
 /**
  * Compiles a pattern for the whole value. It rejects `a)|(b`, which would be valid inside an
@@ -56,7 +56,7 @@ const WORDS_CHARS_MAX = 1000;
 function compileAnchored(pattern: string): Pick<Regex, "test"> {
   // Fast path: a list of words such as `shop|batch` is a set lookup. Building an automaton would
   // take longer than running a small query.
-  if (pattern.length <= WORDS_CHARS_MAX && WORDS.test(pattern)) {
+  if (pattern.length <= MAX_WORDS_CHARS && WORDS.test(pattern)) {
     const words = new Set(pattern.split("|"));
     return { test: (value) => words.has(value) };
   }

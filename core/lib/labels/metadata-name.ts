@@ -22,7 +22,7 @@ export function metadataName(name: string): string {
  * versions of Loki stored names without normalizing them. A chunk has up to 100,000 strings, so the
  * first character is used to skip normalization for most.
  */
-export function storedNameTest(names: ReadonlySet<string>): (symbol: string) => boolean {
+export function createStoredNameMatcher(names: ReadonlySet<string>): (symbol: string) => boolean {
   const rewritten = [...names].filter(mayBeRewritten);
   const initials = new Set(rewritten.map((name) => name.charCodeAt(0)));
   const hasKeyPrefix = rewritten.some((name) => name.startsWith("key_"));

@@ -13,7 +13,7 @@ import { createLabels } from "./labels.ts";
 /** Duplicate names are allowed here. Validation rejects them and names the stream. */
 export function parseLabels(text: string): Labels {
   const simple = parseSimple(text);
-  return simple ?? createLabels(new LabelParser(text).labels());
+  return simple ?? createLabels(new LabelParser(text).parse());
 }
 
 /** The fast path for labels without escapes. Returns undefined if the full parser is needed. */
@@ -47,20 +47,20 @@ interface Token {
 
 class LabelParser {
   readonly #text: string;
-  #at = 0;
+  #offset = 0;
 
   constructor(text: string) {
     this.#text = text;
   }
 
-  labels(): Label[] {
+  parse(): Label[] {
     this.#skipSpaces();
-    if (this.#at === this.#text.length) return [];
-    if (this.#text[this.#at] !== "{") throw this.#unexpectedStart();
-    this.#at++;
+    if (this.#offset === this.#text.length) return [];
+    if (this.#text[this.#offset] !== "{") throw this.#unexpectedOutsideBraces();
+    this.#offset++;
     const pairs = this.#parsePairs();
     this.#skipSpaces();
-    if (this.#at < this.#text.length) throw this.#unexpectedStart();
+    if (this.#offset < this.#text.length) throw this.#unexpectedOutsideBraces();
     return pairs;
   }
 
@@ -85,7 +85,7 @@ class LabelParser {
 
   #nextToken(): Token {
     this.#skipSpaces();
-    const at = this.#at;
+    const at = this.#offset;
     const char = this.#text[at];
     if (char === undefined) throw this.#error(at, "unexpected end of input inside braces");
     if (char === "}" || char === ",") return this.#take(char, 1);
@@ -97,7 +97,7 @@ class LabelParser {
       const shown = next === "" ? "'\\uffff'" : quoteChar(next);
       throw this.#error(at, `unexpected character after '!' inside braces: ${shown}`);
     }
-    if (char === '"' || char === "'" || char === "`") return this.#string(char);
+    if (char === '"' || char === "'" || char === "`") return this.#scanString(char);
     if (char === "{") throw this.#error(at, "unexpected left brace '{'");
     const name = /[a-zA-Z_][a-zA-Z0-9_]*/y;
     name.lastIndex = at;
@@ -108,13 +108,13 @@ class LabelParser {
   }
 
   #take(kind: TokenKind, size: number, value = ""): Token {
-    const at = this.#at;
-    this.#at += size;
-    return { kind, at, text: this.#text.slice(at, this.#at), value };
+    const at = this.#offset;
+    this.#offset += size;
+    return { kind, at, text: this.#text.slice(at, this.#offset), value };
   }
 
-  #string(quoteMark: string): Token {
-    const start = this.#at;
+  #scanString(quoteMark: string): Token {
+    const start = this.#offset;
     let value = "";
     for (let at = start + 1; ; ) {
       const char = charAt(this.#text, at);
@@ -124,7 +124,7 @@ class LabelParser {
       }
       if (char === "\ufffd") throw this.#error(start, "invalid UTF-8 rune");
       if (char === "\\" && quoteMark !== "`") {
-        const [text, size] = this.#escape(start, at, quoteMark);
+        const [text, size] = this.#decodeEscape(start, at, quoteMark);
         value += text;
         at += size;
       } else {
@@ -135,7 +135,7 @@ class LabelParser {
   }
 
   /** Decodes the escape sequence at `at`. Returns its value and its length in the source. */
-  #escape(start: number, at: number, quoteMark: string): [text: string, size: number] {
+  #decodeEscape(start: number, at: number, quoteMark: string): [text: string, size: number] {
     const char = charAt(this.#text, at + 1);
     const simple = ESCAPES[char] ?? (char === quoteMark ? quoteMark : undefined);
     if (simple !== undefined) return [simple, 2];
@@ -157,7 +157,7 @@ class LabelParser {
   }
 
   #skipSpaces(): void {
-    while (/[ \t\n\r]/.test(this.#text[this.#at] ?? "")) this.#at++;
+    while (/[ \t\n\r]/.test(this.#text[this.#offset] ?? "")) this.#offset++;
   }
 
   #unexpected(token: Token, expected: string): BadRequest {
@@ -168,13 +168,14 @@ class LabelParser {
   }
 
   /** Creates the error for text before or after the braces. */
-  #unexpectedStart(): BadRequest {
-    const rest = this.#text.slice(this.#at);
+  #unexpectedOutsideBraces(): BadRequest {
+    const rest = this.#text.slice(this.#offset);
     const name = /^[a-zA-Z_:][a-zA-Z0-9_:]*/.exec(rest)?.[0];
-    if (name !== undefined) return this.#error(this.#at, `unexpected identifier ${quote(name)}`);
-    const char = charAt(this.#text, this.#at);
-    if (char === "{") return this.#error(this.#at, 'unexpected "{"');
-    return this.#error(this.#at, `unexpected character: ${quoteChar(char)}`);
+    if (name !== undefined)
+      return this.#error(this.#offset, `unexpected identifier ${quote(name)}`);
+    const char = charAt(this.#text, this.#offset);
+    if (char === "{") return this.#error(this.#offset, 'unexpected "{"');
+    return this.#error(this.#offset, `unexpected character: ${quoteChar(char)}`);
   }
 
   /** Creates a parse error with a one-based line and byte column. */

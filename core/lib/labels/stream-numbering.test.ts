@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StreamId } from "../../model/block.ts";
 import { createLabels } from "./labels.ts";
-import { INTERNED_STREAMS_MAX, StreamNumbering } from "./stream-numbering.ts";
+import { MAX_INTERNED_STREAMS, StreamNumbering } from "./stream-numbering.ts";
 
 const REGULAR_FINGERPRINT = 2n ** 63n;
 /** Small fingerprints are replacements that were assigned after a hash collision. */
@@ -62,7 +62,7 @@ test("numbers stay distinct while the table grows", () => {
 
 test("a full table is reset, which invalidates cached numbers", () => {
   const numbering = new StreamNumbering();
-  const half = INTERNED_STREAMS_MAX / 2;
+  const half = MAX_INTERNED_STREAMS / 2;
   const labels = createLabels({ app: "x" });
   const old = Array.from({ length: half + 1 }, (_, at) => {
     return { labels, fingerprint: REGULAR_FINGERPRINT + (BigInt(at) << 33n) } satisfies StreamId;

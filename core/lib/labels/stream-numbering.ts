@@ -15,11 +15,14 @@ import { labelsEqual } from "./labels.ts";
  * The table holds at least this many streams before a reset. Each retains a few hundred bytes of
  * labels.
  */
-export const INTERNED_STREAMS_MAX = 2 ** 18;
-/** A fingerprint up to this value may be a remapped collision, which differs between sources. */
-const MAPPED_MAX = 2 ** 20;
-const LOW_LANE = 2 ** 32;
-const SLOTS_MIN = 2 ** 10;
+export const MAX_INTERNED_STREAMS = 2 ** 18;
+/**
+ * A fingerprint is normally a hash of the labels. After a hash collision, a source assigns a
+ * "mapped" fingerprint up to this value instead, which may differ between sources.
+ */
+const MAX_MAPPED = 2 ** 20;
+const TWO_POW_32 = 2 ** 32;
+const MIN_SLOTS = 2 ** 10;
 
 export class StreamNumbering {
   /** Starts at 1, because a cached 0 means that a stream has no number. */
@@ -30,7 +33,7 @@ export class StreamNumbering {
    * Open addressing, at most half full. A slot is a pair: the list index plus one (0 if free), and
    * the hash.
    */
-  #slots = new Uint32Array(2 * SLOTS_MIN);
+  #slots = new Uint32Array(2 * MIN_SLOTS);
 
   /** Changes with each reset. */
   get generation(): number {
@@ -46,11 +49,11 @@ export class StreamNumbering {
    * `count`.
    */
   prepare(size: number): void {
-    if (this.count + size <= Math.max(INTERNED_STREAMS_MAX, 2 * size)) return;
+    if (this.count + size <= Math.max(MAX_INTERNED_STREAMS, 2 * size)) return;
     this.#base += this.count;
     this.#labels = [];
     this.#fingerprints = [];
-    this.#slots = new Uint32Array(2 * SLOTS_MIN);
+    this.#slots = new Uint32Array(2 * MIN_SLOTS);
   }
 
   /** Returns the stream's number, assigning the next one if the stream is new. */
@@ -58,12 +61,12 @@ export class StreamNumbering {
     const { cachedNumber } = stream;
     // Fast path: the cached number is still valid.
     if (cachedNumber !== undefined && cachedNumber >= this.#base) return cachedNumber - this.#base;
-    const number = this.#find(stream);
+    const number = this.#findOrAdd(stream);
     if (!hasMappedFingerprint(stream)) stream.cachedNumber = this.#base + number;
     return number;
   }
 
-  #find({ labels, fingerprint }: StreamId): number {
+  #findOrAdd({ labels, fingerprint }: StreamId): number {
     const hash = hashFingerprint(fingerprint);
     const mask = this.#slots.length - 1;
     let slot = (2 * hash) & mask;
@@ -99,11 +102,11 @@ export class StreamNumbering {
  * Whether the fingerprint may be unrelated to the labels. Such a stream never caches its number.
  */
 export function hasMappedFingerprint({ fingerprint }: StreamId): boolean {
-  return Number(fingerprint) <= MAPPED_MAX;
+  return Number(fingerprint) <= MAX_MAPPED;
 }
 
 /** Returns the high 32 bits of a fingerprint, or all of a small one. */
 function hashFingerprint(fingerprint: bigint): number {
   const rounded = Number(fingerprint);
-  return (rounded < LOW_LANE ? rounded : rounded / LOW_LANE) >>> 0;
+  return (rounded < TWO_POW_32 ? rounded : rounded / TWO_POW_32) >>> 0;
 }

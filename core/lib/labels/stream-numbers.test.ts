@@ -6,7 +6,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { StreamId } from "../../model/block.ts";
 import { createLabels, labelValue, printLabels } from "./labels.ts";
-import { INTERNED_STREAMS_MAX } from "./stream-numbering.ts";
+import { MAX_INTERNED_STREAMS } from "./stream-numbering.ts";
 import {
   distinctStreams,
   numbersByFingerprint,
@@ -114,7 +114,7 @@ test("numbersByValue() is correct regardless of earlier calls", () => {
 
 test("numbersByValue() stays correct after the stream table is reset", () => {
   const createManyStreams = (first: number) =>
-    Array.from({ length: INTERNED_STREAMS_MAX / 2 + 1 }, (_, at) => {
+    Array.from({ length: MAX_INTERNED_STREAMS / 2 + 1 }, (_, at) => {
       const fingerprint = 2n ** 63n + (BigInt(first + at) << 33n);
       return { stream: { labels: createLabels({ a: `${(first + at) % 1000}` }), fingerprint } };
     });

@@ -1,7 +1,13 @@
 /**
- * Numbers the streams of several sources in order of first appearance, so that equal streams get
- * equal numbers. Identities are cached across queries: building a key and a map entry for each of a
- * hundred thousand label sets would dominate the query.
+ * Assigns small integers to log streams, so that queries can merge and group them with arrays
+ * instead of maps. Given one list of streams per source, the functions return one number per
+ * stream, counting from 0 in order of first appearance, with equal numbers for equal streams. They
+ * rely on a process-wide table that outlives queries, because building a map key for each of a
+ * hundred thousand label sets would dominate a query.
+ *
+ * The table looks streams up by fingerprint, which is normally a hash of the labels. A "mapped"
+ * fingerprint was instead assigned by one source after a hash collision, and cannot be compared
+ * across sources.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -13,26 +19,26 @@ import { hasMappedFingerprint, StreamNumbering } from "./stream-numbering.ts";
 const NUMBERING = new StreamNumbering();
 
 /** The number of most recently used label names whose values are cached. */
-const NAMES_MAX = 4;
+const MAX_NAMES = 4;
 const valueCaches = new Map<string, LabelValueCache>();
 let valuesGeneration = NUMBERING.generation;
 
-type Lists = readonly (readonly StreamId[])[];
+type StreamLists = readonly (readonly StreamId[])[];
 
 /** Numbers streams by labels alone, for independent sources whose fingerprints may differ. */
-export function numbersByLabels(lists: Lists): Uint32Array[] {
-  return numbersByKey(lists, { mapped: false }) ?? numbersByText(lists);
+export function numbersByLabels(lists: StreamLists): Uint32Array[] {
+  return numbersFromTable(lists, { mapped: false }) ?? numbersByText(lists);
 }
 
 /**
  * Numbers streams by labels and fingerprint, for sources whose chunk keys include the fingerprint.
  */
-export function numbersByFingerprint(lists: Lists): Uint32Array[] {
-  return numbersByKey(lists, { mapped: true })!;
+export function numbersByFingerprint(lists: StreamLists): Uint32Array[] {
+  return numbersFromTable(lists, { mapped: true })!;
 }
 
 /** Returns the distinct streams in order of first appearance. */
-export function distinctStreams(lists: Lists, numbering = numbersByLabels): StreamId[] {
+export function distinctStreams(lists: StreamLists, numbering = numbersByLabels): StreamId[] {
   const streams: StreamId[] = [];
   numbering(lists).forEach((numbers, at) => {
     const list = lists[at]!;
@@ -70,13 +76,13 @@ function getValueCache(name: string): LabelValueCache {
   valueCaches.delete(name);
   valueCaches.set(name, cache);
   for (const oldest of valueCaches.keys()) {
-    if (valueCaches.size <= NAMES_MAX) break;
+    if (valueCaches.size <= MAX_NAMES) break;
     valueCaches.delete(oldest);
   }
   return cache;
 }
 
-function numbersByText(lists: Lists): Uint32Array[] {
+function numbersByText(lists: StreamLists): Uint32Array[] {
   const cache = new Map<string, number>();
   return lists.map((list) =>
     Uint32Array.from(list, ({ labels }) => {
@@ -92,7 +98,10 @@ function numbersByText(lists: Lists): Uint32Array[] {
  * Numbers streams through the shared table. Unless `mapped` is set, it returns undefined if any
  * fingerprint was remapped after a collision.
  */
-function numbersByKey(lists: Lists, { mapped }: { mapped: boolean }): Uint32Array[] | undefined {
+function numbersFromTable(
+  lists: StreamLists,
+  { mapped }: { mapped: boolean },
+): Uint32Array[] | undefined {
   const size = lists.reduce((sum, list) => sum + list.length, 0);
   NUMBERING.prepare(size);
   /** By global number: the local number plus one, or 0 if not seen yet. */
@@ -113,12 +122,14 @@ function numbersByKey(lists: Lists, { mapped }: { mapped: boolean }): Uint32Arra
   return results;
 }
 
-// Caches, for each numbered stream, a number for its value of one label. A sum by pod then adds
-// into an array, where comparing a hundred thousand strings would dominate the query. It is filled
-// on demand.
+// The factor by which a LabelValueCache over-allocates.
 
-const GROWTH = 1.5;
+const GROWTH_FACTOR = 1.5;
 
+/**
+ * Numbers the distinct values of one label, and remembers the value's number for each stream. A
+ * query such as `sum by (pod)` can then group streams without comparing strings.
+ */
 class LabelValueCache {
   readonly #name: string;
   /**
@@ -141,7 +152,7 @@ class LabelValueCache {
   /** Ensures capacity for stream numbers below `count`. */
   prepare(count: number): void {
     if (count <= this.#byStream.length) return;
-    this.#byStream = growArray(this.#byStream, Math.ceil(GROWTH * count));
+    this.#byStream = growArray(this.#byStream, Math.ceil(GROWTH_FACTOR * count));
   }
 
   /** Returns the number of the stream's value, or -1 if it has none. */

@@ -24,8 +24,8 @@ const pattern = fc.letrec<{ node: string }>((tie) => ({
   ),
 })).node;
 const text = fc.oneof(
-  fc.nat(30).map((size) => "a".repeat(size)),
-  fc.nat(15).map((size) => "ab".repeat(size)),
+  fc.nat(30).map((weightedSize) => "a".repeat(weightedSize)),
+  fc.nat(15).map((weightedSize) => "ab".repeat(weightedSize)),
   fc.string({ unit: fc.constantFrom("a", "b", "x"), maxLength: 30 }),
 );
 
@@ -39,7 +39,7 @@ test("estimateBacktrackingCost() bounds the steps from one start position", () =
     for (const input of texts) {
       // The match is made to fail, so that every path is explored.
       const steps = countSteps(node, `${input}!`);
-      const bound: number = size(node) * cost.factor * (input.length + 2) ** cost.degree;
+      const bound: number = weightedSize(node) * cost.factor * (input.length + 2) ** cost.degree;
       assert.ok(steps <= bound, `${source} on ${input}: ${steps} steps, at most ${bound}`);
     }
   });
@@ -48,11 +48,15 @@ test("estimateBacktrackingCost() bounds the steps from one start position", () =
 });
 
 /** Counts each node twice, for entering it and for backtracking. */
-function size(node: Node): number {
+function weightedSize(node: Node): number {
   const weight = node.kind === "literal" ? node.runes.length : node.kind === "repeat" ? 4 : 1;
-  return 2 * weight + getChildren(node).reduce((sum, part) => sum + size(part), 0) * weight;
+  return 2 * weight + getChildren(node).reduce((sum, part) => sum + weightedSize(part), 0) * weight;
 }
 
+/**
+ * Counts the steps of a naive backtracking match at offset 0. The continuation `then` matches the
+ * rest of the pattern. The final one always fails, so that every path is tried.
+ */
 function countSteps(node: Node, input: string): number {
   let steps = 0;
   const match = (part: Node, at: number, then: (at: number) => boolean): boolean => {

@@ -1,7 +1,9 @@
 /**
- * Bounds the time that a backtracking engine needs for a pattern. If one character of lookahead
- * decides every choice, time is linear in the text. Each loop that can both continue and exit on
- * the same character multiplies it by the text length. An ambiguous choice inside a loop can be
+ * Estimates the worst-case time that a backtracking engine needs for a regex, to decide whether the
+ * runtime's RegExp may run it. The analysis compares first sets: the characters with which each
+ * branch of a choice can begin. A choice is ambiguous if those sets overlap. Without ambiguous
+ * choices, time is linear in the text. Each loop that can both continue and exit on the same
+ * character multiplies the time by the text length. An ambiguous choice inside a loop can be
  * exponential, so no bound is given.
  */
 
@@ -19,14 +21,14 @@ export interface BacktrackingCost {
 }
 
 /** A pattern with a larger factor is treated as unbounded. */
-const FACTOR_MAX = 4096;
+const MAX_FACTOR = 4096;
 
 /** Returns an upper bound on the pattern's cost, or undefined if none is known. */
 export function estimateBacktrackingCost(node: Node): BacktrackingCost | undefined {
   const analysis = new CostAnalysis();
   analysis.visit(node, EMPTY_FIRST_SET);
   const { degree, factor, isUnbounded, loops } = analysis;
-  return isUnbounded || factor > FACTOR_MAX ? undefined : { degree, factor, loops };
+  return isUnbounded || factor > MAX_FACTOR ? undefined : { degree, factor, loops };
 }
 
 class CostAnalysis {
@@ -56,20 +58,20 @@ class CostAnalysis {
       case "concat":
         return node.subs.reduceRight((after, sub) => this.visit(sub, after), next);
       case "alternate":
-        return this.#alternate(node.subs, next);
+        return this.#visitAlternatives(node.subs, next);
       case "quest":
-        return this.#optional(node.sub, next);
+        return this.#visitOptional(node.sub, next);
       case "star":
       case "plus":
-        return this.#loop(node.sub, next, node.kind === "star");
+        return this.#visitLoop(node.sub, next, node.kind === "star");
       case "repeat":
-        return this.#repeat(node, next);
+        return this.#visitRepeat(node, next);
       default:
         return next; // Assertions and the empty node consume nothing.
     }
   }
 
-  #alternate(subs: readonly Node[], next: FirstSet): FirstSet {
+  #visitAlternatives(subs: readonly Node[], next: FirstSet): FirstSet {
     let seen = EMPTY_FIRST_SET;
     for (const sub of subs) {
       const first = this.visit(sub, next);
@@ -79,13 +81,13 @@ class CostAnalysis {
     return seen;
   }
 
-  #optional(sub: Node, next: FirstSet): FirstSet {
+  #visitOptional(sub: Node, next: FirstSet): FirstSet {
     // RegExp does not let an optional part match the empty text, RE2 does.
     if (isNullable(sub)) this.isUnbounded = true;
-    return this.#alternate([sub, EMPTY], next);
+    return this.#visitAlternatives([sub, EMPTY], next);
   }
 
-  #loop(sub: Node, next: FirstSet, mayBeSkipped: boolean): FirstSet {
+  #visitLoop(sub: Node, next: FirstSet, mayBeSkipped: boolean): FirstSet {
     this.loops = true;
     if (isNullable(sub)) this.isUnbounded = true;
     const bodyFirst = computeFirstSet(sub, next);
@@ -99,14 +101,16 @@ class CostAnalysis {
     return mayBeSkipped ? union(first, next) : first;
   }
 
-  #repeat({ min, max, sub }: Node & { kind: "repeat" }, next: FirstSet): FirstSet {
+  #visitRepeat({ min, max, sub }: Node & { kind: "repeat" }, next: FirstSet): FirstSet {
     if (max < 0) {
       this.#addFixedSteps(min);
-      return this.#loop(sub, next, min === 0);
+      return this.#visitLoop(sub, next, min === 0);
     }
     if (max === 0) return next;
     if (max === 1)
-      return min === 1 ? this.visit(sub, next) : this.#alternate([sub, { kind: "empty" }], next);
+      return min === 1
+        ? this.visit(sub, next)
+        : this.#visitAlternatives([sub, { kind: "empty" }], next);
     // The copies are consecutive, so an ambiguity in one repeats in all.
     if (isNullable(sub)) this.isUnbounded = true;
     const bodyFirst = computeFirstSet(sub, next);

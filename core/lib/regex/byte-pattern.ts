@@ -1,7 +1,9 @@
 /**
- * Translates a pattern into a native RegExp that prefilters many lines at once, with one character
- * per byte. It finds every matching line, but may add false positives (as with multi-byte
- * characters), so callers must recheck the candidates.
+ * Translates an RE2 pattern into the source of a native RegExp that finds candidate lines in a
+ * large buffer. The caller decodes the buffer with one character per byte, and uses the m flag.
+ * Because RegExp backtracks, only a cheap part of the pattern that every match must contain is
+ * translated. The result finds every matching line, but also some others, so callers must recheck
+ * the candidates.
  */
 
 import { isNullable, type Node } from "./ast.ts";
@@ -17,26 +19,27 @@ export interface BytePattern {
 }
 
 /** The step limit per line for a pattern without loops, which amounts to a few milliseconds. */
-const STEPS_MAX = 1 << 22;
+const MAX_STEPS = 1 << 22;
 /**
  * The step limit per start position for a pattern with loops, since each attempt may scan to the
  * end of the line.
  */
-const LOOP_STEPS_MAX = 1 << 11;
+const MAX_LOOP_STEPS = 1 << 11;
 /** The limit on the ambiguous alternatives that are tried at each byte. */
-const CHOICES_MAX = 64;
+const MAX_CHOICES = 64;
 
 /** Returns undefined if the pattern has no required part that is cheap to search for. */
 export function bytePattern(pattern: string): BytePattern | undefined {
   const part = findCheapPart(parseRegex(pattern));
   if (part === undefined) return undefined;
-  const steps = part.loops ? LOOP_STEPS_MAX : STEPS_MAX;
+  const steps = part.loops ? MAX_LOOP_STEPS : MAX_STEPS;
   return { source: part.source, lineBytesMax: Math.floor(steps / part.factor) };
 }
 
+/** A translated subpattern with its backtracking cost. */
 interface Part extends Pick<BacktrackingCost, "factor" | "loops"> {
   readonly source: string;
-  /** The literal characters in a match, as an estimate of selectivity. */
+  /** The number of literal characters in a match. A part with more of them is preferred. */
   readonly literals: number;
 }
 
@@ -47,7 +50,7 @@ interface Part extends Pick<BacktrackingCost, "factor" | "loops"> {
 function findCheapPart(node: Node): Part | undefined {
   const cost = estimateBacktrackingCost(node);
   if (cost === undefined || isNullable(node)) return undefined;
-  if (cost.degree === 1 && cost.factor <= CHOICES_MAX) return toPart(node, cost);
+  if (cost.degree === 1 && cost.factor <= MAX_CHOICES) return toPart(node, cost);
   if (node.kind === "capture") return findCheapPart(node.sub);
   if (node.kind === "alternate") return joinAlternatives(node.subs.map(findCheapPart));
   if (node.kind !== "concat") return undefined;
@@ -58,8 +61,9 @@ function findCheapPart(node: Node): Part | undefined {
 }
 
 /**
- * The part from the first literal to the second loop. A single loop is linear even if it is
- * ambiguous, and the literal keeps it from being tried at every byte.
+ * Returns the part of a concatenation from its first literal up to, but excluding, the second loop
+ * after that literal. A single loop is linear even if it is ambiguous, and the literal keeps the
+ * loop from being tried at every byte.
  */
 function findSingleLoopPart(node: Extract<Node, { subs: unknown }>): Part | undefined {
   const start = node.subs.findIndex(({ kind }) => kind === "literal");
@@ -72,13 +76,13 @@ function findSingleLoopPart(node: Extract<Node, { subs: unknown }>): Part | unde
   if (!("sub" in loop && isChar(loop.sub))) return undefined;
   const part = { ...node, subs: rest.slice(0, loops[1]) };
   const cost = estimateBacktrackingCost(part);
-  return cost && cost.factor <= CHOICES_MAX ? toPart(part, cost) : undefined;
+  return cost && cost.factor <= MAX_CHOICES ? toPart(part, cost) : undefined;
 }
 
 function joinAlternatives(parts: readonly (Part | undefined)[]): Part | undefined {
   if (!parts.every((part) => part !== undefined)) return undefined;
   const factor = parts.reduce((sum, part) => sum + part.factor, 0);
-  if (factor > CHOICES_MAX) return undefined;
+  if (factor > MAX_CHOICES) return undefined;
   const source = parts.map((part) => part.source).join("|");
   const literals = Math.min(...parts.map((part) => part.literals));
   return { source, literals, factor, loops: parts.some((part) => part.loops) };

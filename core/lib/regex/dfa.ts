@@ -1,7 +1,13 @@
 /**
- * A lazy DFA that tests for a match in time linear in the text. A state is a set of program
- * instructions, and transitions on each rune class are computed on demand. The table is cleared
- * when it reaches its limit, which bounds memory.
+ * A lazily built DFA that tests whether a regex matches, in time linear in the text. Its input is a
+ * program of NFA instructions, where instruction `pc` has the opcode `ops[pc]`, the argument
+ * `args[pc]` and the successor `outs[pc]`. A DFA state is a set of those instructions, called its
+ * members. Runes (code points) that the pattern cannot tell apart form a class.
+ *
+ * The transition table has a row per state and a column per class, plus one column for the end of
+ * the text. A state is identified by the offset of its row, so a step is `transitions[state +
+ * classId]`. Transitions are computed on first use, and the table is cleared when it is full, which
+ * bounds memory.
  */
 import { growArray } from "../bytes/copy.ts";
 import { decodeRune, runeSize } from "../bytes/rune.ts";
@@ -15,8 +21,8 @@ import { StepBudget } from "./step-budget.ts";
  * Limits on the transition table's cells and on the instructions in all states. Each amounts to 4
  * MiB.
  */
-const CELLS_MAX = 1 << 20;
-const MEMBERS_MAX = 1 << 20;
+const MAX_CELLS = 1 << 20;
+const MAX_MEMBERS = 1 << 20;
 
 interface State {
   /** The state's rune and assert instructions, in ascending order. */
@@ -40,14 +46,14 @@ export class Dfa {
    */
   readonly #contexts: Uint8Array;
   readonly #columns: number;
-  /** States are row offsets. Row 0 is unused, so that 0 marks a transition not yet computed. */
-  readonly #dead: number;
-  readonly #match: number;
+  /** The row offsets of the two final states: no match is possible, and a match was found. */
+  readonly #deadState: number;
+  readonly #matchState: number;
   #transitions: Int32Array;
   #states: (State | undefined)[] = [];
-  #offsets = new Map<string, number>();
+  #offsetsByKey = new Map<string, number>();
   #memberCount = 0;
-  #start = 0;
+  #startState = 0;
   readonly #closure: Closure;
 
   /** `pattern` is used in error messages. An anchored DFA matches only at the start of the text. */
@@ -60,8 +66,8 @@ export class Dfa {
     this.#classes = new RuneClasses(sets, options.pattern);
     this.#accepts = this.#classes.toClassSets(program.sets, options.pattern);
     this.#columns = this.#classes.count + 1;
-    this.#dead = this.#columns;
-    this.#match = 2 * this.#columns;
+    this.#deadState = this.#columns;
+    this.#matchState = 2 * this.#columns;
     this.#contexts = Uint8Array.from({ length: this.#columns }, (_, classId) =>
       this.#getContext(classId),
     );
@@ -73,9 +79,9 @@ export class Dfa {
   /** Tests the UTF-8 in text[start, end). An invalid byte counts as U+FFFD. */
   testBytes(text: Uint8Array, start: number, end: number): boolean {
     const ascii = this.#classes.ascii;
-    const match = this.#match;
-    let next = this.#transitions;
-    let state = this.#start;
+    const match = this.#matchState;
+    let transitions = this.#transitions;
+    let state = this.#startState;
     if (state <= match) return state === match;
     this.#budget.reset();
     for (let at = start; at < end; ) {
@@ -89,14 +95,14 @@ export class Dfa {
         classId = this.#classes.classify(size === 0 ? 0xfffd : decodeRune(text, at, size));
         at += Math.max(1, size);
       }
-      let target = next[state + classId]!;
+      let target = transitions[state + classId]!;
       if (target <= match) {
         if (target === 0) {
-          target = this.#step(state, classId);
-          next = this.#transitions;
+          target = this.#computeTransition(state, classId);
+          transitions = this.#transitions;
         }
         if (target === match) return true;
-        if (target === this.#dead) return false;
+        if (target === this.#deadState) return false;
       }
       state = target;
     }
@@ -106,9 +112,9 @@ export class Dfa {
   /** Whether the pattern matches in the text. */
   test(text: string): boolean {
     const ascii = this.#classes.ascii;
-    const match = this.#match;
-    let next = this.#transitions;
-    let state = this.#start;
+    const match = this.#matchState;
+    let transitions = this.#transitions;
+    let state = this.#startState;
     if (state <= match) return state === match;
     this.#budget.reset();
     for (let at = 0; at < text.length; ) {
@@ -122,14 +128,14 @@ export class Dfa {
         classId = this.#classes.classify(rune);
         at += rune > 0xffff ? 2 : 1;
       }
-      let target = next[state + classId]!;
+      let target = transitions[state + classId]!;
       if (target <= match) {
         if (target === 0) {
-          target = this.#step(state, classId);
-          next = this.#transitions;
+          target = this.#computeTransition(state, classId);
+          transitions = this.#transitions;
         }
         if (target === match) return true;
-        if (target === this.#dead) return false;
+        if (target === this.#deadState) return false;
       }
       state = target;
     }
@@ -138,22 +144,25 @@ export class Dfa {
 
   #matchesAtEnd(state: number): boolean {
     const target = this.#transitions[state + this.#columns - 1]!;
-    return (target === 0 ? this.#step(state, this.#columns - 1) : target) === this.#match;
+    return (
+      (target === 0 ? this.#computeTransition(state, this.#columns - 1) : target) ===
+      this.#matchState
+    );
   }
 
   /** Computes and caches the transition of a state on a class. */
-  #step(offset: number, classId: number): number {
+  #computeTransition(offset: number, classId: number): number {
     const state = this.#states[offset / this.#columns]!;
     this.#budget.spend(state.members.length);
     const isEnd = classId === this.#columns - 1;
     const conditions = conditionsAt(state.before, this.#contexts[classId]!, isEnd);
     const outs = this.#getSuccessors(state, classId, conditions);
     let target: number;
-    if (outs === undefined) target = this.#match;
-    else if (isEnd) target = this.#dead;
+    if (outs === undefined) target = this.#matchState;
+    else if (isEnd) target = this.#deadState;
     else {
       if (!this.#anchored) outs.push(this.#program.start);
-      target = this.#intern(this.#close(outs, this.#contexts[classId]!));
+      target = this.#intern(this.#buildState(outs, this.#contexts[classId]!));
     }
     // Interning may have cleared the table, and this row with it.
     if (this.#states[offset / this.#columns] === state)
@@ -182,7 +191,7 @@ export class Dfa {
   }
 
   /** Returns the ε-closure as a state, or undefined if it contains the match. */
-  #close(from: readonly number[], before: number): State | undefined {
+  #buildState(from: readonly number[], before: number): State | undefined {
     const { ops, args, conditions } = this.#program;
     const members: number[] = [];
     for (const pc of this.#closure.compute(from, 0)) {
@@ -201,29 +210,29 @@ export class Dfa {
   }
 
   #intern(state: State | undefined): number {
-    if (state === undefined) return this.#match;
-    if (state.members.length === 0) return this.#dead;
+    if (state === undefined) return this.#matchState;
+    if (state.members.length === 0) return this.#deadState;
     const key = stateKey(state);
-    const existing = this.#offsets.get(key);
+    const existing = this.#offsetsByKey.get(key);
     if (existing !== undefined) return existing;
     const isFull =
-      this.#states.length * this.#columns >= CELLS_MAX || this.#memberCount >= MEMBERS_MAX;
+      this.#states.length * this.#columns >= MAX_CELLS || this.#memberCount >= MAX_MEMBERS;
     if (isFull && this.#states.length > RESERVED_ROWS) this.#reset();
     const row = this.#states.push(state) - 1;
     this.#memberCount += state.members.length;
     const offset = row * this.#columns;
     if (offset + this.#columns > this.#transitions.length)
       this.#transitions = growArray(this.#transitions);
-    this.#offsets.set(key, offset);
+    this.#offsetsByKey.set(key, offset);
     return offset;
   }
 
   #reset(): void {
     this.#states = new Array(RESERVED_ROWS).fill(undefined);
-    this.#offsets = new Map();
+    this.#offsetsByKey = new Map();
     this.#memberCount = 0;
     this.#transitions.fill(0);
-    this.#start = this.#intern(this.#close([this.#program.start], BEFORE.begin));
+    this.#startState = this.#intern(this.#buildState([this.#program.start], BEFORE.begin));
   }
 
   #getContext(classId: number): number {

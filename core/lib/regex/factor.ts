@@ -25,6 +25,7 @@ function factor(subs: Node[]): Node[] {
   return merged.filter((sub, at) => sub.kind !== "empty" || merged[at + 1]?.kind !== "empty");
 }
 
+/** Factors the common literal prefix out of each run of adjacent alternatives. */
 function factorPrefixes(subs: readonly Node[]): Node[] {
   const out: Node[] = [];
   let start = 0;
@@ -48,6 +49,7 @@ function factorPrefixes(subs: readonly Node[]): Node[] {
   return out;
 }
 
+/** Factors an equal first node out of each run of adjacent alternatives, as in `[ab]c|[ab]d`. */
 function factorFirstParts(subs: readonly Node[]): Node[] {
   const out: Node[] = [];
   let start = 0;

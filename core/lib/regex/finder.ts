@@ -1,8 +1,13 @@
 /**
- * Finds all matches of a regex and their groups, in time linear in the text. First, a backward
- * sweep (reverse-dfa.ts) records for each position the "live" instructions, from which a match can
- * still be reached. Then a forward walk takes the highest-priority live path, as a backtracking
- * engine would, but never needs to backtrack.
+ * Finds all matches of a regex and their groups, in time linear in the text. The regex is compiled
+ * to NFA instructions. First, a Sweep scans the text backwards with a DFA and records, for each
+ * position, the live instructions: those from which a match can still be reached. They are
+ * `liveSets[rows[position]]`, where a row is a state in the DFA's table. Then a Walk goes forwards
+ * along the highest-priority live path, as a backtracking engine would, but never needs to
+ * backtrack.
+ *
+ * If the DFA's table fills up, it is cleared and the sweep starts a new segment of the text. A
+ * segment whose rows were cleared is swept again when the walk reaches it.
  */
 import { Bug } from "../../model/errors.ts";
 import type { Node } from "./ast.ts";
@@ -10,16 +15,20 @@ import { compileProgram, OP, type Program } from "./program.ts";
 import { hasInstruction, type InstructionSet, ReverseDfa } from "./reverse-dfa.ts";
 
 /** The largest buffer that is kept for reuse, in positions of four bytes. */
-const POOLED_POSITIONS_MAX = 1 << 16;
+const MAX_POOLED_POSITIONS = 1 << 16;
 
 export class Finder {
+  /** The program's entry instruction. */
   readonly start: number;
   readonly dfa: ReverseDfa;
   readonly walk: Walk;
   /** A row buffer for reuse by the next text. */
   #pooledRows: Int32Array | undefined = new Int32Array(256);
 
-  /** `groups` includes the whole match. `room` is the capacity of the DFA table. */
+  /**
+   * `groups` is the number of capture groups, counting the whole match. `room` is the capacity of
+   * the DFA table.
+   */
   constructor(node: Node, options: { pattern: string; groups: number; room?: number }) {
     const { pattern, groups, room } = options;
     const program = compileProgram(node, pattern, { captures: true });
@@ -48,7 +57,7 @@ export class Finder {
   }
 
   releaseRows(rows: Int32Array): void {
-    if (rows.length <= POOLED_POSITIONS_MAX) this.#pooledRows = rows;
+    if (rows.length <= MAX_POOLED_POSITIONS) this.#pooledRows = rows;
   }
 }
 
@@ -61,6 +70,7 @@ interface Segment {
    * cleared.
    */
   readonly liveSet: InstructionSet;
+  /** The generation of the DFA table in which the segment's rows are valid. */
   generation: number;
 }
 
@@ -87,16 +97,16 @@ export class Sweep implements SweptText {
   find(from: number): RegexMatch | undefined {
     const { text, rows, liveSets } = this;
     const { start, walk } = this.#finder;
-    for (let at = from, last = -1; at <= text.length; at++) {
-      if (at > last) last = this.enter(at);
-      if (rows[at] !== 0 && hasInstruction(liveSets[rows[at]!]!, start))
-        return walk.matchAt(at, this);
+    for (let position = from, last = -1; position <= text.length; position++) {
+      if (position > last) last = this.enter(position);
+      if (rows[position] !== 0 && hasInstruction(liveSets[rows[position]!]!, start))
+        return walk.matchAt(position, this);
     }
     return undefined;
   }
 
-  enter(at: number): number {
-    while (at > this.#segments.at(-1)!.end) this.#segments.pop();
+  enter(position: number): number {
+    while (position > this.#segments.at(-1)!.end) this.#segments.pop();
     const segment = this.#segments.at(-1)!;
     if (segment.generation !== this.#finder.dfa.generation) this.#sweepAgain(segment);
     return segment.end;
@@ -110,7 +120,7 @@ export class Sweep implements SweptText {
   #sweep(): void {
     const { text, rows, liveSets } = this;
     const { dfa } = this.#finder;
-    dfa.begin();
+    dfa.resetBudget();
     let row = dfa.rowAtEnd(text);
     for (let end = text.length; ; ) {
       const liveSet = liveSets[row]!;
@@ -148,7 +158,7 @@ interface SweptText {
   /**
    * Must be called before reading a position's row. Returns the last position whose row is valid.
    */
-  enter(at: number): number;
+  enter(position: number): number;
 }
 
 class Walk {
@@ -173,17 +183,17 @@ class Walk {
     return this.#bounds;
   }
 
-  /** A match must exist at `start`. */
+  /** Returns the match that begins at `start`, where one must exist. */
   matchAt(start: number, swept: SweptText): RegexMatch {
     const { text, rows, liveSets } = swept;
     const { ops, args, outs, hasEmptyLoop } = this.#program;
     const bounds = this.#bounds;
     bounds.fill(-1);
-    let at = start;
-    let last = swept.enter(at);
-    let liveSet = liveSets[rows[at]!]!;
+    let position = start;
+    let last = swept.enter(position);
+    let liveSet = liveSets[rows[position]!]!;
     let pc = this.#program.start;
-    if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, liveSet);
+    if (hasEmptyLoop) pc = this.#followEpsilon(pc, position, liveSet);
     for (;;) {
       const op = ops[pc];
       if (op === OP.match) break;
@@ -191,24 +201,25 @@ class Walk {
         pc = hasInstruction(liveSet, outs[pc]!) ? outs[pc]! : args[pc]!;
         continue;
       }
-      if (op === OP.save) bounds[args[pc]!] = at;
+      if (op === OP.save) bounds[args[pc]!] = position;
       pc = outs[pc]!;
       if (op !== OP.rune) continue;
-      at += text.charCodeAt(at) >= 0xd800 && text.codePointAt(at)! > 0xffff ? 2 : 1;
-      if (at > last) last = swept.enter(at);
-      liveSet = liveSets[rows[at]!]!;
-      if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, liveSet);
+      position +=
+        text.charCodeAt(position) >= 0xd800 && text.codePointAt(position)! > 0xffff ? 2 : 1;
+      if (position > last) last = swept.enter(position);
+      liveSet = liveSets[rows[position]!]!;
+      if (hasEmptyLoop) pc = this.#followEpsilon(pc, position, liveSet);
     }
     bounds[0] = start;
-    bounds[1] = at;
-    return { start, end: at, groups: sliceGroups(text, bounds) };
+    bounds[1] = position;
+    return { start, end: position, groups: sliceGroups(text, bounds) };
   }
 
   /**
    * Finds the next consuming or match instruction, recording groups on the way. It is needed when a
    * loop can match empty: revisiting an instruction at the same position is a dead end.
    */
-  #followEpsilon(start: number, at: number, liveSet: InstructionSet): number {
+  #followEpsilon(start: number, position: number, liveSet: InstructionSet): number {
     const { ops, args, outs } = this.#program;
     const stack = this.#stack;
     const bounds = this.#bounds;
@@ -228,7 +239,7 @@ class Walk {
           break;
         case OP.save:
           stack.push(bounds[args[pc]!]!, ~args[pc]!, outs[pc]!);
-          bounds[args[pc]!] = at;
+          bounds[args[pc]!] = position;
           break;
         case OP.assert:
           stack.push(outs[pc]!);
@@ -237,7 +248,7 @@ class Walk {
           return pc;
       }
     }
-    throw new Bug(`no transition at ${at}`);
+    throw new Bug(`no transition at ${position}`);
   }
 }
 

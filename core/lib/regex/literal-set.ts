@@ -4,8 +4,8 @@
  */
 import { type Node, runesToString } from "./ast.ts";
 
-const TEXTS_MAX = 20_000;
-const SIZE_MAX = 1024 * 1024;
+const MAX_TEXTS = 20_000;
+const MAX_SIZE = 1024 * 1024;
 
 /** Returns every string that the pattern matches in full, or undefined if there are too many. */
 export function expandToLiteralSet(node: Node): ReadonlySet<string> | undefined {
@@ -36,7 +36,7 @@ function expand(node: Node): string[] | undefined {
       const all: string[] = [];
       for (const sub of node.subs) {
         const texts = expand(sub);
-        if (texts === undefined || all.length + texts.length > TEXTS_MAX) return undefined;
+        if (texts === undefined || all.length + texts.length > MAX_TEXTS) return undefined;
         for (const text of texts) all.push(text);
       }
       return all;
@@ -47,19 +47,19 @@ function expand(node: Node): string[] | undefined {
 }
 
 function crossProduct(heads: readonly string[], tails: readonly string[] | undefined) {
-  if (tails === undefined || heads.length * tails.length > TEXTS_MAX) return undefined;
+  if (tails === undefined || heads.length * tails.length > MAX_TEXTS) return undefined;
   const all = heads.flatMap((head) => tails.map((tail) => head + tail));
   const size = all.reduce((sum, text) => sum + text.length, 0);
-  return size > SIZE_MAX ? undefined : all;
+  return size > MAX_SIZE ? undefined : all;
 }
 
-const RUNES_MAX = 16;
+const MAX_RUNES = 16;
 
 function expandRanges(ranges: readonly number[]): string[] | undefined {
   const texts: string[] = [];
   for (let index = 0; index < ranges.length; index += 2) {
     for (let rune = ranges[index]!; rune <= ranges[index + 1]!; rune++) {
-      if (texts.push(String.fromCodePoint(rune)) > RUNES_MAX) return undefined;
+      if (texts.push(String.fromCodePoint(rune)) > MAX_RUNES) return undefined;
     }
   }
   return texts;

@@ -28,7 +28,7 @@ interface TextFilter {
   readonly fold: boolean;
 }
 
-const CONCAT_MAX = 3;
+const MAX_CONCAT = 3;
 
 /** Undefined if Loki evaluates the pattern as a regex. Throws BadRequest if it is invalid. */
 export function lokiRewrite(pattern: string, mode: SimplifyMode): LokiRewrite | undefined {
@@ -41,8 +41,8 @@ export type LokiDifference =
   | { readonly kind: "folding" };
 
 /** The search for an example is bounded, so it can miss a difference in a very long pattern. */
-const SAMPLES_MAX = 128;
-const SAMPLE_CHARS_MAX = 256;
+const MAX_SAMPLES = 128;
+const MAX_SAMPLE_CHARS = 256;
 
 /** Searches for a text on which Loki and RE2 disagree. The patterns are the operands of one `or`. */
 export function findLokiDifference(
@@ -64,8 +64,8 @@ export function findLokiDifference(
     ),
     ...filters.map(({ literal }) => literal),
   ]
-    .filter(({ length }) => length <= SAMPLE_CHARS_MAX)
-    .slice(0, 2 * SAMPLES_MAX);
+    .filter(({ length }) => length <= MAX_SAMPLE_CHARS)
+    .slice(0, 2 * MAX_SAMPLES);
   const padded = samples.flatMap((text) => [`x${text}`, `${text}x`]);
   for (const text of [...samples, ...padded, ...samples.map((text) => `${text}\n`), "\n"]) {
     const matchesInLoki =
@@ -104,12 +104,12 @@ function generateSamples(node: Node): string[] {
     case "literal":
       return [runesToString(simple.runes)];
     case "alternate":
-      return simple.subs.flatMap(generateSamples).slice(0, SAMPLES_MAX);
+      return simple.subs.flatMap(generateSamples).slice(0, MAX_SAMPLES);
     case "concat":
       return simple.subs
         .map(generateSamples)
         .reduce((heads, tails) =>
-          heads.flatMap((head) => tails.map((tail) => head + tail)).slice(0, SAMPLES_MAX),
+          heads.flatMap((head) => tails.map((tail) => head + tail)).slice(0, MAX_SAMPLES),
         );
     default:
       return ["x"];
@@ -164,17 +164,17 @@ function simplifyConcat(
   outer: Prefix | undefined,
 ): LokiRewrite | undefined {
   const subs = parts.map(withoutCaptures).filter((sub) => sub?.kind !== "empty");
-  if (subs.length > CONCAT_MAX) return undefined;
+  if (subs.length > MAX_CONCAT) return undefined;
   let prefix = outer;
   let literals = 0;
   const filters: LokiRewrite[] = [];
   for (const sub of subs) {
     if (sub?.kind === "literal") {
       if (++literals > 1) return undefined;
-      prefix = extend(prefix, sub);
+      prefix = extendPrefix(prefix, sub);
       if (prefix === undefined) return undefined;
     } else if (sub?.kind === "alternate" && prefix !== undefined) {
-      const branches = continuations(sub.subs, prefix);
+      const branches = appendBranches(sub.subs, prefix);
       if (branches === undefined) return undefined;
       filters.push(...branches);
     } else if (sub?.kind !== "star" || !isDot(sub.sub)) return undefined;
@@ -184,22 +184,22 @@ function simplifyConcat(
 }
 
 /** Appends each branch to the prefix. */
-function continuations(branches: readonly Node[], prefix: Prefix): LokiRewrite[] | undefined {
+function appendBranches(branches: readonly Node[], prefix: Prefix): LokiRewrite[] | undefined {
   const filters: LokiRewrite[] = [];
   for (const branch of branches) {
-    const filter = continuation(withoutCounts(branch), prefix);
+    const filter = appendBranch(withoutCounts(branch), prefix);
     if (filter === undefined) return undefined;
     filters.push(filter);
   }
   return filters;
 }
 
-function continuation(branch: Node | undefined, prefix: Prefix): LokiRewrite | undefined {
+function appendBranch(branch: Node | undefined, prefix: Prefix): LokiRewrite | undefined {
   switch (branch?.kind) {
     case "empty":
       return textFilter("contains", prefix.text, prefix.fold);
     case "literal": {
-      const longer = extend(prefix, branch);
+      const longer = extendPrefix(prefix, branch);
       return longer && textFilter("contains", longer.text, longer.fold);
     }
     case "star":
@@ -212,7 +212,7 @@ function continuation(branch: Node | undefined, prefix: Prefix): LokiRewrite | u
 }
 
 /** Returns undefined if the prefix and the literal differ in case sensitivity. */
-function extend(
+function extendPrefix(
   prefix: Prefix | undefined,
   literal: Node & { kind: "literal" },
 ): Prefix | undefined {

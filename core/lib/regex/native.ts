@@ -12,19 +12,19 @@ import { extractPrefix } from "./required-literals.ts";
 import { getCaseVariants } from "./unicode.ts";
 
 /** The step limit for a superlinear search. */
-const STEPS_MAX = 1 << 18;
+const MAX_STEPS = 1 << 18;
 
 /** The step limit for a linear search, whose cost per character depends only on the pattern. */
-const LINEAR_STEPS_MAX = 1 << 22;
+const MAX_LINEAR_STEPS = 1 << 22;
 
 /** Longer prefixes are truncated, which can only overcount start positions. */
-const PREFIX_MAX = 32;
+const MAX_PREFIX = 32;
 
 /**
  * Up to this many start positions count as a constant factor, since each scans the text at most
  * once.
  */
-const STARTS_MAX = 8;
+const MAX_STARTS = 8;
 
 export class NativeRegex {
   readonly #search: RegExp;
@@ -44,7 +44,7 @@ export class NativeRegex {
     this.#degree = cost.degree;
     this.#factor = cost.factor;
     this.#loops = cost.loops;
-    this.#prefix = extractPrefix(node).slice(0, PREFIX_MAX);
+    this.#prefix = extractPrefix(node).slice(0, MAX_PREFIX);
   }
 
   /**
@@ -63,7 +63,7 @@ export class NativeRegex {
     if (this.#start === "line" && text.includes("\n")) return false;
     let degree = this.#degree;
     if (this.#start === "anywhere" && this.#loops && !this.#hasFewStarts(text)) degree += 1;
-    return this.#factor * length ** degree <= (degree === 1 ? LINEAR_STEPS_MAX : STEPS_MAX);
+    return this.#factor * length ** degree <= (degree === 1 ? MAX_LINEAR_STEPS : MAX_STEPS);
   }
 
   /** Returns the first match at or after the offset, in the format of RegExp.exec. */
@@ -77,7 +77,7 @@ export class NativeRegex {
     if (this.#prefix === "") return false;
     let starts = 0;
     for (let at = text.indexOf(this.#prefix); at >= 0; starts++) {
-      if (starts === STARTS_MAX) return false;
+      if (starts === MAX_STARTS) return false;
       at = text.indexOf(this.#prefix, at + 1);
     }
     return true;

@@ -43,12 +43,12 @@ export interface OpenGroup {
 }
 
 /** Alternatives of one character each, merged when the list is complete. */
-interface Chars {
+interface CharAlternatives {
   readonly kind: "chars";
   readonly list: Node[];
 }
 
-type Item = Node | Chars | OpenGroup | { readonly kind: "|" };
+type Item = Node | CharAlternatives | OpenGroup | { readonly kind: "|" };
 
 export class NodeStack {
   readonly #items: Item[] = [];
@@ -70,7 +70,10 @@ export class NodeStack {
     return top;
   }
 
-  /** Pops the `(` marker, or returns undefined if no group is open. Call `alternate` first. */
+  /**
+   * Pops the `(` marker, or returns undefined if no group is open. The group's alternatives must
+   * have been popped first.
+   */
   popOpenGroup(): OpenGroup | undefined {
     const top = this.#items.pop();
     return top?.kind === "(" ? top : undefined;
@@ -80,7 +83,7 @@ export class NodeStack {
    * Pushes a class, reduced to a literal if it has only one rune or the two cases of one letter.
    */
   pushClass(ranges: number[]): void {
-    const runes = ranges.length <= 4 ? smallSet(ranges) : undefined;
+    const runes = ranges.length <= 4 ? listUpToTwoRunes(ranges) : undefined;
     const cases = runes?.length === 2 ? getCaseVariants(runes[0]!) : undefined;
     if (runes?.length === 1) this.push({ kind: "literal", fold: false, runes });
     else if (runes !== undefined && cases?.join() === runes.join()) {
@@ -112,16 +115,20 @@ export class NodeStack {
     this.#items.push(subs.length === 0 ? EMPTY : collapse("concat", subs.reverse()));
   }
 
+  /**
+   * Ends the current alternative at a `|` (bar). Finished alternatives collect below one bar
+   * marker.
+   */
   pushBar(): void {
     this.#concat();
-    if (!this.#swapBar()) this.#items.push({ kind: "|" });
+    if (!this.#moveBelowBar()) this.#items.push({ kind: "|" });
   }
 
   /**
    * Moves the top concatenation below the bar, where alternatives collect; adjacent single
    * characters merge into a class. Returns false if there is no bar.
    */
-  #swapBar(): boolean {
+  #moveBelowBar(): boolean {
     const stack = this.#items;
     const below = stack.at(-3);
     const bar = stack.at(-2);
@@ -136,9 +143,9 @@ export class NodeStack {
   }
 
   /** Ends a group's alternatives: takes them off the stack as one node. */
-  alternate(): Node {
+  popAlternatives(): Node {
     this.#concat();
-    if (this.#swapBar()) this.#items.pop();
+    if (this.#moveBelowBar()) this.#items.pop();
     const subs: Node[] = [];
     for (let top = this.#items.at(-1); top?.kind === "chars" || isNode(top); ) {
       subs.push(normalize(top));
@@ -159,18 +166,18 @@ function isNode(item: Item | undefined): item is Node {
   return item !== undefined && item.kind !== "(" && item.kind !== "|" && item.kind !== "chars";
 }
 
-function isChars(item: Item | undefined): item is Node | Chars {
+function isChars(item: Item | undefined): item is Node | CharAlternatives {
   if (item === undefined) return false;
   return item.kind === "chars" || (isNode(item) && isOneChar(item));
 }
 
-function normalize(item: Node | Chars): Node {
+function normalize(item: Node | CharAlternatives): Node {
   if (item.kind === "chars") return mergeAll(item.list);
   return item.kind === "class" ? normalizeClass(item.ranges) : item;
 }
 
 /** Lists the runes of a class in ascending order, or returns undefined unless it has one or two. */
-function smallSet(ranges: readonly number[]): number[] | undefined {
+function listUpToTwoRunes(ranges: readonly number[]): number[] | undefined {
   const [a, b, c, d] = ranges;
   if (ranges.length === 2 && b! - a! <= 1) return a === b ? [a!] : [a!, b!];
   return ranges.length === 4 && a === b && c === d ? [a!, c!] : undefined;

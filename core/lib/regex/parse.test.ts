@@ -10,6 +10,11 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Node } from "./ast.ts";
 import { getGroupNames, parseRegex } from "./parse.ts";
 
+/**
+ * Asserts the tree of a pattern, written as `kind{content}`. `lit` is a literal, `cat` a
+ * concatenation, `alt` an alternation, `cap` a capture and `cc` a class of hexadecimal ranges. The
+ * prefix `n` marks a non-greedy repetition. SHORT lists the other abbreviations.
+ */
 const check = (pattern: string, tree: string) =>
   assert.equal(dump(parseRegex(pattern)), tree, pattern);
 

@@ -8,13 +8,13 @@ import { regexError } from "./parse-error.ts";
 import { type Flags, NodeStack, type OpenGroup, withFlags } from "./parse-stack.ts";
 import { getCaseVariants } from "./unicode.ts";
 
-const NESTING_MAX = 1000;
-const REPEAT_MAX = 1000;
+const MAX_NESTING = 1000;
+const MAX_REPEAT = 1000;
 
 /** Throws BadRequest with Go's message for an invalid pattern. */
 export function parseRegex(pattern: string): Node {
   const node = new Parser(pattern).parse();
-  if (isDeeperThan(node, NESTING_MAX)) throw regexError("expression nests too deeply", pattern);
+  if (isDeeperThan(node, MAX_NESTING)) throw regexError("expression nests too deeply", pattern);
   return node;
 }
 
@@ -33,7 +33,7 @@ class Parser {
   readonly #pattern: string;
   readonly #stack = new NodeStack();
   #flags: Flags = { fold: false, multiline: false, dotAll: false, ungreedy: false };
-  #captures = 0;
+  #captureCount = 0;
   #nesting = 0;
   /**
    * The offset of the previous element if it was a repetition operator, which may not be followed
@@ -49,15 +49,15 @@ class Parser {
     for (let at = 0; at < this.#pattern.length; ) {
       const previousRepeatAt = this.#repeatAt;
       this.#repeatAt = undefined;
-      at = this.#step(at, previousRepeatAt);
+      at = this.#parseElement(at, previousRepeatAt);
     }
-    const node = this.#stack.alternate();
+    const node = this.#stack.popAlternatives();
     if (!this.#stack.isEmpty) throw regexError("missing closing )", this.#pattern);
     return node;
   }
 
   /** Parses the element at an offset and returns the offset after it. */
-  #step(at: number, previousRepeatAt: number | undefined): number {
+  #parseElement(at: number, previousRepeatAt: number | undefined): number {
     const char = runeText(this.#pattern, at);
     switch (char) {
       case "(":
@@ -102,20 +102,20 @@ class Parser {
   }
 
   #openGroup(at: number): number {
-    if (++this.#nesting > NESTING_MAX) {
+    if (++this.#nesting > MAX_NESTING) {
       throw regexError("expression nests too deeply", this.#pattern);
     }
-    if (this.#pattern[at + 1] === "?") return this.#openPerl(at);
-    this.#stack.pushRaw(this.#marker(++this.#captures));
+    if (this.#pattern[at + 1] === "?") return this.#openNamedOrFlagGroup(at);
+    this.#stack.pushRaw(this.#createGroupMarker(++this.#captureCount));
     return at + 1;
   }
 
-  #marker(capture: number, name?: string): OpenGroup {
+  #createGroupMarker(capture: number, name?: string): OpenGroup {
     return { kind: "(", flags: this.#flags, capture, name };
   }
 
   #closeGroup(): void {
-    const node = this.#stack.alternate();
+    const node = this.#stack.popAlternatives();
     const open = this.#stack.popOpenGroup();
     if (open === undefined) throw regexError("unexpected )", this.#pattern);
     this.#nesting -= 1;
@@ -125,7 +125,7 @@ class Parser {
   }
 
   /** Parses a named group or a flag group: `(?P<name>`, `(?<name>`, `(?i)` or `(?i-s:`. */
-  #openPerl(at: number): number {
+  #openNamedOrFlagGroup(at: number): number {
     const pattern = this.#pattern;
     const named = /^\(\?P?</.exec(pattern.slice(at, at + 4));
     if (named !== null && pattern.length > at + named[0].length) {
@@ -135,7 +135,7 @@ class Parser {
       if (!/^\w+$/.test(name)) {
         throw regexError("invalid named capture", pattern.slice(at, close + 1));
       }
-      this.#stack.pushRaw(this.#marker(++this.#captures, name));
+      this.#stack.pushRaw(this.#createGroupMarker(++this.#captureCount, name));
       return close + 1;
     }
     return this.#openFlags(at);
@@ -153,7 +153,7 @@ class Parser {
     }
     const [all, on = "", off = "", end] = match;
     const flags = withFlags(this.#flags, on, off);
-    if (end === ":") this.#stack.pushRaw(this.#marker(0));
+    if (end === ":") this.#stack.pushRaw(this.#createGroupMarker(0));
     else this.#nesting -= 1;
     this.#flags = flags;
     return at + all.length;
@@ -180,12 +180,12 @@ class Parser {
     const [fragment, low = "", comma, high = ""] = match;
     const min = Number(low);
     const max = comma === undefined ? min : high === "" ? -1 : Number(high);
-    if (min > REPEAT_MAX || max > REPEAT_MAX || (max >= 0 && min > max)) {
+    if (min > MAX_REPEAT || max > MAX_REPEAT || (max >= 0 && min > max)) {
       throw regexError("invalid repeat count", fragment);
     }
     const { sub, greedy, end } = this.#popRepeatOperand(at, at + fragment.length, previousRepeatAt);
     const node: Node = { kind: "repeat", greedy, min, max, sub };
-    if ((min >= 2 || max >= 2) && !repeatsAtMost(node, REPEAT_MAX)) {
+    if ((min >= 2 || max >= 2) && !repeatsAtMost(node, MAX_REPEAT)) {
       throw regexError("invalid repeat count", this.#pattern.slice(at, end));
     }
     this.#stack.pushRaw(node);

@@ -9,6 +9,10 @@ import { regexError } from "./parse-error.ts";
 import type { Ranges } from "./ranges.ts";
 import { getCaseVariants } from "./unicode.ts";
 
+/**
+ * The opcodes. `rune` consumes one code point from a set, `split` branches to two successors,
+ * `assert` checks a condition such as `^`, and `save` records the position as a group boundary.
+ */
 export const OP = { match: 0, rune: 1, split: 2, assert: 3, fail: 4, save: 5 } as const;
 
 /** The bit flag of each kind of assertion. */
@@ -45,7 +49,7 @@ export interface Program {
  * The limit on program size, including the copies made for counted repetitions. It is lower than
  * Go's, to protect the process.
  */
-const INSTRUCTIONS_MAX = 200_000;
+const MAX_INSTRUCTIONS = 200_000;
 
 export function compileProgram(
   node: Node,
@@ -76,7 +80,7 @@ class Compiler {
   }
 
   compile(node: Node): Program {
-    const start = this.#emit(node, this.#add(OP.match, 0, 0));
+    const start = this.#emit(node, this.#addInstruction(OP.match, 0, 0));
     return {
       ops: Uint8Array.from(this.#ops),
       args: Int32Array.from(this.#args),
@@ -94,54 +98,54 @@ class Compiler {
   #emit(node: Node, next: number): number {
     switch (node.kind) {
       case "noMatch":
-        return this.#add(OP.fail, 0, 0);
+        return this.#addInstruction(OP.fail, 0, 0);
       case "empty":
         return next;
       case "literal":
         return node.runes.reduceRight(
-          (out, rune) => this.#rune(getRuneRanges(rune, node.fold), out),
+          (out, rune) => this.#emitRune(getRuneRanges(rune, node.fold), out),
           next,
         );
       case "class":
       case "any":
       case "anyNotNewline":
-        return this.#rune(getCharRanges(node), next);
+        return this.#emitRune(getCharRanges(node), next);
       case "capture": {
         if (!this.#captures) return this.#emit(node.sub, next);
-        const close = this.#add(OP.save, 2 * node.index + 1, next);
-        return this.#add(OP.save, 2 * node.index, this.#emit(node.sub, close));
+        const close = this.#addInstruction(OP.save, 2 * node.index + 1, next);
+        return this.#addInstruction(OP.save, 2 * node.index, this.#emit(node.sub, close));
       }
       case "star":
-        return this.#star(node.sub, next, node.greedy);
+        return this.#emitStar(node.sub, next, node.greedy);
       case "plus":
-        return this.#plus(node.sub, next, node.greedy);
+        return this.#emitPlus(node.sub, next, node.greedy);
       case "quest":
         return this.#emitSplit(this.#emit(node.sub, next), next, node.greedy);
       case "repeat":
-        return this.#repeat(node, next);
+        return this.#emitRepeat(node, next);
       case "concat":
         return node.subs.reduceRight((out, sub) => this.#emit(sub, out), next);
       case "alternate":
         return node.subs
           .map((sub) => this.#emit(sub, next))
-          .reduceRight((other, start) => this.#add(OP.split, other, start));
+          .reduceRight((other, start) => this.#addInstruction(OP.split, other, start));
       default: {
         const condition = CONDITION[node.kind];
         this.#conditions |= condition;
-        return this.#add(OP.assert, condition, next);
+        return this.#addInstruction(OP.assert, condition, next);
       }
     }
   }
 
-  #star(sub: Node, next: number, greedy: boolean): number {
+  #emitStar(sub: Node, next: number, greedy: boolean): number {
     // As in Go, a nullable x* compiles as (x+)?, so that an empty iteration is tried once.
-    if (isNullable(sub)) return this.#emitSplit(this.#plus(sub, next, greedy), next, greedy);
+    if (isNullable(sub)) return this.#emitSplit(this.#emitPlus(sub, next, greedy), next, greedy);
     const loop = this.#emitSplit(0, next, greedy);
     this.#patchSplit(loop, this.#emit(sub, loop), greedy);
     return loop;
   }
 
-  #plus(sub: Node, next: number, greedy: boolean): number {
+  #emitPlus(sub: Node, next: number, greedy: boolean): number {
     if (isNullable(sub)) this.#hasEmptyLoop = true;
     const loop = this.#emitSplit(0, next, greedy);
     const start = this.#emit(sub, loop);
@@ -149,7 +153,7 @@ class Compiler {
     return start;
   }
 
-  #repeat({ min, max, sub, greedy }: Node & { kind: "repeat" }, next: number): number {
+  #emitRepeat({ min, max, sub, greedy }: Node & { kind: "repeat" }, next: number): number {
     if (matchesOnlyEmpty(sub)) {
       // All repetitions of an empty match are at the same position.
       if (!this.#captures || max === 0) return next;
@@ -158,7 +162,8 @@ class Compiler {
     }
     // x{3,} compiles as xxx+, and x{2,4} as xx(x(x)?)?.
     let out = next;
-    if (max < 0) out = min === 0 ? this.#star(sub, next, greedy) : this.#plus(sub, next, greedy);
+    if (max < 0)
+      out = min === 0 ? this.#emitStar(sub, next, greedy) : this.#emitPlus(sub, next, greedy);
     for (let copy = min; copy < max; copy++) {
       out = this.#emitSplit(this.#emit(sub, out), next, greedy);
     }
@@ -168,7 +173,9 @@ class Compiler {
 
   /** Emits a split between entering and skipping a part. Greediness sets the priority. */
   #emitSplit(part: number, next: number, greedy: boolean): number {
-    return greedy ? this.#add(OP.split, next, part) : this.#add(OP.split, part, next);
+    return greedy
+      ? this.#addInstruction(OP.split, next, part)
+      : this.#addInstruction(OP.split, part, next);
   }
 
   /** Fills in a split's target once it is known. */
@@ -177,18 +184,18 @@ class Compiler {
     else this.#args[split] = part;
   }
 
-  #rune(ranges: Ranges, next: number): number {
+  #emitRune(ranges: Ranges, next: number): number {
     let set = this.#setIndex.get(ranges);
     if (set === undefined) {
       const key = ranges.join();
       set = this.#setIndex.get(key) ?? this.#sets.push(ranges) - 1;
       this.#setIndex.set(key, set).set(ranges, set);
     }
-    return this.#add(OP.rune, set, next);
+    return this.#addInstruction(OP.rune, set, next);
   }
 
-  #add(op: number, arg: number, out: number): number {
-    if (this.#ops.length >= INSTRUCTIONS_MAX) {
+  #addInstruction(op: number, arg: number, out: number): number {
+    if (this.#ops.length >= MAX_INSTRUCTIONS) {
       throw regexError("expression too large", this.#pattern);
     }
     this.#args.push(arg);

@@ -26,13 +26,13 @@ export class Regex {
   readonly required: Uint8Array | undefined;
   /** The group names by index, with "" for unnamed groups. Index 0 is the whole match. */
   readonly groupNames: readonly string[];
-  readonly #text: string;
+  readonly #compiledPattern: string;
   readonly #node: Node;
   /** All strings that an anchored pattern matches, if there are few enough. */
   readonly #exactMatches: ReadonlySet<string> | undefined;
   readonly #dfa: Dfa;
-  readonly #needle: Needle | undefined;
-  /** An anchored DFA, used if every match starts with the needle. */
+  readonly #requiredLiteralSearch: Needle | undefined;
+  /** An anchored DFA, used if every match starts with the `required` literal. */
   readonly #prefixDfa: Dfa | undefined;
   #literalSets: readonly (readonly string[])[] | undefined;
   #finder: Finder | undefined;
@@ -47,14 +47,15 @@ export class Regex {
     this.literals = extractLiterals(node).map((literal) => ENCODER.encode(literal));
     this.required = this.literals.length === 1 ? this.literals[0] : undefined;
     this.groupNames = getGroupNames(node);
-    this.#text = text;
+    this.#compiledPattern = text;
     this.#node = node;
     this.#exactMatches = anchored ? expandToLiteralSet(withoutAnchors(node)) : undefined;
     const program = compileProgram(node, text);
     this.#dfa = new Dfa(program, { pattern: text, anchored });
-    this.#needle = this.required && new Needle(this.required);
+    this.#requiredLiteralSearch = this.required && new Needle(this.required);
     const isPrefix =
-      this.#needle !== undefined && bytesEqual(this.required!, ENCODER.encode(extractPrefix(node)));
+      this.#requiredLiteralSearch !== undefined &&
+      bytesEqual(this.required!, ENCODER.encode(extractPrefix(node)));
     this.#prefixDfa = isPrefix ? new Dfa(program, { pattern: text, anchored: true }) : undefined;
   }
 
@@ -73,15 +74,15 @@ export class Regex {
 
   /** Tests the UTF-8 in text[start, end). An invalid byte counts as U+FFFD. */
   testBytes(text: Uint8Array, start: number, end: number): boolean {
-    if (this.#needle === undefined) return this.#dfa.testBytes(text, start, end);
-    let at = this.#needle.indexOf(text, start, end);
+    if (this.#requiredLiteralSearch === undefined) return this.#dfa.testBytes(text, start, end);
+    let at = this.#requiredLiteralSearch.indexOf(text, start, end);
     if (at < 0) return false;
     if (this.#prefixDfa === undefined) return this.#dfa.testBytes(text, start, end);
     // Only a few starts are tried individually, since each may scan the whole text. One unanchored
     // pass covers the rest.
     for (let tries = 0; tries < PREFIX_TRIES; tries++) {
       if (this.#prefixDfa.testBytes(text, at, end)) return true;
-      at = this.#needle.indexOf(text, at + 1, end);
+      at = this.#requiredLiteralSearch.indexOf(text, at + 1, end);
       if (at < 0) return false;
     }
     return this.#dfa.testBytes(text, at, end);
@@ -130,7 +131,7 @@ export class Regex {
   }
 
   get #lazyFinder(): Finder {
-    const options = { pattern: this.#text, groups: this.groupNames.length };
+    const options = { pattern: this.#compiledPattern, groups: this.groupNames.length };
     this.#finder ??= new Finder(this.#node, options);
     return this.#finder;
   }

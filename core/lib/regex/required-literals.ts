@@ -6,7 +6,7 @@ import { getChildren, type Node, runesToString } from "./ast.ts";
 import { getCaseVariants } from "./unicode.ts";
 
 /** Searching for more alternatives than this is slower than running the regex. */
-const LITERALS_MAX = 16;
+const MAX_LITERALS = 16;
 
 /**
  * Every match contains one of the returned literals; the list is empty if none is known. U+FFFD is
@@ -59,7 +59,7 @@ function collectLiteralSets(node: Node): string[][] {
         const set = mostSelective(collectLiteralSets(sub));
         if (set === undefined) return [];
         union.push(...set);
-        if (union.length > LITERALS_MAX) return [];
+        if (union.length > MAX_LITERALS) return [];
       }
       return [union];
     }
@@ -78,7 +78,7 @@ function mostSelective(sets: readonly string[][]): string[] | undefined {
 }
 
 function selectivity(set: readonly string[]): number {
-  return Math.min(...set.map((text) => text.length)) - set.length / (LITERALS_MAX + 1);
+  return Math.min(...set.map((text) => text.length)) - set.length / (MAX_LITERALS + 1);
 }
 
 /** Returns the substrings that case folding does not affect, such as digits and punctuation. */

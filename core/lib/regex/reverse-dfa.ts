@@ -1,7 +1,13 @@
 /**
- * Scans a text backwards and finds, for each position, the instructions that can still reach a
- * match. Like dfa.ts it is a lazy DFA over instruction sets. A forward walk then never needs to
- * backtrack (Frisch and Cardelli, "Greedy regular expression matching").
+ * Scans a text backwards to find, for each position, the live instructions of a compiled regex: the
+ * NFA instructions from which the rest of the text can still lead to a match. A forward walk that
+ * follows only live instructions never needs to backtrack (Frisch and Cardelli, "Greedy regular
+ * expression matching").
+ *
+ * The scan is a lazily built DFA. Each state is a set of live instructions, and is identified by
+ * its row in the transition table. A column combines a class and a context. The class is that of
+ * the code point being consumed; code points that the pattern cannot tell apart share a class. The
+ * context is the kind of character before it, which assertions such as `^` and `\b` need.
  */
 import { growArray } from "../bytes/copy.ts";
 import { BEFORE, classifyRune, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./assertions.ts";
@@ -13,8 +19,8 @@ import { StepBudget } from "./step-budget.ts";
 /** A bitset of instructions. */
 export type InstructionSet = Uint32Array;
 
-export function hasInstruction(live: InstructionSet, pc: number): boolean {
-  return ((live[pc >> 5]! >>> (pc & 31)) & 1) === 1;
+export function hasInstruction(liveSet: InstructionSet, pc: number): boolean {
+  return ((liveSet[pc >> 5]! >>> (pc & 31)) & 1) === 1;
 }
 
 /** The predecessors of instruction i are from[first[i], first[i + 1]). */
@@ -24,7 +30,7 @@ interface Edges {
 }
 
 /** Builds the reverse edges of either the rune-consuming instructions or the others. */
-function edgesInto({ ops, args, outs }: Program, consumesRune: boolean): Edges {
+function buildReverseEdges({ ops, args, outs }: Program, consumesRune: boolean): Edges {
   const edges: [from: number, to: number][] = [];
   const first = new Int32Array(ops.length + 1);
   for (let pc = 0; pc < ops.length; pc++) {
@@ -42,10 +48,10 @@ function edgesInto({ ops, args, outs }: Program, consumesRune: boolean): Edges {
 }
 
 /** Returns the members of a set that have a predecessor in `edges`. */
-function targetsIn(live: InstructionSet, { first }: Edges): Int32Array {
+function listEdgeTargets(liveSet: InstructionSet, { first }: Edges): Int32Array {
   const targets: number[] = [];
-  for (let word = 0; word < live.length; word++) {
-    for (let bits = live[word]!; bits !== 0; bits &= bits - 1) {
+  for (let word = 0; word < liveSet.length; word++) {
+    for (let bits = liveSet[word]!; bits !== 0; bits &= bits - 1) {
       const pc = 32 * word + 31 - Math.clz32(bits & -bits);
       if (first[pc]! < first[pc + 1]!) targets.push(pc);
     }
@@ -56,7 +62,7 @@ function targetsIn(live: InstructionSet, { first }: Edges): Int32Array {
 /** The limit on the table's cells, and on the 32-bit words of its states. Each amounts to 4 MiB. */
 const DEFAULT_CAPACITY = 1 << 20;
 /** This many states are kept regardless of size, since clearing more often would not help. */
-const ROWS_MIN = 16;
+const MIN_ROWS = 16;
 
 export class ReverseDfa {
   /** Incremented when the table is cleared, which invalidates all rows. */
@@ -84,10 +90,10 @@ export class ReverseDfa {
   #transitions: Int32Array;
   /** For each row, the members that have a rune-consuming predecessor. */
   readonly #targets: Int32Array[] = [new Int32Array(0)];
-  #rows = new Map<string, number>();
-  #words = 0;
+  #rowsByKey = new Map<string, number>();
+  #wordCount = 0;
   /** The end-of-text row for each context, or 0 if not yet computed. */
-  readonly #ends = new Int32Array(4);
+  readonly #endRows = new Int32Array(4);
   readonly #seen: Uint32Array;
   #traversal = 0;
 
@@ -100,8 +106,8 @@ export class ReverseDfa {
     this.#budget = new StepBudget(pattern);
     this.#classes = new RuneClasses(sets, pattern);
     this.#accepts = this.#classes.toClassSets(program.sets, pattern);
-    this.#runeEdges = edgesInto(program, true);
-    this.#epsilonEdges = edgesInto(program, false);
+    this.#runeEdges = buildReverseEdges(program, true);
+    this.#epsilonEdges = buildReverseEdges(program, false);
     const { count } = this.#classes;
     const hasBeginAssertion = (program.conditions & CONDITION.beginText) !== 0;
     this.#contextCount = looksAround ? 4 : hasBeginAssertion ? 2 : 1;
@@ -121,33 +127,33 @@ export class ReverseDfa {
   }
 
   /** Resets the step budget. Call it before each text. */
-  begin(): void {
+  resetBudget(): void {
     this.#budget.reset();
   }
 
   /** Returns the table row of the state at the end of the text, where a backward scan starts. */
   rowAtEnd(text: string): number {
     const context = this.#contextByClass[this.#classBefore(text, text.length)]!;
-    const existing = this.#ends[context]!;
+    const existing = this.#endRows[context]!;
     if (existing !== 0) return existing;
     const conditions = conditionsAt(this.#getContext(context), BEFORE.other, true);
-    const row = this.internState(this.#closure([], conditions));
-    this.#ends[context] = row;
+    const row = this.internState(this.#computeClosure([], conditions));
+    this.#endRows[context] = row;
     return row;
   }
 
   /** Returns the table row for a set of instructions, adding one if the set is new. */
-  internState(live: InstructionSet): number {
-    const key = stringFromUnits(new Uint16Array(live.buffer));
-    const existing = this.#rows.get(key);
+  internState(liveSet: InstructionSet): number {
+    const key = stringFromUnits(new Uint16Array(liveSet.buffer));
+    const existing = this.#rowsByKey.get(key);
     if (existing !== undefined) return existing;
-    const targets = targetsIn(live, this.#runeEdges);
-    const row = this.liveSets.push(live) - 1;
+    const targets = listEdgeTargets(liveSet, this.#runeEdges);
+    const row = this.liveSets.push(liveSet) - 1;
     this.#targets.push(targets);
-    this.#words += targets.length + 2 * live.length;
+    this.#wordCount += targets.length + 2 * liveSet.length;
     if ((row + 1) * this.#columns > this.#transitions.length)
       this.#transitions = growArray(this.#transitions);
-    this.#rows.set(key, row);
+    this.#rowsByKey.set(key, row);
     return row;
   }
 
@@ -155,10 +161,10 @@ export class ReverseDfa {
     this.generation += 1;
     this.liveSets.length = 1;
     this.#targets.length = 1;
-    this.#rows = new Map();
-    this.#words = 0;
+    this.#rowsByKey = new Map();
+    this.#wordCount = 0;
     this.#transitions.fill(0);
-    this.#ends.fill(0);
+    this.#endRows.fill(0);
   }
 
   /**
@@ -174,7 +180,7 @@ export class ReverseDfa {
     const contextByClass = this.#contextByClass;
     const contextCount = this.#contextCount;
     const columns = this.#columns;
-    let next = this.#transitions;
+    let transitions = this.#transitions;
     let row = first;
     rows[from] = row;
     let classId = this.#classBefore(text, from);
@@ -189,11 +195,11 @@ export class ReverseDfa {
         startBefore = start - unitsBefore(text, start);
       }
       const context = contextByClass[previousClassId]!;
-      let target = next[row * columns + classId * contextCount + context]!;
+      let target = transitions[row * columns + classId * contextCount + context]!;
       if (target === 0) {
         if (this.#isFull) return at;
         target = this.#computeTransition(row, classId, context);
-        next = this.#transitions;
+        transitions = this.#transitions;
       }
       if (start < at - 1) rows[at - 1] = 0;
       rows[start] = target;
@@ -207,7 +213,7 @@ export class ReverseDfa {
 
   get #isFull(): boolean {
     const rows = this.liveSets.length;
-    return rows > ROWS_MIN && Math.max(rows * this.#columns, this.#words) >= this.#capacity;
+    return rows > MIN_ROWS && Math.max(rows * this.#columns, this.#wordCount) >= this.#capacity;
   }
 
   /**
@@ -231,7 +237,7 @@ export class ReverseDfa {
       }
     }
     this.#budget.spend(targets.length);
-    const newRow = this.internState(this.#closure(found, conditions));
+    const newRow = this.internState(this.#computeClosure(found, conditions));
     this.#transitions[row * this.#columns + classId * this.#contextCount + context] = newRow;
     return newRow;
   }
@@ -239,27 +245,27 @@ export class ReverseDfa {
   /**
    * Returns the reverse ε-closure of the match and the given instructions, under the conditions.
    */
-  #closure(runeInstructions: readonly number[], conditions: number): InstructionSet {
+  #computeClosure(runeInstructions: readonly number[], conditions: number): InstructionSet {
     const { ops, args } = this.#program;
     const { first, from } = this.#epsilonEdges;
-    const live = new Uint32Array((ops.length >> 5) + 1);
+    const liveSet = new Uint32Array((ops.length >> 5) + 1);
     this.#traversal += 1;
-    const stack = [MATCH];
+    const stack = [MATCH_INSTRUCTION];
     for (const pc of runeInstructions) stack.push(pc);
     let steps = 0;
     for (let pc = stack.pop(); pc !== undefined; pc = stack.pop()) {
       steps += 1;
       if (this.#seen[pc] === this.#traversal) continue;
       this.#seen[pc] = this.#traversal;
-      live[pc >> 5]! |= 1 << (pc & 31);
+      liveSet[pc >> 5]! |= 1 << (pc & 31);
       for (let edge = first[pc]!; edge < first[pc + 1]!; edge++) {
         const predecessor = from[edge]!;
         if (ops[predecessor] !== OP.assert || (args[predecessor]! & conditions) !== 0)
           stack.push(predecessor);
       }
     }
-    this.#budget.spend(steps + live.length);
-    return live;
+    this.#budget.spend(steps + liveSet.length);
+    return liveSet;
   }
 
   /** The class of the rune before a position, or the extra class at the start. */
@@ -284,4 +290,4 @@ function unitsBefore(text: string, at: number): number {
 }
 
 /** The compiler emits the match instruction first. */
-const MATCH = 0;
+const MATCH_INSTRUCTION = 0;

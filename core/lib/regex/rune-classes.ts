@@ -1,15 +1,17 @@
 /**
- * Partitions runes into equivalence classes that a pattern cannot distinguish; `[a-z]+\d` has
- * three. An automaton then needs one column per class instead of per rune.
+ * Partitions runes (Unicode code points) into classes that a regex cannot tell apart. For example,
+ * `[a-z]+\d` has three: letters, digits and everything else. A DFA then needs one table column per
+ * class instead of one per rune. The bounds of the pattern's character sets cut the code points
+ * into intervals, and intervals that belong to exactly the same sets share a class.
  */
 import { regexError } from "./parse-error.ts";
 import { MAX_RUNE, type Ranges } from "./ranges.ts";
 
 /** Limits the cost of partitioning: the intervals covered by all sets together. */
-const COVERAGE_MAX = 4 * 1024 * 1024;
+const MAX_COVERAGE = 4 * 1024 * 1024;
 
 /** The limit on the total size of the class bitmaps, in bits (2 MiB). */
-const BITS_MAX = 16 * 1024 * 1024;
+const MAX_BITS = 16 * 1024 * 1024;
 
 export class RuneClasses {
   readonly count: number;
@@ -63,7 +65,7 @@ export class RuneClasses {
         }
       }
       if (ids.size > 1) bits += this.count;
-      if (bits > BITS_MAX) throw regexError("expression too large", pattern);
+      if (bits > MAX_BITS) throw regexError("expression too large", pattern);
       return new ClassSet(ids, this.count);
     });
   }
@@ -114,7 +116,7 @@ function partition(sets: readonly Ranges[], starts: Int32Array, pattern: string)
       const first = findInterval(starts, ranges[index]!);
       const last = findInterval(starts, ranges[index + 1]!);
       coverage += last - first + 1;
-      if (coverage > COVERAGE_MAX) throw regexError("expression too large", pattern);
+      if (coverage > MAX_COVERAGE) throw regexError("expression too large", pattern);
       for (let at = first; at <= last; at++) {
         let id = refined.get(classes[at]!);
         if (id === undefined) {

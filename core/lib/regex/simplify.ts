@@ -88,12 +88,12 @@ const WILDCARD: Branch = { text: "", fold: false, openStart: true, openEnd: true
  * Expanding `prefix(a|b|c)` copies the prefix into every alternative. This limits the total length
  * of those copies.
  */
-const PREFIX_CHARS_MAX = 1 << 18;
+const MAX_PREFIX_CHARS = 1 << 18;
 /**
  * The longest concatenation that is expanded, since each of its elements copies the list of
  * alternatives.
  */
-const CONCAT_ELEMENTS_MAX = 4;
+const MAX_CONCAT_ELEMENTS = 4;
 
 /** Expands a node into equivalent branches, or returns undefined if that is not possible. */
 function toBranches(node: Node): Branch[] | undefined {
@@ -110,7 +110,7 @@ function toBranches(node: Node): Branch[] | undefined {
     case "alternate":
       return allDefined(node.subs.map(toBranches))?.flat();
     case "concat":
-      if (node.subs.length > CONCAT_ELEMENTS_MAX) return undefined;
+      if (node.subs.length > MAX_CONCAT_ELEMENTS) return undefined;
       return node.subs.map(toBranches).reduce(concatenate);
     default:
       return undefined;
@@ -129,7 +129,7 @@ function concatenate(heads?: Branch[], tails?: Branch[]): Branch[] | undefined {
   if (heads === undefined || tails === undefined) return undefined;
   // Alternatives followed by more text, such as `(ab|cd)foo`, are faster to match as a regex.
   if (heads.length > 1 && (tails.length > 1 || tails[0]!.text !== "")) return undefined;
-  if (heads[0]!.text.length * tails.length > PREFIX_CHARS_MAX) return undefined;
+  if (heads[0]!.text.length * tails.length > MAX_PREFIX_CHARS) return undefined;
   return allDefined(heads.flatMap((head) => tails.map((tail) => joinBranches(head, tail))));
 }
 

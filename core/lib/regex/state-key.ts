@@ -1,16 +1,16 @@
 /** Converts the state of a regex DFA, an array of numbers, into a string for use as a Map key. */
 
 /** An argument count that every runtime accepts. */
-const CALL_ARGUMENTS_MAX = 8192;
+const MAX_CALL_ARGUMENTS = 8192;
 
 /** State keys are strings because those hash and compare fastest. */
 export function stringFromUnits(units: Uint16Array): string {
   let text = "";
-  for (let at = 0; at < units.length; at += CALL_ARGUMENTS_MAX) {
+  for (let at = 0; at < units.length; at += MAX_CALL_ARGUMENTS) {
     const part =
-      at === 0 && units.length <= CALL_ARGUMENTS_MAX
+      at === 0 && units.length <= MAX_CALL_ARGUMENTS
         ? units
-        : units.subarray(at, at + CALL_ARGUMENTS_MAX);
+        : units.subarray(at, at + MAX_CALL_ARGUMENTS);
     // `apply` is faster than spreading, which goes through an iterator.
     text += String.fromCharCode.apply(null, part as unknown as number[]);
   }

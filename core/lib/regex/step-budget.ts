@@ -8,7 +8,7 @@ import { LimitExceeded } from "../../model/errors.ts";
  * The limit on instructions visited while building states for one text. It amounts to about half a
  * second.
  */
-const STEPS_MAX = 10_000_000;
+const MAX_STEPS = 10_000_000;
 
 export class StepBudget {
   readonly #pattern: string;
@@ -27,11 +27,11 @@ export class StepBudget {
   /** Throws LimitExceeded when the budget is exhausted. */
   spend(steps: number): void {
     this.#steps += steps;
-    if (this.#steps <= STEPS_MAX) return;
+    if (this.#steps <= MAX_STEPS) return;
     const shown = this.#pattern.length > 100 ? `${this.#pattern.slice(0, 100)}…` : this.#pattern;
     throw new LimitExceeded(
       "regex_steps",
-      `the pattern ${shown} takes more than ${STEPS_MAX} steps on one text, the limit regex_steps; ` +
+      `the pattern ${shown} takes more than ${MAX_STEPS} steps on one text, the limit regex_steps; ` +
         "a shorter pattern or smaller counted repetitions take fewer",
     );
   }

@@ -5,7 +5,7 @@
  */
 
 /** The comparison budget per byte of the searched range. */
-const COMPARISONS_PER_BYTE_MAX = 8;
+const MAX_COMPARISONS_PER_BYTE = 8;
 
 export class Needle {
   readonly bytes: Uint8Array;
@@ -29,7 +29,7 @@ export class Needle {
     if (last < 0) return start <= end ? start : -1;
     const skips = this.#skips;
     const final = bytes[last]!;
-    let budget = COMPARISONS_PER_BYTE_MAX * (end - start);
+    let budget = MAX_COMPARISONS_PER_BYTE * (end - start);
     for (let at = start + last; at < end; ) {
       const byte = text[at]!;
       if (byte === final) {

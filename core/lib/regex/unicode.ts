@@ -49,7 +49,7 @@ export function getCaseVariants(rune: number): readonly number[] {
       for (let at = ranges[index]!; at <= ranges[index + 1]!; at++) found.push(at);
     }
     cases = found;
-    if (VARIANT_CACHE.size < VARIANT_CACHE_MAX) VARIANT_CACHE.set(rune, cases);
+    if (VARIANT_CACHE.size < MAX_VARIANT_CACHE) VARIANT_CACHE.set(rune, cases);
   }
   return cases;
 }
@@ -63,8 +63,8 @@ const ASCII_CASES = Array.from({ length: 0x80 }, (_, rune) => {
 });
 
 /** A safety limit, above the number of letters that have cases. */
-const VARIANT_CACHE_MAX = 4096;
-const RANGE_CACHE_MAX = 1024;
+const MAX_VARIANT_CACHE = 4096;
+const MAX_RANGE_CACHE = 1024;
 
 function escapeRune(rune: number): string {
   return `\\x{${rune.toString(16)}}`;
@@ -73,7 +73,7 @@ function escapeRune(rune: number): string {
 function getCachedRanges(pattern: string): Ranges | undefined {
   if (RANGE_CACHE.has(pattern)) return RANGE_CACHE.get(pattern);
   const ranges = compileRanges(pattern);
-  if (RANGE_CACHE.size < RANGE_CACHE_MAX) RANGE_CACHE.set(pattern, ranges);
+  if (RANGE_CACHE.size < MAX_RANGE_CACHE) RANGE_CACHE.set(pattern, ranges);
   return ranges;
 }
 

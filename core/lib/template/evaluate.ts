@@ -1,7 +1,11 @@
 /**
  * Evaluates the pipelines inside `{{ }}` like Go's text/template, with the same order, argument
- * types and error messages. Each command's result is piped into the next as its last argument.
- * `dot` is the current value of `.`.
+ * types and error messages. A pipeline is a list of commands separated by `|`, and each command's
+ * result is passed to the next as its last argument.
+ *
+ * In all methods, `dot` is the current value of `.`, and `piped` is the previous command's result.
+ * `args` holds all words of the command, so `args[0]` is the function or field itself. Setting
+ * `scope.node` records the location for error messages.
  */
 
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
@@ -37,11 +41,11 @@ export class Evaluator {
     this.#context = context;
   }
 
-  pipeline(dot: Value, pipe: PipeNode): Value {
+  evalPipeline(dot: Value, pipe: PipeNode): Value {
     this.#scope.node = pipe;
     let value: PipedValue = NOT_PIPED;
     for (const command of pipe.commands) {
-      value = this.#command(dot, command, value) ?? undefined;
+      value = this.#evalCommand(dot, command, value) ?? undefined;
     }
     const result = value as Value;
     for (const { names } of pipe.variables) {
@@ -51,21 +55,21 @@ export class Evaluator {
     return result;
   }
 
-  #command(dot: Value, command: CommandNode, piped: PipedValue): Value {
+  #evalCommand(dot: Value, command: CommandNode, piped: PipedValue): Value {
     const { args } = command;
     const first = args[0]!;
     switch (first.kind) {
       case "field":
-        return this.#field(dot, first, args, piped);
+        return this.#evalField(dot, first, args, piped);
       case "chain":
-        return this.#chain(dot, first, args, piped);
+        return this.#evalChain(dot, first, args, piped);
       case "variable":
-        return this.#variableChain(dot, first, args, piped);
+        return this.#evalVariable(dot, first, args, piped);
       case "identifier":
-        return this.#function(dot, first.name, first, command, args, piped);
+        return this.#evalFunction(dot, first.name, first, command, args, piped);
       case "pipe":
         this.#checkNoArgs(args, piped);
-        return this.pipeline(dot, first);
+        return this.evalPipeline(dot, first);
     }
     this.#scope.node = first;
     this.#checkNoArgs(args, piped);
@@ -80,21 +84,21 @@ export class Evaluator {
     }
   }
 
-  #field(dot: Value, node: FieldNode, args: readonly ArgNode[], piped: PipedValue): Value {
+  #evalField(dot: Value, node: FieldNode, args: readonly ArgNode[], piped: PipedValue): Value {
     this.#scope.node = node;
-    return this.#fields(dot, dot, { node, names: node.names }, args, piped);
+    return this.#evalFieldPath(dot, dot, { node, names: node.names }, args, piped);
   }
 
-  #chain(dot: Value, node: ChainNode, args: readonly ArgNode[], piped: PipedValue): Value {
+  #evalChain(dot: Value, node: ChainNode, args: readonly ArgNode[], piped: PipedValue): Value {
     this.#scope.node = node;
     if (node.base.kind === "nil") {
       throw this.#scope.error(`indirection through explicit nil in ${printNode(node)}`);
     }
-    const base = this.#arg(dot, "any", node.base);
-    return this.#fields(dot, base, { node, names: node.names }, args, piped);
+    const base = this.#evalArg(dot, "any", node.base);
+    return this.#evalFieldPath(dot, base, { node, names: node.names }, args, piped);
   }
 
-  #variableChain(
+  #evalVariable(
     dot: Value,
     node: VariableNode,
     args: readonly ArgNode[],
@@ -103,14 +107,14 @@ export class Evaluator {
     this.#scope.node = node;
     const { value } = this.#scope.variable(node.names[0]!);
     if (node.names.length > 1) {
-      return this.#fields(dot, value, { node, names: node.names.slice(1) }, args, piped);
+      return this.#evalFieldPath(dot, value, { node, names: node.names.slice(1) }, args, piped);
     }
     this.#checkNoArgs(args, piped);
     return value;
   }
 
   /** Evaluates a chain of field names. The last may be a method, which takes the arguments. */
-  #fields(
+  #evalFieldPath(
     dot: Value,
     receiver: Value,
     { node, names }: { node: AnyNode; names: readonly string[] },
@@ -119,12 +123,12 @@ export class Evaluator {
   ): Value {
     let value = receiver;
     for (let index = 0; index < names.length - 1; index++) {
-      value = this.#member(dot, value, names[index]!, node, NO_ARGS, NOT_PIPED);
+      value = this.#evalMember(dot, value, names[index]!, node, NO_ARGS, NOT_PIPED);
     }
-    return this.#member(dot, value, names[names.length - 1]!, node, args, piped);
+    return this.#evalMember(dot, value, names[names.length - 1]!, node, args, piped);
   }
 
-  #member(
+  #evalMember(
     dot: Value,
     receiver: Value,
     name: string,
@@ -145,7 +149,7 @@ export class Evaluator {
     return Object.hasOwn(receiver, name) ? receiver[name] : null;
   }
 
-  #function(
+  #evalFunction(
     dot: Value,
     name: string,
     node: ArgNode,
@@ -173,7 +177,7 @@ export class Evaluator {
     }
     let value: Value;
     for (const arg of rest) {
-      value = this.#arg(dot, "value", arg);
+      value = this.#evalArg(dot, "value", arg);
       if (isTrue(value) === (name === "or")) return value;
     }
     return piped === NOT_PIPED ? value : piped;
@@ -192,7 +196,7 @@ export class Evaluator {
     const { params, rest } = callee;
     const values: Value[] = [];
     for (let index = 0; index < argCount; index++) {
-      values.push(this.#arg(dot, params[index] ?? rest!, args[index + 1]!));
+      values.push(this.#evalArg(dot, params[index] ?? rest!, args[index + 1]!));
     }
     if (piped !== NOT_PIPED) values.push(checkType(piped, params[argCount] ?? rest!, this.#scope));
     const { budget } = this.#context;
@@ -221,7 +225,7 @@ export class Evaluator {
   }
 
   /** Evaluates an argument. A constant takes the parameter's type. */
-  #arg(dot: Value, type: TypeName, node: ArgNode): Value {
+  #evalArg(dot: Value, type: TypeName, node: ArgNode): Value {
     this.#scope.node = node;
     switch (node.kind) {
       case "dot":
@@ -230,19 +234,19 @@ export class Evaluator {
         if (type === "any" || type === "value") return null;
         throw this.#scope.error(`cannot assign nil to ${type}`);
       case "field":
-        return checkType(this.#field(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
+        return checkType(this.#evalField(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
       case "variable":
-        return checkType(this.#variableChain(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
+        return checkType(this.#evalVariable(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
       case "pipe":
-        return checkType(this.pipeline(dot, node), type, this.#scope);
+        return checkType(this.evalPipeline(dot, node), type, this.#scope);
       case "identifier":
         return checkType(
-          this.#function(dot, node.name, node, node, NO_ARGS, NOT_PIPED),
+          this.#evalFunction(dot, node.name, node, node, NO_ARGS, NOT_PIPED),
           type,
           this.#scope,
         );
       case "chain":
-        return checkType(this.#chain(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
+        return checkType(this.#evalChain(dot, node, NO_ARGS, NOT_PIPED), type, this.#scope);
       default:
         return convertConstant(type, node, this.#scope);
     }

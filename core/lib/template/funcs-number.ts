@@ -16,12 +16,15 @@ export const NUMBER_FUNCTIONS: FunctionTable = {
   sub: define(["any", "any"], ([a, b]) => int64(toInt64(a) - toInt64(b))),
   mul: defineVariadic(["any"], "any", ([first], values) =>
     int64(
-      values.reduce<bigint>((product, value) => wrap(product * toInt64(value)), toInt64(first)),
+      values.reduce<bigint>(
+        (product, value) => wrapToInt64(product * toInt64(value)),
+        toInt64(first),
+      ),
     ),
   ),
-  div: define(["any", "any"], ([a, b]) => int64(toInt64(a) / divisor(b))),
-  mod: define(["any", "any"], ([a, b]) => int64(toInt64(a) % divisor(b))),
-  addf: defineVariadic([], "any", (_, values) => fold(toDecimal(0), values, add)),
+  div: define(["any", "any"], ([a, b]) => int64(toInt64(a) / toNonZeroDivisor(b))),
+  mod: define(["any", "any"], ([a, b]) => int64(toInt64(a) % toNonZeroDivisor(b))),
+  addf: defineVariadic([], "any", (_, values) => reduceDecimals(toDecimal(0), values, add)),
   subf: defineDecimalOp(subtract),
   mulf: defineDecimalOp(multiply),
   divf: defineDecimalOp(divide),
@@ -53,25 +56,25 @@ function fail(message: string): never {
 
 /** Creates an int64, wrapping around on overflow as Go does. */
 function int64(value: bigint): Int {
-  return new Int(wrap(value), "int64");
+  return new Int(wrapToInt64(value), "int64");
 }
 
-function wrap(value: bigint): bigint {
+function wrapToInt64(value: bigint): bigint {
   return BigInt.asIntN(64, value);
 }
 
-function divisor(value: Value): bigint {
+function toNonZeroDivisor(value: Value): bigint {
   const number = toInt64(value);
   return number === 0n ? fail("runtime error: integer divide by zero") : number;
 }
 
 function defineDecimalOp(operation: (a: Decimal, b: Decimal) => Decimal): GoFunction {
   return defineVariadic(["any"], "any", ([first], values) =>
-    fold(toDecimal(toFloat64(first)), values, operation),
+    reduceDecimals(toDecimal(toFloat64(first)), values, operation),
   );
 }
 
-function fold(
+function reduceDecimals(
   start: Decimal,
   values: readonly Value[],
   operation: (a: Decimal, b: Decimal) => Decimal,
@@ -103,7 +106,7 @@ function round(value: number, places: number, threshold: number): number {
 function fromJson(text: string): Value {
   try {
     const value = JSON.parse(text, HUGE.test(text) ? withoutInfinities : undefined) as Value;
-    return exceedsDepth(value, JSON_DEPTH_MAX) ? undefined : (value ?? undefined);
+    return exceedsDepth(value, MAX_JSON_DEPTH) ? undefined : (value ?? undefined);
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof RangeError) return undefined;
     throw error;
@@ -119,7 +122,7 @@ function withoutInfinities(_key: string, value: unknown): unknown {
 }
 
 /** The depth is limited because values are later traversed recursively. */
-const JSON_DEPTH_MAX = 1000;
+const MAX_JSON_DEPTH = 1000;
 
 function exceedsDepth(value: Value, levels: number): boolean {
   if (typeof value !== "object" || value === null) return false;

@@ -5,10 +5,10 @@
 import { LimitExceeded } from "../../model/errors.ts";
 
 /** The limit on any string in UTF-16 units, many times Loki's longest line. */
-const TEXT_MAX = 4 * 1024 * 1024;
+const MAX_TEXT = 4 * 1024 * 1024;
 
 /** The limit on steps per row: executed nodes, and units of text produced or read. */
-const STEPS_MAX = 300_000;
+const MAX_STEPS = 300_000;
 
 /** Producing or regex-searching this many characters costs one step. */
 const PRODUCED_CHARS_PER_STEP = 64;
@@ -17,16 +17,16 @@ const PRODUCED_CHARS_PER_STEP = 64;
 const READ_CHARS_PER_STEP = 256;
 
 /** The nesting limit of blocks and template calls, which prevents a stack overflow. */
-const DEPTH_MAX = 200;
+const MAX_DEPTH = 200;
 
 /** The limit on regex matches per row, more than the characters in Loki's longest line. */
-const MATCHES_MAX = 300_000;
+const MAX_MATCHES = 300_000;
 
 export function checkSize(size: number): void {
-  if (size > TEXT_MAX) {
+  if (size > MAX_TEXT) {
     throw new LimitExceeded(
       "template_size",
-      `template makes a text of ${size} characters, the limit is ${TEXT_MAX}`,
+      `template makes a text of ${size} characters, the limit is ${MAX_TEXT}`,
     );
   }
 }
@@ -35,7 +35,7 @@ export function checkSize(size: number): void {
 const ROW_ALLOWANCE = 2000;
 
 /** The limit on work beyond that allowance, summed over all rows of a query. */
-const WORK_MAX = 1_000_000;
+const MAX_WORK = 1_000_000;
 
 /** Tracks a query's template work for the current row, and the excess over all rows. */
 export class TemplateBudget {
@@ -51,11 +51,11 @@ export class TemplateBudget {
    */
   begin(lineSize: number): void {
     this.#excessWork += Math.max(0, this.#steps + this.#matches - this.#allowance);
-    if (this.#excessWork > WORK_MAX) {
+    if (this.#excessWork > MAX_WORK) {
       throw new LimitExceeded(
         "template_work",
         `templates take ${this.#excessWork} steps more than ${ROW_ALLOWANCE} a row and one for each byte of its line, ` +
-          `the limit template_work is ${WORK_MAX}`,
+          `the limit template_work is ${MAX_WORK}`,
       );
     }
     this.#allowance = ROW_ALLOWANCE + lineSize;
@@ -64,39 +64,42 @@ export class TemplateBudget {
     this.#depth = 0;
   }
 
+  /** Charges one step, plus more for `textSize` characters of produced or searched text. */
   step(textSize = 0): void {
-    this.#count(1 + Math.floor(textSize / PRODUCED_CHARS_PER_STEP));
+    this.#addSteps(1 + Math.floor(textSize / PRODUCED_CHARS_PER_STEP));
   }
 
   /** Charges for text passed to a function. */
   read(textSize: number): void {
-    this.#count(Math.floor(textSize / READ_CHARS_PER_STEP));
+    this.#addSteps(Math.floor(textSize / READ_CHARS_PER_STEP));
   }
 
+  /** Charges for one regex match. */
   match(): void {
     this.#matches += 1;
-    if (this.#matches > MATCHES_MAX) {
+    if (this.#matches > MAX_MATCHES) {
       throw new LimitExceeded(
         "template_matches",
-        `templates find patterns more than ${MATCHES_MAX} times in one row`,
+        `templates find patterns more than ${MAX_MATCHES} times in one row`,
       );
     }
   }
 
-  #count(steps: number): void {
+  #addSteps(steps: number): void {
     this.#steps += steps;
-    if (this.#steps > STEPS_MAX) {
+    if (this.#steps > MAX_STEPS) {
       throw new LimitExceeded(
         "template_steps",
-        `templates take more than ${STEPS_MAX} steps for one row`,
+        `templates take more than ${MAX_STEPS} steps for one row`,
       );
     }
   }
 
+  /** Increases the nesting depth until `leave` is called. */
   enter(): void {
     this.#depth += 1;
-    if (this.#depth > DEPTH_MAX) {
-      throw new LimitExceeded("template_depth", `template is more than ${DEPTH_MAX} levels deep`);
+    if (this.#depth > MAX_DEPTH) {
+      throw new LimitExceeded("template_depth", `template is more than ${MAX_DEPTH} levels deep`);
     }
   }
 

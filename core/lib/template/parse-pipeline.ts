@@ -1,4 +1,8 @@
-/** Parses the pipeline of a template action: declarations, and commands separated by `|`. */
+/**
+ * Parses the pipeline inside a Go template action, such as `$x := .a | printf "%s"`: optional
+ * variable declarations, then commands separated by `|`. As in Go, the lexer's tokens are called
+ * items.
+ */
 
 import { escapeByte } from "../bytes/raw-text.ts";
 import { parseGoFloat } from "../go/float.ts";
@@ -19,7 +23,7 @@ import {
 } from "./nodes.ts";
 
 /** The nesting limit of parentheses and blocks. Go has none. */
-const NESTING_MAX = 200;
+const MAX_NESTING = 200;
 
 export class PipelineParser {
   /** The variables in scope. The caller removes a block's variables when the block ends. */
@@ -37,17 +41,21 @@ export class PipelineParser {
    * Increases the nesting depth until `leave` is called. Parentheses and blocks share one limit.
    */
   enter(): void {
-    if (++this.#nesting > NESTING_MAX) throw this.#items.error("template nests too deeply");
+    if (++this.#nesting > MAX_NESTING) throw this.#items.error("template nests too deeply");
   }
 
   leave(): void {
     this.#nesting -= 1;
   }
 
-  pipeline(context: string, end: ItemKind): PipeNode {
+  /**
+   * Parses a pipeline and consumes the `end` token. `context` names the enclosing construct, such
+   * as "range", mainly for error messages.
+   */
+  parsePipeline(context: string, end: ItemKind): PipeNode {
     this.enter();
     const { pos } = this.#items.peekNonSpace();
-    const { variables, isAssign } = this.#declarations(context);
+    const { variables, isAssign } = this.#parseDeclarations(context);
     const commands: CommandNode[] = [];
     for (;;) {
       const start = this.#items.at;
@@ -55,7 +63,7 @@ export class PipelineParser {
       if (item.kind === end) break;
       if (!OPERANDS.has(item.kind)) throw this.#items.unexpected(item, context);
       this.#items.at = start;
-      commands.push(this.#command());
+      commands.push(this.#parseCommand());
     }
     this.#checkCommands(commands, context);
     this.leave();
@@ -63,7 +71,7 @@ export class PipelineParser {
   }
 
   /** Parses a leading `$x :=` or `$x =`, or `$i, $x :=` in a range. */
-  #declarations(context: string): { variables: VariableNode[]; isAssign: boolean } {
+  #parseDeclarations(context: string): { variables: VariableNode[]; isAssign: boolean } {
     const variables: VariableNode[] = [];
     for (;;) {
       const variable = this.#items.peekNonSpace();
@@ -96,12 +104,12 @@ export class PipelineParser {
     if (index > 0) throw this.#items.error(`non executable command in pipeline stage ${index + 1}`);
   }
 
-  #command(): CommandNode {
+  #parseCommand(): CommandNode {
     const { pos } = this.#items.peekNonSpace();
     const args: ArgNode[] = [];
     for (;;) {
       this.#items.peekNonSpace();
-      const operand = this.#operand();
+      const operand = this.#parseOperand();
       if (operand !== undefined) args.push(operand);
       const before = this.#items.at;
       const item = this.#items.take();
@@ -115,8 +123,8 @@ export class PipelineParser {
   }
 
   /** Parses a term and the fields that follow it. */
-  #operand(): ArgNode | undefined {
-    const term = this.#term();
+  #parseOperand(): ArgNode | undefined {
+    const term = this.#parseTerm();
     if (term === undefined || this.#items.peek().kind !== "field") return term;
     const { pos } = this.#items.peek();
     const names: string[] = [];
@@ -136,7 +144,7 @@ export class PipelineParser {
     }
   }
 
-  #term(): ArgNode | undefined {
+  #parseTerm(): ArgNode | undefined {
     const start = this.#items.at;
     const item = this.#items.takeNonSpace();
     const { pos, text } = item;
@@ -161,7 +169,7 @@ export class PipelineParser {
       case "number":
         return readNumber(item, this.#items);
       case "leftParen":
-        return this.pipeline("parenthesized pipeline", "rightParen");
+        return this.parsePipeline("parenthesized pipeline", "rightParen");
       case "string":
       case "rawString":
         return { kind: "string", pos, quoted: text, text: this.unquote(text) };

@@ -1,6 +1,8 @@
 /**
- * Parses a template into its syntax tree, with the grammar and error messages of Go's
- * text/template.
+ * Parses a template into its syntax tree by recursive descent, with the grammar and error messages
+ * of Go's text/template. A template is a list of text nodes and `{{ }}` actions. As in Go, the
+ * lexer's tokens are called items. The parser backtracks by restoring the item reader's position,
+ * `at`.
  */
 import { quote } from "../go/quote.ts";
 import { ItemReader } from "./item-reader.ts";
@@ -46,28 +48,28 @@ class Parser {
       if (this.#items.peek().kind === "leftDelim") {
         this.#items.take();
         if (this.#items.takeNonSpace().kind === "define") {
-          this.#definition();
+          this.#parseDefine();
           continue;
         }
         this.#items.at = delim;
       }
-      const node = this.#textOrAction();
+      const node = this.#parseTextOrAction();
       if (isTerminator(node)) throw this.#items.error(`unexpected {{${node.kind}}}`);
       root.push(node);
     }
-    this.#add(this.#name, root);
+    this.#addTemplate(this.#name, root);
     return this.#trees;
   }
 
-  #definition(): void {
+  #parseDefine(): void {
     const context = "define clause";
-    const name = this.#templateName(this.#items.takeNonSpace(), context);
+    const name = this.#parseTemplateName(this.#items.takeNonSpace(), context);
     this.#items.expect("rightDelim", context);
     const outer = this.#enterTemplate();
-    const { list, end } = this.#list();
+    const { list, end } = this.#parseList();
     this.#leaveTemplate(outer);
     if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
-    this.#add(name, list);
+    this.#addTemplate(name, list);
   }
 
   /**
@@ -89,7 +91,7 @@ class Parser {
   /**
    * Registers a template. Redefining one is an error, unless either definition is only whitespace.
    */
-  #add(name: string, list: readonly Node[]): void {
+  #addTemplate(name: string, list: readonly Node[]): void {
     const existing = this.#trees.get(name);
     if (existing === undefined || isBlank(existing)) this.#trees.set(name, list);
     else if (!isBlank(list)) {
@@ -97,11 +99,11 @@ class Parser {
     }
   }
 
-  #list(): { list: Node[]; end: Terminator } {
+  #parseList(): { list: Node[]; end: Terminator } {
     this.#pipelines.enter();
     const list: Node[] = [];
     while (this.#items.peekNonSpace().kind !== "eof") {
-      const node = this.#textOrAction();
+      const node = this.#parseTextOrAction();
       if (isTerminator(node)) {
         this.#pipelines.leave();
         return { list, end: node };
@@ -111,110 +113,114 @@ class Parser {
     throw this.#items.error("unexpected EOF");
   }
 
-  #textOrAction(): Node | Terminator {
+  #parseTextOrAction(): Node | Terminator {
     const item = this.#items.takeNonSpace();
     if (item.kind === "text") return { kind: "text", pos: item.pos, text: item.text };
     if (item.kind !== "leftDelim") throw this.#items.unexpected(item, "input");
     this.#items.actionLine = item.line;
-    const node = this.#action();
+    const node = this.#parseAction();
     this.#items.actionLine = 0;
     return node;
   }
 
-  #action(): Node | Terminator {
+  #parseAction(): Node | Terminator {
     const start = this.#items.at;
     const item = this.#items.takeNonSpace();
     switch (item.kind) {
       case "block":
-        return this.#block();
+        return this.#parseBlock();
       case "break":
       case "continue":
-        return this.#loop(item.kind, item.pos);
+        return this.#parseBreakOrContinue(item.kind, item.pos);
       case "else":
-        return this.#else();
+        return this.#parseElse();
       case "end":
         return { kind: "end", pos: this.#items.expect("rightDelim", "end").pos };
       case "if":
       case "range":
       case "with":
-        return this.#branch(item.kind);
+        return this.#parseBranch(item.kind);
       case "template":
-        return this.#template();
+        return this.#parseTemplateCall();
       default: {
         this.#items.at = start;
         const { pos } = this.#items.peekNonSpace();
-        return { kind: "action", pos, pipe: this.#pipelines.pipeline("command", "rightDelim") };
+        return {
+          kind: "action",
+          pos,
+          pipe: this.#pipelines.parsePipeline("command", "rightDelim"),
+        };
       }
     }
   }
 
-  #loop(kind: "break" | "continue", pos: number): Node {
+  #parseBreakOrContinue(kind: "break" | "continue", pos: number): Node {
     const item = this.#items.takeNonSpace();
     if (item.kind !== "rightDelim") throw this.#items.unexpected(item, `{{${kind}}}`);
     if (this.#rangeDepth === 0) throw this.#items.error(`{{${kind}}} outside {{range}}`);
     return { kind, pos };
   }
 
-  #else(): Terminator {
+  #parseElse(): Terminator {
     const item = this.#items.peekNonSpace();
-    // In `{{else if}}`, the `if` is left for `#elseList` to consume.
+    // In `{{else if}}`, the `if` is left to be parsed as part of the else branch.
     if (item.kind === "if") return { kind: "else", pos: item.pos };
     return { kind: "else", pos: this.#items.expect("rightDelim", "else").pos };
   }
 
-  #branch(kind: "if" | "range" | "with"): BranchNode {
-    const visible = this.#pipelines.variables.length;
-    const pipe = this.#pipelines.pipeline(kind, "rightDelim");
+  #parseBranch(kind: "if" | "range" | "with"): BranchNode {
+    const outerVariableCount = this.#pipelines.variables.length;
+    const pipe = this.#pipelines.parsePipeline(kind, "rightDelim");
     if (kind === "range") this.#rangeDepth += 1;
-    const { list, end } = this.#list();
+    const { list, end } = this.#parseList();
     if (kind === "range") this.#rangeDepth -= 1;
-    const elseList = end.kind === "else" ? this.#elseList(kind) : undefined;
-    this.#pipelines.variables.length = visible;
+    const elseList = end.kind === "else" ? this.#parseElseList(kind) : undefined;
+    this.#pipelines.variables.length = outerVariableCount;
     return { kind, pos: pipe.pos, pipe, list, elseList };
   }
 
   /** Parses the else branch. `{{else if x}}` acts as `{{else}}{{if x}}` with a single `{{end}}`. */
-  #elseList(kind: BranchNode["kind"]): readonly Node[] {
+  #parseElseList(kind: BranchNode["kind"]): readonly Node[] {
     if (kind === "if" && this.#items.peek().kind === "if") {
       this.#items.take();
       this.#pipelines.enter();
-      const node = this.#branch("if");
+      const node = this.#parseBranch("if");
       this.#pipelines.leave();
       return [node];
     }
-    const { list, end } = this.#list();
+    const { list, end } = this.#parseList();
     if (end.kind !== "end") throw this.#items.error(`expected end; found {{${end.kind}}}`);
     return list;
   }
 
-  #template(): TemplateNode {
+  #parseTemplateCall(): TemplateNode {
     const context = "template clause";
     const item = this.#items.takeNonSpace();
-    const name = this.#templateName(item, context);
+    const name = this.#parseTemplateName(item, context);
     const start = this.#items.at;
     let pipe: PipeNode | undefined;
     if (this.#items.takeNonSpace().kind !== "rightDelim") {
       this.#items.at = start;
-      pipe = this.#pipelines.pipeline(context, "rightDelim");
+      pipe = this.#pipelines.parsePipeline(context, "rightDelim");
     }
     return { kind: "template", pos: item.pos, name, pipe };
   }
 
   /** `{{block "name" pipeline}}…{{end}}`: defines a template and runs it here. */
-  #block(): TemplateNode {
+  #parseBlock(): TemplateNode {
     const context = "block clause";
     const item = this.#items.takeNonSpace();
-    const name = this.#templateName(item, context);
-    const pipe = this.#pipelines.pipeline(context, "rightDelim");
+    const name = this.#parseTemplateName(item, context);
+    const pipe = this.#pipelines.parsePipeline(context, "rightDelim");
     const outer = this.#enterTemplate();
-    const { list, end } = this.#list();
+    const { list, end } = this.#parseList();
     this.#leaveTemplate(outer);
     if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
-    this.#add(name, list);
+    this.#addTemplate(name, list);
     return { kind: "template", pos: item.pos, name, pipe };
   }
 
-  #templateName(item: Item, context: string): string {
+  #parseTemplateName(item: Item, context: string): string {
     if (item.kind !== "string" && item.kind !== "rawString")
       throw this.#items.unexpected(item, context);
     return this.#pipelines.unquote(item.text);

@@ -7,7 +7,7 @@ import { type Digits, roundToDigits, shortestDigits } from "../go/float-digits.t
 export const KEEP_POINT_FLAG = ".";
 
 /** No double has more decimal places, so a higher precision only adds zeros. */
-const PLACES_MAX = 1100;
+const MAX_PLACES = 1100;
 
 interface FloatSpec {
   readonly precision: number | undefined;
@@ -31,7 +31,7 @@ export function formatFloatVerb(
     return flags.includes("#") ? hex.replace(/^(0X\d)P/, "$1.P") : hex;
   }
   let text: string;
-  const places = Math.min(precision ?? 6, PLACES_MAX);
+  const places = Math.min(precision ?? 6, MAX_PLACES);
   const zeros = "0".repeat((precision ?? 6) - places);
   if (lower === "f") text = formatFixed(magnitude, places) + zeros;
   else if (lower === "e") {
@@ -57,7 +57,7 @@ function withPoint(text: string, significant: number): string {
  * digits than that, use an exponent.
  */
 function formatGeneral(magnitude: number, precision: number): string {
-  const rounded = roundToDigits(magnitude, Math.min(Math.max(precision, 1), PLACES_MAX));
+  const rounded = roundToDigits(magnitude, Math.min(Math.max(precision, 1), MAX_PLACES));
   const shortest = shortestDigits(magnitude);
   const { digits, exponent } =
     shortest.digits.length <= rounded.digits.length ? shortest : withoutZeros(rounded);

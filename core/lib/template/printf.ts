@@ -33,7 +33,7 @@ export function sprintln(args: readonly Value[]): string {
 }
 
 /** Go's limit on a width or precision. */
-const WIDTH_MAX = 1_000_000;
+const MAX_WIDTH = 1_000_000;
 
 export function sprintf(format: string, args: readonly Value[]): string {
   return new Formatter(format, args).run();
@@ -42,7 +42,7 @@ export function sprintf(format: string, args: readonly Value[]): string {
 class Formatter {
   readonly #format: string;
   readonly #args: readonly Value[];
-  #at = 0;
+  #offset = 0;
   #nextArg = 0;
   /** Whether an explicit argument index was used. Unused arguments are then not an error. */
   #reordered = false;
@@ -57,12 +57,12 @@ class Formatter {
 
   run(): string {
     let out = "";
-    while (this.#at < this.#format.length) {
-      const percent = this.#format.indexOf("%", this.#at);
+    while (this.#offset < this.#format.length) {
+      const percent = this.#format.indexOf("%", this.#offset);
       const end = percent < 0 ? this.#format.length : percent;
-      out += this.#format.slice(this.#at, end);
-      this.#at = end + 1;
-      if (percent >= 0) out += this.#verb();
+      out += this.#format.slice(this.#offset, end);
+      this.#offset = end + 1;
+      if (percent >= 0) out += this.#formatDirective();
       checkSize(out.length);
     }
     if (this.#reordered || this.#nextArg >= this.#args.length) return out;
@@ -72,29 +72,29 @@ class Formatter {
     return `${out}%!(EXTRA ${extra.join(", ")})`;
   }
 
-  #verb(): string {
+  #formatDirective(): string {
     this.#badIndex = false;
     this.#error = "";
-    let flags = this.#match(/[-+# 0]*/y);
-    this.#index();
-    let width = this.#number("%!(BADWIDTH)");
+    let flags = this.#consume(/[-+# 0]*/y);
+    this.#parseArgIndex();
+    let width = this.#parseNumberOrStar("%!(BADWIDTH)");
     if (width !== undefined && width < 0) {
       flags += "-";
       width = -width;
     }
-    const precision = this.#precision();
-    this.#index();
-    if (this.#at >= this.#format.length) return `${this.#error}%!(NOVERB)`;
-    const verb = String.fromCodePoint(this.#format.codePointAt(this.#at)!);
-    this.#at += verb.length;
+    const precision = this.#parsePrecision();
+    this.#parseArgIndex();
+    if (this.#offset >= this.#format.length) return `${this.#error}%!(NOVERB)`;
+    const verb = String.fromCodePoint(this.#format.codePointAt(this.#offset)!);
+    this.#offset += verb.length;
     return this.#error + this.#formatNext(verb, { flags, width, precision });
   }
 
-  #precision(): number | undefined {
-    if (this.#format[this.#at] !== ".") return undefined;
-    this.#at += 1;
-    this.#index();
-    const precision = this.#number("%!(BADPREC)") ?? 0;
+  #parsePrecision(): number | undefined {
+    if (this.#format[this.#offset] !== ".") return undefined;
+    this.#offset += 1;
+    this.#parseArgIndex();
+    const precision = this.#parseNumberOrStar("%!(BADPREC)") ?? 0;
     if (precision >= 0) return precision;
     this.#error += "%!(BADPREC)";
     return undefined;
@@ -110,48 +110,48 @@ class Formatter {
   }
 
   /** Parses an explicit argument index such as `[2]`. */
-  #index(): void {
-    if (this.#format[this.#at] !== "[") return;
+  #parseArgIndex(): void {
+    if (this.#format[this.#offset] !== "[") return;
     this.#reordered = true;
     const digits = /\[(\d+)\]/y;
-    digits.lastIndex = this.#at;
+    digits.lastIndex = this.#offset;
     const match = digits.exec(this.#format);
-    const close = this.#format.indexOf("]", this.#at);
-    this.#at = close < 0 ? this.#at + 1 : close + 1;
+    const close = this.#format.indexOf("]", this.#offset);
+    this.#offset = close < 0 ? this.#offset + 1 : close + 1;
     const index = Number(match?.[1] ?? 0);
     if (index < 1 || index > this.#args.length) this.#badIndex = true;
     else this.#nextArg = index - 1;
   }
 
   /** Parses a width or precision: either digits, or `*` to take it from the next argument. */
-  #number(errorMarker: string): number | undefined {
-    if (this.#format[this.#at] !== "*") {
-      return this.#digits();
+  #parseNumberOrStar(errorMarker: string): number | undefined {
+    if (this.#format[this.#offset] !== "*") {
+      return this.#parseDigits();
     }
-    this.#at += 1;
+    this.#offset += 1;
     const arg = this.#args[this.#nextArg++];
     const value = arg instanceof Int ? Number(arg.value) : Number.NaN;
-    if (Math.abs(value) <= WIDTH_MAX) return value;
+    if (Math.abs(value) <= MAX_WIDTH) return value;
     this.#error += errorMarker;
     return undefined;
   }
 
   /** Parses digits. As in Go, an oversized number discards the rest of the format string. */
-  #digits(): number | undefined {
-    const digits = this.#match(/\d*/y);
+  #parseDigits(): number | undefined {
+    const digits = this.#consume(/\d*/y);
     if (digits === "") return undefined;
-    if (Number(digits.slice(0, -1)) > WIDTH_MAX) {
-      this.#at = this.#format.length;
+    if (Number(digits.slice(0, -1)) > MAX_WIDTH) {
+      this.#offset = this.#format.length;
       return undefined;
     }
     checkSize(Number(digits));
     return Number(digits);
   }
 
-  #match(form: RegExp): string {
-    form.lastIndex = this.#at;
+  #consume(form: RegExp): string {
+    form.lastIndex = this.#offset;
     const [text] = form.exec(this.#format)!;
-    this.#at += text.length;
+    this.#offset += text.length;
     return text;
   }
 }
@@ -173,7 +173,7 @@ function formatArg(verb: string, arg: Value, spec: Spec): string {
   if (typeof arg === "string") return formatString(verb, arg, arg, spec);
   if (typeof arg === "number") return formatNumber(verb, arg, spec);
   if (typeof arg === "boolean") {
-    return "tv".includes(verb) ? pad(`${arg}`, spec) : badVerb(verb, arg, spec);
+    return "tv".includes(verb) ? pad(`${arg}`, spec) : formatBadVerb(verb, arg, spec);
   }
   if (arg instanceof Int) return formatInt(verb, arg, spec);
   return formatCollection(verb, arg, spec);
@@ -195,16 +195,17 @@ function formatCollection(verb: string, arg: Value, spec: Spec): string {
     return text;
   };
   if (isArray(arg)) return `[${arg.map(part).join(" ")}]`;
-  if (!(arg instanceof LabelMap) && !isObject(arg)) return badVerb(verb, arg, spec);
+  if (!(arg instanceof LabelMap) && !isObject(arg)) return formatBadVerb(verb, arg, spec);
   const entries = arg instanceof LabelMap ? arg.entries() : sortedEntries(arg);
   return `map[${entries.map(([key, element]) => `${part(key)}:${part(element)}`).join(" ")}]`;
 }
 
 /**
- * Formats the value as %v with the invalid verb's width and precision. The # flag keeps its numeric
- * meaning and does not select %#v.
+ * Formats Go's marker for a verb that does not suit the value, such as `%!d(string=hi)`. The value
+ * is printed as %v with the same width and precision. The # flag keeps its numeric meaning and does
+ * not select %#v.
  */
-function badVerb(verb: string, arg: Value, spec: Spec): string {
+function formatBadVerb(verb: string, arg: Value, spec: Spec): string {
   const flags = spec.flags.replaceAll("#", KEEP_POINT_FLAG);
   return `%!${verb}(${typeName(arg)}=${formatArg("v", arg, { ...spec, flags })})`;
 }
@@ -233,7 +234,7 @@ function formatString(verb: string, text: string, arg: Value, spec: Spec): strin
       return pad(verb === "X" ? hex.toUpperCase() : hex, spec);
     }
     default:
-      return badVerb(verb, arg, spec);
+      return formatBadVerb(verb, arg, spec);
   }
 }
 
@@ -254,7 +255,7 @@ const PREFIXES: Readonly<Record<string, string>> = { b: "0b", o: "0", O: "0o", x
 function formatInt(verb: string, arg: Int, spec: Spec): string {
   if (verb === "c" || verb === "q" || verb === "U") return formatRune(verb, arg, spec);
   const base = BASES[verb];
-  if (base === undefined) return badVerb(verb, arg, spec);
+  if (base === undefined) return formatBadVerb(verb, arg, spec);
   const magnitude = arg.value < 0n ? -arg.value : arg.value;
   if (spec.precision === 0 && magnitude === 0n) return pad("", { ...spec, flags: "" });
   let digits = magnitude.toString(base).padStart(spec.precision ?? 0, "0");
@@ -286,7 +287,7 @@ function formatRune(verb: string, arg: Int, spec: Spec): string {
 
 function formatNumber(verb: string, value: number, spec: Spec): string {
   const digits = formatFloatVerb(verb, Math.abs(value), spec);
-  if (digits === undefined) return badVerb(verb, value, spec);
+  if (digits === undefined) return formatBadVerb(verb, value, spec);
   const isNegative = value < 0 || Object.is(value, -0);
   // Infinity always has a sign and is never zero-padded.
   const sign = value === Infinity ? "+" : signPrefix(isNegative, spec.flags);

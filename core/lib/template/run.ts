@@ -1,6 +1,7 @@
 /**
- * Executes a template's syntax tree on the labels of a row, like Go's text/template. evaluate.ts
- * evaluates the pipelines inside actions.
+ * Executes a template's syntax tree on the labels of a row, like Go's text/template. `dot` is the
+ * current value of `.`. An Evaluator computes the pipelines inside `{{ }}`; this file handles
+ * output and control flow.
  */
 import { quote } from "../go/quote.ts";
 import { wellFormed } from "./byte-text.ts";
@@ -37,34 +38,34 @@ class Execution {
   readonly #source: Source;
   readonly #budget: TemplateBudget;
   readonly #scope: Scope;
-  readonly #eval: Evaluator;
+  readonly #evaluator: Evaluator;
   #out = "";
 
   constructor(source: Source, context: CallContext) {
     this.#source = source;
     this.#budget = context.budget;
     this.#scope = new Scope(source);
-    this.#eval = new Evaluator(this.#scope, context);
+    this.#evaluator = new Evaluator(this.#scope, context);
   }
 
   run(data: Value): string {
     this.#scope.variables = [{ name: "$", value: data }];
-    this.#list(data, this.#source.trees.get(this.#source.name)!);
+    this.#runList(data, this.#source.trees.get(this.#source.name)!);
     return wellFormed(this.#out);
   }
 
-  #list(dot: Value, nodes: readonly Node[]): Flow {
+  #runList(dot: Value, nodes: readonly Node[]): Flow {
     this.#budget.enter();
     let flow: Flow = "done";
     for (const node of nodes) {
-      flow = this.#walk(dot, node);
+      flow = this.#runNode(dot, node);
       if (flow !== "done") break;
     }
     this.#budget.leave();
     return flow;
   }
 
-  #walk(dot: Value, node: Node): Flow {
+  #runNode(dot: Value, node: Node): Flow {
     this.#budget.step();
     this.#scope.node = node;
     switch (node.kind) {
@@ -72,7 +73,7 @@ class Execution {
         this.#write(node.text);
         return "done";
       case "action": {
-        const value = this.#eval.pipeline(dot, node.pipe);
+        const value = this.#evaluator.evalPipeline(dot, node.pipe);
         if (node.pipe.variables.length === 0) {
           this.#write(value === undefined || value === null ? "<no value>" : printValue(value));
         }
@@ -80,11 +81,11 @@ class Execution {
       }
       case "if":
       case "with":
-        return this.#branch(dot, node);
+        return this.#runBranch(dot, node);
       case "range":
-        return this.#range(dot, node);
+        return this.#runRange(dot, node);
       case "template":
-        this.#call(dot, node);
+        this.#callTemplate(dot, node);
         return "done";
       default:
         return node.kind;
@@ -97,31 +98,31 @@ class Execution {
     this.#budget.step(text.length);
   }
 
-  #branch(dot: Value, { kind, pipe, list, elseList }: BranchNode): Flow {
+  #runBranch(dot: Value, { kind, pipe, list, elseList }: BranchNode): Flow {
     const outerVariableCount = this.#scope.variables.length;
-    const value = this.#eval.pipeline(dot, pipe);
+    const value = this.#evaluator.evalPipeline(dot, pipe);
     let flow: Flow = "done";
-    if (isTrue(value)) flow = this.#list(kind === "with" ? value : dot, list);
-    else if (elseList !== undefined) flow = this.#list(dot, elseList);
+    if (isTrue(value)) flow = this.#runList(kind === "with" ? value : dot, list);
+    else if (elseList !== undefined) flow = this.#runList(dot, elseList);
     this.#scope.variables.length = outerVariableCount;
     return flow;
   }
 
-  #range(dot: Value, node: BranchNode): Flow {
+  #runRange(dot: Value, node: BranchNode): Flow {
     const outerVariableCount = this.#scope.variables.length;
-    const value = this.#eval.pipeline(dot, node.pipe);
+    const value = this.#evaluator.evalPipeline(dot, node.pipe);
     const loopVariableCount = this.#scope.variables.length;
     let isEmpty = true;
     for (const [index, element] of this.#entries(value, node.pipe)) {
       isEmpty = false;
       this.#budget.step();
       this.#bind(node.pipe, index, element);
-      const flow = this.#list(element, node.list);
+      const flow = this.#runList(element, node.list);
       this.#scope.variables.length = loopVariableCount;
       if (flow === "break") break;
     }
     let flow: Flow = "done";
-    if (isEmpty && node.elseList !== undefined) flow = this.#list(dot, node.elseList);
+    if (isEmpty && node.elseList !== undefined) flow = this.#runList(dot, node.elseList);
     this.#scope.variables.length = outerVariableCount;
     return flow;
   }
@@ -155,14 +156,15 @@ class Execution {
     });
   }
 
-  #call(dot: Value, node: TemplateNode): void {
+  #callTemplate(dot: Value, node: TemplateNode): void {
     const tree = this.#source.trees.get(node.name);
     if (tree === undefined) throw this.#scope.error(`template ${quote(node.name)} not defined`);
-    const value = node.pipe === undefined ? undefined : this.#eval.pipeline(dot, node.pipe);
+    const value =
+      node.pipe === undefined ? undefined : this.#evaluator.evalPipeline(dot, node.pipe);
     const outer = { template: this.#scope.template, variables: this.#scope.variables };
     this.#scope.template = node.name;
     this.#scope.variables = [{ name: "$", value }];
-    this.#list(value, tree);
+    this.#runList(value, tree);
     this.#scope.template = outer.template;
     this.#scope.variables = outer.variables;
   }

@@ -39,7 +39,7 @@ export function compileTemplate(
 ): Template {
   const trees = parseTemplate(name, text, hasFunction);
   const fields = new Set([...trees.values()].flatMap((list) => [...listFields(list)]));
-  const parts = simpleParts(trees.get(name)!);
+  const parts = toSimpleParts(trees.get(name)!);
   if (parts !== undefined) return { fields, execute: (data) => joinParts(parts, data) };
   const source: Source = { name, text, trees };
   const regex = createRegexCache();
@@ -61,7 +61,7 @@ type Part = { readonly text: string } | { readonly label: string };
  * The fast path for templates with only text and `{{.label}}`. Returns undefined if the full
  * evaluator is needed.
  */
-function simpleParts(nodes: readonly Node[]): readonly Part[] | undefined {
+function toSimpleParts(nodes: readonly Node[]): readonly Part[] | undefined {
   const parts: Part[] = [];
   for (const node of nodes) {
     if (node.kind === "text") parts.push({ text: node.text });
@@ -91,7 +91,7 @@ function joinParts(parts: readonly Part[], data: TemplateData): string {
 }
 
 /** Patterns may come from labels, so the cache is bounded. It is cleared when full. */
-const PATTERNS_MAX = 64;
+const MAX_PATTERNS = 64;
 
 export function createRegexCache(): (pattern: string) => Regex {
   const cache = new Map<string, Regex>();
@@ -99,7 +99,7 @@ export function createRegexCache(): (pattern: string) => Regex {
     let regex = cache.get(pattern);
     if (regex === undefined) {
       regex = compileRegex(pattern);
-      if (cache.size >= PATTERNS_MAX) cache.clear();
+      if (cache.size >= MAX_PATTERNS) cache.clear();
       cache.set(pattern, regex);
     }
     return regex;

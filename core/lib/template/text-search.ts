@@ -5,16 +5,16 @@
 import { findLinear } from "../bytes/linear-search.ts";
 
 /** The longest needle for the native search, which bounds its comparisons per character. */
-const NATIVE_NEEDLE_MAX = 32;
+const MAX_NATIVE_NEEDLE = 32;
 
 export function includesText(text: string, part: string): boolean {
-  if (part.length <= NATIVE_NEEDLE_MAX) return text.includes(part);
+  if (part.length <= MAX_NATIVE_NEEDLE) return text.includes(part);
   return findLinear(toCodeUnits(text), toCodeUnits(part), { from: 0, end: text.length }) >= 0;
 }
 
 /** Like String.split with a non-empty separator. */
 export function splitText(text: string, part: string): string[] {
-  if (part.length <= NATIVE_NEEDLE_MAX) return text.split(part);
+  if (part.length <= MAX_NATIVE_NEEDLE) return text.split(part);
   const units = toCodeUnits(text);
   const needle = toCodeUnits(part);
   const pieces: string[] = [];

@@ -1,6 +1,9 @@
 /**
- * The labels that structured metadata and stages added to the current row. Parsed values are
- * decoded lazily, since most rows are dropped first.
+ * Stores the labels that structured metadata and pipeline stages have added to the current row. A
+ * label is addressed either by `id`, the integer that NameTable assigns to its name, or by `slot`,
+ * its position in this store. A parsed value is first recorded as a byte range of the line,
+ * together with a form that says how to decode it. The range is decoded on first use, because most
+ * rows are dropped before their values are needed.
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
@@ -8,22 +11,22 @@ import { cleanText, hashText, ValueCache } from "./decode-text.ts";
 import { matchesAt } from "./find-bytes.ts";
 import { unescapeText } from "./json-unescape.ts";
 
-/** Where a label came from. */
+/** The categories of a label, also called origins, which say where the label came from. */
 export const STREAM = 0;
 export const METADATA = 1;
 export const PARSED = 2;
 
-/** How a raw value is decoded. READY means it is already a string. */
+/** The form of a value that has already been decoded to a string. */
 const READY = 0;
-/** No escapes; invalid UTF-8 becomes a space. */
+/** The form of a raw value without escapes. Decoding turns invalid UTF-8 into spaces. */
 export const CLEAN = 1;
-/** Decoded verbatim. */
+/** The form of a raw value that is decoded verbatim. */
 export const EXACT = 2;
-/** Contains JSON escapes. An invalid escape makes the value empty. */
+/** The form of a raw value with JSON escapes. An invalid escape makes the value empty. */
 export const JSON_ESCAPED = 3;
 export type ValueForm = typeof CLEAN | typeof EXACT | typeof JSON_ESCAPED;
 
-const START_SIZE = 32;
+const INITIAL_CAPACITY = 32;
 
 /**
  * Stores labels in parallel arrays that are reused for every row. A slot is a label's index in
@@ -31,21 +34,24 @@ const START_SIZE = 32;
  */
 export class AddedLabels {
   count = 0;
-  #ids = new Int32Array(START_SIZE);
+  #ids = new Int32Array(INITIAL_CAPACITY);
   #values: string[] = [];
-  #hashes = new Int32Array(START_SIZE);
-  #forms = new Uint8Array(START_SIZE);
-  #starts = new Int32Array(START_SIZE);
-  #ends = new Int32Array(START_SIZE);
-  #categories = new Uint8Array(START_SIZE);
-  /** Maps a name ID to its slot + 1. */
-  #slots = new Int32Array(256);
+  #hashes = new Int32Array(INITIAL_CAPACITY);
+  #forms = new Uint8Array(INITIAL_CAPACITY);
+  #starts = new Int32Array(INITIAL_CAPACITY);
+  #ends = new Int32Array(INITIAL_CAPACITY);
+  #categories = new Uint8Array(INITIAL_CAPACITY);
+  /** Maps a name ID to its slot + 1, so that 0 means that the label is absent. */
+  #slotsById = new Int32Array(256);
   readonly #valueCache = new ValueCache();
   /** The buffer that undecoded values point into. */
   #text: Uint8Array = new Uint8Array(0);
 
-  /** Decodes pending values. Must be called before the line changes. */
-  moveTo(text: Uint8Array): void {
+  /**
+   * Decodes the values that still point into the old buffer, then switches to `text`. Call this
+   * before the line changes.
+   */
+  switchBuffer(text: Uint8Array): void {
     for (let slot = 0; slot < this.count; slot++) this.value(slot);
     this.#text = text;
   }
@@ -118,13 +124,13 @@ export class AddedLabels {
 
   /** Removes all labels, to start a new row whose line is in `text`. */
   protected clear(text: Uint8Array): void {
-    for (let slot = 0; slot < this.count; slot++) this.#slots[this.#ids[slot]!] = 0;
+    for (let slot = 0; slot < this.count; slot++) this.#slotsById[this.#ids[slot]!] = 0;
     this.count = 0;
     this.#text = text;
   }
 
   protected setText(id: number, value: string, hash: number, category: number): void {
-    const slot = this.#slotFor(id);
+    const slot = this.#getOrCreateSlot(id);
     this.#values[slot] = value;
     this.#hashes[slot] = hash;
     this.#forms[slot] = READY;
@@ -133,7 +139,7 @@ export class AddedLabels {
 
   /** Sets a parsed label to a byte range of the line, which is decoded on first use. */
   protected setBytes(id: number, form: ValueForm, start: number, end: number): void {
-    const slot = this.#slotFor(id);
+    const slot = this.#getOrCreateSlot(id);
     this.#forms[slot] = form;
     this.#starts[slot] = start;
     this.#ends[slot] = end;
@@ -141,31 +147,31 @@ export class AddedLabels {
   }
 
   /** Compares an undecoded, unescaped value with `bytes`. */
-  protected hasBytes(slot: number, bytes: Uint8Array): boolean {
+  protected equalsBytes(slot: number, bytes: Uint8Array): boolean {
     const start = this.#starts[slot]!;
     return this.#ends[slot]! - start === bytes.length && matchesAt(this.#text, bytes, start);
   }
 
   /** Returns the slot of a name ID, or -1 if that label was not added. */
   protected findSlot(id: number): number {
-    return id < this.#slots.length ? this.#slots[id]! - 1 : -1;
+    return id < this.#slotsById.length ? this.#slotsById[id]! - 1 : -1;
   }
 
-  #slotFor(id: number): number {
+  #getOrCreateSlot(id: number): number {
     const existing = this.findSlot(id);
     if (existing >= 0) return existing;
     const slot = this.count++;
     if (slot >= this.#ids.length) this.#grow();
-    if (id >= this.#slots.length) this.#growSlots(id);
+    if (id >= this.#slotsById.length) this.#growSlots(id);
     this.#ids[slot] = id;
-    this.#slots[id] = slot + 1;
+    this.#slotsById[id] = slot + 1;
     return slot;
   }
 
   /** Removes a label by moving the last label into its slot. */
   protected remove(slot: number): void {
     const last = --this.count;
-    this.#slots[this.#ids[slot]!] = 0;
+    this.#slotsById[this.#ids[slot]!] = 0;
     if (slot === last) return;
     this.#ids[slot] = this.#ids[last]!;
     this.#values[slot] = this.#values[last]!;
@@ -174,7 +180,7 @@ export class AddedLabels {
     this.#starts[slot] = this.#starts[last]!;
     this.#ends[slot] = this.#ends[last]!;
     this.#categories[slot] = this.#categories[last]!;
-    this.#slots[this.#ids[slot]!] = slot + 1;
+    this.#slotsById[this.#ids[slot]!] = slot + 1;
   }
 
   #decode(slot: number): void {
@@ -205,6 +211,6 @@ export class AddedLabels {
   }
 
   #growSlots(id: number): void {
-    this.#slots = growArray(this.#slots, 2 * Math.max(id, this.#slots.length));
+    this.#slotsById = growArray(this.#slotsById, 2 * Math.max(id, this.#slotsById.length));
   }
 }

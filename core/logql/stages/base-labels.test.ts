@@ -7,7 +7,8 @@ import { test } from "node:test";
 import { BaseLabels } from "./base-labels.ts";
 import { NameTable } from "./name-table.ts";
 
-class CountedNames extends NameTable {
+/** A name table that counts how often an ID is converted back to a name. */
+class CountingNameTable extends NameTable {
   lookups = 0;
 
   override text(id: number): string {
@@ -17,18 +18,20 @@ class CountedNames extends NameTable {
 }
 
 test("label lookup does not scan the names of all other streams", () => {
-  const names = new CountedNames();
-  const count = 5000;
-  for (let at = 0; at < count; at++) {
+  const names = new CountingNameTable();
+  const streamCount = 5000;
+  for (let streamIndex = 0; streamIndex < streamCount; streamIndex++) {
     const base = new BaseLabels(
       [
         ["app", "a"],
-        [`k${at}`, `v${at}`],
+        [`k${streamIndex}`, `v${streamIndex}`],
       ],
       names,
     );
-    const values = ["app", `k${at}`, `k${at - 1}`].map((name) => base.get(names.id(name)));
-    assert.deepEqual(values, ["a", `v${at}`, undefined]);
+    const values = ["app", `k${streamIndex}`, `k${streamIndex - 1}`].map((name) =>
+      base.get(names.id(name)),
+    );
+    assert.deepEqual(values, ["a", `v${streamIndex}`, undefined]);
   }
-  assert.ok(names.lookups < 300 * count, `${names.lookups} looks`);
+  assert.ok(names.lookups < 300 * streamCount, `${names.lookups} looks`);
 });

@@ -7,7 +7,7 @@ import { hashText } from "./decode-text.ts";
 import type { NameTable } from "./name-table.ts";
 
 /** Each stream caches values for this many IDs, since the number of names is unbounded. */
-const CACHED_IDS_MAX = 256;
+const MAX_CACHED_IDS = 256;
 
 export class BaseLabels {
   readonly labels: Labels;
@@ -48,8 +48,8 @@ export class BaseLabels {
   }
 
   #lookUp(id: number): string | undefined {
-    if (id >= CACHED_IDS_MAX) return this.#byName.get(this.#names.text(id));
-    const end = Math.min(CACHED_IDS_MAX, this.#names.size);
+    if (id >= MAX_CACHED_IDS) return this.#byName.get(this.#names.text(id));
+    const end = Math.min(MAX_CACHED_IDS, this.#names.size);
     for (let next = this.#values.length; next < end; next++) {
       this.#values.push(this.#byName.get(this.#names.text(next)));
     }

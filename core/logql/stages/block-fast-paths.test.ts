@@ -1,3 +1,8 @@
+/**
+ * Tests two optimizations against plain row-by-row processing. JSON prefilters drop rows of a block
+ * before the `json` stage parses them. Metadata grouping, enabled by the `metadataNames` option,
+ * runs the stages once per distinct metadata value instead of once per row.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch as search } from "../../lib/bytes/search.ts";
@@ -22,21 +27,24 @@ test("JSON prefilters keep every row that passes the stages, and drop most other
     time: 0n,
     line: generateJsonLine(random),
   }));
-  const long = { time: 0n, line: `{"msg":"${"x".repeat(70_000)}","status":500}` };
-  const few = entries.slice(0, 100);
-  const status: Labels = [["status", "500"]];
-  const large = blockOf([...entries, long, ...few], '":200}');
+  const longEntry = { time: 0n, line: `{"msg":"${"x".repeat(70_000)}","status":500}` };
+  const firstEntries = entries.slice(0, 100);
+  const statusLabels: Labels = [["status", "500"]];
+  const largeBlock = blockOf([...entries, longEntry, ...firstEntries], '":200}');
   const inputs = [
-    { block: large, labels: [] },
+    { block: largeBlock, labels: [] },
     {
       block: pickRows(
-        large,
-        Uint32Array.from(few, () => random.int(0, 3000)),
+        largeBlock,
+        Uint32Array.from(firstEntries, () => random.int(0, 3000)),
       ),
       labels: [],
     },
-    { block: blockOf(few), labels: status },
-    { block: blockOf(few.map((entry) => ({ ...entry, metadata: status }))), labels: [] },
+    { block: blockOf(firstEntries), labels: statusLabels },
+    {
+      block: blockOf(firstEntries.map((entry) => ({ ...entry, metadata: statusLabels }))),
+      labels: [],
+    },
   ];
   for (const query of JSON_PIPELINES.filter((text) => text.startsWith("| "))) {
     const { stages } = splitTail(parseLogQuery(`{app="x"} ${query}`).stages);
@@ -46,12 +54,13 @@ test("JSON prefilters keep every row that passes the stages, and drop most other
       const kept = new Set(runner.select(block, { first: 0, end: block.rows }, base).view());
       for (let row = 0; row < block.rows; row++)
         assert.ok(kept.has(row) || !runner.process(block, row, base), `${query}, row ${row}`);
-      if (block === large && query === JSON_PIPELINES[0]) assert.ok(kept.size < 0.6 * block.rows);
+      if (block === largeBlock && query === JSON_PIPELINES[0])
+        assert.ok(kept.size < 0.6 * block.rows);
     }
   }
 });
 
-test("samples from distinct metadata values equal those from each row", () => {
+test("grouping rows by metadata value yields the same samples as processing each row", () => {
   const random = new Random(2);
   const stream = streamOf({ app: "x" });
   for (let round = 0; round < 200; round++) {
@@ -67,15 +76,19 @@ test("samples from distinct metadata values equal those from each row", () => {
     const stages = random.pick(["", '| a!="1"', "| a > 0", '|= "xxx"', "| label_format b=a"]);
     const op = random.pick(["count_over_time", "bytes_over_time"]);
     const query = `sum by (a, b, app_extracted) (${op}({app="x"} ${stages} [1m]))`;
-    const run = (metadataNames?: Set<string>) => {
+    const extractSamples = (metadataNames?: Set<string>) => {
       const aggregation = pushGrouping(parseQuery(query) as VectorAggregation)!;
       const options = { search, metadataNames, keepsFailures: true };
       const { rows, labels, values } = compileExtractor(aggregation, options)
         .forStream(stream)
         .run(blockOf(entries), { first: 0, end: entries.length });
-      const keyAt = (at: number) => (labels instanceof LabelSet ? labels : labels[at]!).key;
-      return Array.from(rows, (row, at) => [row, keyAt(at), values[at]]);
+      const keyAt = (index: number) => (labels instanceof LabelSet ? labels : labels[index]!).key;
+      return Array.from(rows, (row, index) => [row, keyAt(index), values[index]]);
     };
-    assert.deepEqual(run(new Set(["a", "b", "app", "app_extracted"])), run(), query);
+    assert.deepEqual(
+      extractSamples(new Set(["a", "b", "app", "app_extracted"])),
+      extractSamples(),
+      query,
+    );
   }
 });

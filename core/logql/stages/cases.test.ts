@@ -1,4 +1,8 @@
-/** Runs the table-driven tests of pipeline stages in fixtures/logql/stages. */
+/**
+ * Runs the table-driven tests of pipeline stages in fixtures/logql/stages. Each case has a query,
+ * input lines and the expected outcome of each line. An `eval` case runs the stages of a log query,
+ * and a `samples` case extracts the samples of a metric query.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -14,15 +18,15 @@ import { type Case, type CaseLine, type Outcome, parseCases } from "./testing/ca
 
 const FOLDER = new URL("../../../fixtures/logql/stages/", import.meta.url);
 const TIME = 1698462000_000000000n;
-const SEARCH = { search: portableSearch };
+const PIPELINE_OPTIONS = { search: portableSearch };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test"))) {
   for (const testCase of parseCases(file, readFileSync(new URL(file, FOLDER), "utf8"))) {
-    test(`${testCase.place} ${testCase.text} ${testCase.about}`, () => check(testCase));
+    test(`${testCase.place} ${testCase.text} ${testCase.about}`, () => runCase(testCase));
   }
 }
 
-function check(testCase: Case): void {
+function runCase(testCase: Case): void {
   if (testCase.fails !== undefined) {
     assert.throws(() => compile(testCase), { message: testCase.fails });
     return;
@@ -41,20 +45,23 @@ function check(testCase: Case): void {
 }
 
 /** Processes a line and formats the result. */
-type Run = (line: CaseLine) => string;
+type LineProcessor = (line: CaseLine) => string;
 
-function compile({ kind, stream, text }: Case): Run {
+function compile({ kind, stream, text }: Case): LineProcessor {
   const id = { labels: stream, fingerprint: 1n };
   const rows = { first: 0, end: 1 };
   if (kind === "eval") {
-    const pipeline = compilePipeline(logQuery(text), SEARCH).forStream(id);
+    const pipeline = compilePipeline(parseStages(text), PIPELINE_OPTIONS).forStream(id);
     return (line) => {
       const matched = pipeline.run(blockOf([{ ...line, time: TIME }]), rows);
       if (matched.count === 0) return "dropped";
       return formatResult(matched.labelsOf(0).labels, JSON.stringify(matched.line(0)));
     };
   }
-  const extractor = compileExtractor(aggregation(parseQuery(text)), SEARCH).forStream(id);
+  const extractor = compileExtractor(
+    toRangeAggregation(parseQuery(text)),
+    PIPELINE_OPTIONS,
+  ).forStream(id);
   return (line) => {
     const samples = extractor.run(blockOf([{ ...line, time: TIME }]), rows);
     if (samples.count === 0) return "dropped";
@@ -63,13 +70,13 @@ function compile({ kind, stream, text }: Case): Run {
   };
 }
 
-function logQuery(stages: string): LogExpr {
+function parseStages(stages: string): LogExpr {
   const expr = parseQuery(`{p="s"} ${stages}`);
   assert.ok(expr.kind === "log");
   return expr;
 }
 
-function aggregation(expr: Expr): RangeAggregation {
+function toRangeAggregation(expr: Expr): RangeAggregation {
   if (expr.kind === "range") return expr;
   const pushed = expr.kind === "vector-aggregation" ? pushGrouping(expr) : undefined;
   assert.ok(pushed !== undefined);
@@ -91,6 +98,6 @@ function formatExpected(stream: Labels, { line }: CaseLine, outcome: Outcome): s
   }
 }
 
-function formatResult(labels: Labels, rest: string): string {
-  return `${printLabels(labels)} ${rest}`;
+function formatResult(labels: Labels, lineOrValue: string): string {
+  return `${printLabels(labels)} ${lineOrValue}`;
 }

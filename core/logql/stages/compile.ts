@@ -1,4 +1,9 @@
-/** Compiles a query's stages into block-level line filters followed by per-row stages. */
+/**
+ * Compiles the stages of a query into an executable program with two parts. The line filters that
+ * see the stored line come first, and run on a whole block of rows at once. All other stages then
+ * run on each remaining row. Each parser also gets early filters: copies of later label filters
+ * that it applies as soon as it has extracted their label, so that it can abandon a rejected line.
+ */
 
 import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -8,7 +13,7 @@ import { DecolorizeStage } from "./decolorize.ts";
 import { DropStage, KeepStage } from "./drop-keep.ts";
 import { JsonStage } from "./json.ts";
 import { JsonExpressionStage } from "./json-expressions.ts";
-import type { BuilderHints, EarlyTests, LabelTest } from "./label-builder.ts";
+import type { BuilderHints, EarlyTests, LabelPredicate } from "./label-builder.ts";
 import { compileLabelFilter, LabelFilterStage } from "./label-filter.ts";
 import { LabelFormatStage } from "./label-format.ts";
 import { compileLineFilter, type LineFilter, RowLineFilter } from "./line-filter.ts";
@@ -26,9 +31,9 @@ import { TRAITS } from "./traits.ts";
 import { UnpackStage } from "./unpack.ts";
 
 export interface Program {
-  /** Applied to the stored lines, a block at a time. */
+  /** The line filters that run on the stored lines, a block at a time. */
   readonly filters: readonly LineFilter[];
-  /** Applied to each remaining row. */
+  /** The stages that run, in order, on each row that passes `filters`. */
   readonly work: readonly RowStage[];
 }
 
@@ -54,10 +59,10 @@ export function compileStages(stages: readonly LokiStage[], context: Context): P
   const [first, ...rest] = reorder(stages);
   const filters = compileFilters(first!, context);
   const work = compileRowStages(first!, context);
-  for (const segment of rest) {
-    for (const [at, filter] of compileFilters(segment, context).entries())
-      work.push(context.substitute?.(segment.filters[at]!, context) ?? new RowLineFilter(filter));
-    work.push(...compileRowStages(segment, context));
+  for (const group of rest) {
+    for (const [index, filter] of compileFilters(group, context).entries())
+      work.push(context.substitute?.(group.filters[index]!, context) ?? new RowLineFilter(filter));
+    work.push(...compileRowStages(group, context));
   }
   return { filters, work };
 }
@@ -73,12 +78,14 @@ function compileRowStages({ work }: StageGroup, context: Context): RowStage[] {
     // Parsers with unused labels are built for validation, then omitted.
     if (isParser && context.hints.skip) return [];
     const compiled = context.substitute?.(stage, context) ?? built;
-    return isParser ? [new EarlyFilters(earlyTests(stage, context)), compiled] : [compiled];
+    return isParser
+      ? [new SetEarlyFiltersStage(compileEarlyFilters(stage, context)), compiled]
+      : [compiled];
   });
 }
 
 /** Precedes a parser and sets the filters that each label must pass as soon as it is parsed. */
-class EarlyFilters implements RowStage {
+class SetEarlyFiltersStage implements RowStage {
   readonly labelsOnly = true;
   readonly #tests: EarlyTests;
 
@@ -92,8 +99,9 @@ class EarlyFilters implements RowStage {
   }
 }
 
-function earlyTests(parser: WorkStage, { hints, names }: Context): EarlyTests {
-  const tests: (LabelTest | undefined)[] = [];
+/** Compiles the early filters of a parser into an array indexed by label name ID. */
+function compileEarlyFilters(parser: WorkStage, { hints, names }: Context): EarlyTests {
+  const tests: (LabelPredicate | undefined)[] = [];
   for (const [name, filter] of hints.early(parser)) {
     const test = compileLabelFilter(filter, names);
     tests[names.id(name)] =
@@ -103,7 +111,7 @@ function earlyTests(parser: WorkStage, { hints, names }: Context): EarlyTests {
 }
 
 /** Suppresses a test's error, which the filter reports again at its own position. */
-function suppressErrors(test: LabelTest): LabelTest {
+function suppressErrors(test: LabelPredicate): LabelPredicate {
   return {
     test(labels) {
       const { error, details } = labels;
@@ -116,7 +124,7 @@ function suppressErrors(test: LabelTest): LabelTest {
 }
 
 /** Converts hints to name IDs for the label builder. */
-export function builderHints(hints: ParserHints, names: NameTable): BuilderHints {
+export function createBuilderHints(hints: ParserHints, names: NameTable): BuilderHints {
   const ids = [...(hints.wanted ?? [])].map((name) => names.id(name));
   const wanted = new Uint8Array(Math.max(0, ...ids) + 1);
   for (const id of ids) wanted[id] = 1;

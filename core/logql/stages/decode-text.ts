@@ -5,14 +5,14 @@
 
 import { runeSize } from "../../lib/bytes/rune.ts";
 
-const SEED = 0x811c9dc5 | 0;
-const PRIME = 0x01000193;
+const FNV_OFFSET_BASIS = 0x811c9dc5 | 0;
+const FNV_PRIME = 0x01000193;
 
 /** Computes FNV-1a over UTF-16 code units. For ASCII text, this equals the hash of its bytes. */
 export function hashText(text: string): number {
-  let hash = SEED;
+  let hash = FNV_OFFSET_BASIS;
   for (let index = 0; index < text.length; index++) {
-    hash = Math.imul(hash ^ text.charCodeAt(index), PRIME);
+    hash = Math.imul(hash ^ text.charCodeAt(index), FNV_PRIME);
   }
   return hash;
 }
@@ -58,7 +58,7 @@ export function encodeInto(text: string, target: Uint8Array): number {
 }
 
 /** Longer values are rarely seen twice: looking them up would cost more than it saves. */
-const CACHED_SIZE_MAX = 32;
+const MAX_CACHED_SIZE = 32;
 const CACHE_SLOTS = 4096;
 
 /** A direct-mapped cache of recent short ASCII values. */
@@ -70,23 +70,23 @@ export class ValueCache {
 
   /** Decodes for json and logfmt: invalid UTF-8 becomes a space. */
   clean(bytes: Uint8Array, start: number, end: number): string {
-    return this.#getCached(bytes, start, end) ?? this.#hashed(decodeClean(bytes, start, end));
+    return this.#getCached(bytes, start, end) ?? this.#recordHash(decodeClean(bytes, start, end));
   }
 
   /** Decodes verbatim, for pattern and regexp. */
   exact(bytes: Uint8Array, start: number, end: number): string {
-    return this.#getCached(bytes, start, end) ?? this.#hashed(decodeText(bytes, start, end));
+    return this.#getCached(bytes, start, end) ?? this.#recordHash(decodeText(bytes, start, end));
   }
 
   #getCached(bytes: Uint8Array, start: number, end: number): string | undefined {
     const size = end - start;
-    if (size > CACHED_SIZE_MAX) return undefined;
-    let hash = SEED;
+    if (size > MAX_CACHED_SIZE) return undefined;
+    let hash = FNV_OFFSET_BASIS;
     let bits = 0;
     for (let at = start; at < end; at++) {
       const byte = bytes[at]!;
       bits |= byte;
-      hash = Math.imul(hash ^ byte, PRIME);
+      hash = Math.imul(hash ^ byte, FNV_PRIME);
     }
     if (bits >= 0x80) return undefined;
     this.hash = hash;
@@ -99,7 +99,7 @@ export class ValueCache {
     return text;
   }
 
-  #hashed(text: string): string {
+  #recordHash(text: string): string {
     this.hash = hashText(text);
     return text;
   }
@@ -114,18 +114,18 @@ function equalsBytes(text: string, bytes: Uint8Array, start: number, size: numbe
 }
 
 /** Up to this length, `String.fromCharCode` is faster than TextDecoder. */
-const SHORT_STRING_MAX = 12;
+const MAX_SHORT_STRING = 12;
 
 /**
  * One reusable argument array per string length. A single `fromCharCode` call creates a flat
  * string, whereas concatenation would create a rope.
  */
-const CHAR_CODE_BUFFERS = Array.from({ length: SHORT_STRING_MAX + 1 }, (_, size) =>
+const CHAR_CODE_BUFFERS = Array.from({ length: MAX_SHORT_STRING + 1 }, (_, size) =>
   new Array<number>(size).fill(0),
 );
 
 function decodeAscii(bytes: Uint8Array, start: number, end: number): string {
-  if (end - start > SHORT_STRING_MAX) return DECODER.decode(bytes.subarray(start, end));
+  if (end - start > MAX_SHORT_STRING) return DECODER.decode(bytes.subarray(start, end));
   const units = CHAR_CODE_BUFFERS[end - start]!;
   for (let at = start; at < end; at++) units[at - start] = bytes[at]!;
   return String.fromCharCode.apply(null, units);

@@ -6,13 +6,13 @@ import type { Row, RowStage } from "./row.ts";
 const ESC = 0x1b;
 const BEL = 0x07;
 const SEMICOLON = 0x3b;
-/** U+009B in UTF-8. */
+/** The two UTF-8 bytes of U+009B, the control sequence introducer (CSI). */
 const CSI_HEAD = 0xc2;
 const CSI_TAIL = 0x9b;
 
-const PREFIX = charSet("[]()#;?");
-const FINAL = charSet("0123456789ABCDEFGHIJKLMNOPRZcfghijklmntqry=><~");
-const PARAMETER_DIGITS_MAX = 4;
+const PREFIX_CHARS = charSet("[]()#;?");
+const FINAL_CHARS = charSet("0123456789ABCDEFGHIJKLMNOPRZcfghijklmntqry=><~");
+const MAX_PARAMETER_DIGITS = 4;
 
 export class DecolorizeStage implements RowStage {
   readonly labelsOnly = false;
@@ -40,7 +40,7 @@ export function withoutEscapes(
   let out = "";
   let textStart = start;
   for (let at = start; at < end; ) {
-    const nextOffset = escapeEnd(text, at, end);
+    const nextOffset = findEscapeEnd(text, at, end);
     if (nextOffset < 0) at++;
     else {
       out += decode(textStart, at);
@@ -54,29 +54,29 @@ export function withoutEscapes(
 /**
  * Returns the end offset of the escape sequence that starts at `at`, or -1 if none starts there.
  */
-function escapeEnd(text: Uint8Array, at: number, end: number): number {
+function findEscapeEnd(text: Uint8Array, at: number, end: number): number {
   const byte = text[at];
-  if (byte === ESC) return bodyEnd(text, at + 1, end);
+  if (byte === ESC) return findBodyEnd(text, at + 1, end);
   if (byte !== CSI_HEAD || at + 1 >= end || text[at + 1] !== CSI_TAIL) return -1;
-  return bodyEnd(text, at + 2, end);
+  return findBodyEnd(text, at + 2, end);
 }
 
 /**
  * Matches the rest of a sequence: optional prefix characters, then a title or a command. The prefix
  * is matched greedily, since backtracking could not produce another match.
  */
-function bodyEnd(text: Uint8Array, start: number, end: number): number {
+function findBodyEnd(text: Uint8Array, start: number, end: number): number {
   let at = start;
-  while (at < end && PREFIX[text[at]!]) at++;
-  const title = titleEnd(text, at, end);
-  return title >= 0 ? title : commandEnd(text, at, end);
+  while (at < end && PREFIX_CHARS[text[at]!]) at++;
+  const title = findTitleEnd(text, at, end);
+  return title >= 0 ? title : findCommandEnd(text, at, end);
 }
 
 /**
  * Matches a title sequence: letters, digits and semicolons, terminated by BEL. Returns its end or
  * -1.
  */
-function titleEnd(text: Uint8Array, start: number, end: number): number {
+function findTitleEnd(text: Uint8Array, start: number, end: number): number {
   let at = start;
   while (at < end && (isAlphanumeric(text[at]!) || text[at] === SEMICOLON)) at++;
   return at < end && text[at] === BEL ? at + 1 : -1;
@@ -87,23 +87,23 @@ function titleEnd(text: Uint8Array, start: number, end: number): number {
  * then a final character. Without a final character, the last digit serves as one. Returns the end
  * offset or -1.
  */
-function commandEnd(text: Uint8Array, start: number, end: number): number {
-  let at = digitsEnd(text, start, end);
+function findCommandEnd(text: Uint8Array, start: number, end: number): number {
+  let at = skipDigits(text, start, end);
   let lastDigit = at - 1;
   if (at > start) {
     while (at < end && text[at] === SEMICOLON) {
-      const nextOffset = digitsEnd(text, at + 1, end);
+      const nextOffset = skipDigits(text, at + 1, end);
       if (nextOffset > at + 1) lastDigit = nextOffset - 1;
       at = nextOffset;
     }
   }
-  if (at < end && FINAL[text[at]!]) return at + 1;
+  if (at < end && FINAL_CHARS[text[at]!]) return at + 1;
   return lastDigit >= start ? lastDigit + 1 : -1;
 }
 
-function digitsEnd(text: Uint8Array, start: number, end: number): number {
+function skipDigits(text: Uint8Array, start: number, end: number): number {
   let at = start;
-  while (at < end && at < start + PARAMETER_DIGITS_MAX && isDigit(text[at]!)) at++;
+  while (at < end && at < start + MAX_PARAMETER_DIGITS && isDigit(text[at]!)) at++;
   return at;
 }
 

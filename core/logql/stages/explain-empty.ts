@@ -23,7 +23,7 @@ export interface DroppingStage {
   readonly label?: { readonly name: string; readonly values: readonly string[] };
 }
 
-const VALUES_MAX = 5;
+const MAX_VALUES = 5;
 
 /** Returns undefined if a line passes every stage. */
 export function findDroppingStage(
@@ -60,7 +60,7 @@ export function findDroppingStage(
       if (value !== undefined) counts.set(value, (counts.get(value) ?? 0) + 1);
     }
     const values = [...counts].sort(([, a], [, b]) => b - a).map(([value]) => value);
-    return { ...result, label: { name, values: values.slice(0, VALUES_MAX) } };
+    return { ...result, label: { name, values: values.slice(0, MAX_VALUES) } };
   }
   return undefined;
 }

@@ -2,7 +2,7 @@
  * Substring search within a single line. It uses a naive scan, and switches to a linear-time
  * algorithm after too many partial matches. Whole blocks are searched through ByteSearch instead.
  */
-import { findLinear, WASTED_COMPARISONS_MAX } from "../../lib/bytes/linear-search.ts";
+import { findLinear, MAX_WASTED_COMPARISONS } from "../../lib/bytes/linear-search.ts";
 
 /** Offset of the first `needle` in [from, end), or -1. An empty needle is found at `from`. */
 export function findBytes(text: Uint8Array, needle: Uint8Array, from: number, end: number): number {
@@ -10,7 +10,7 @@ export function findBytes(text: Uint8Array, needle: Uint8Array, from: number, en
   if (size === 0) return from;
   const first = needle[0]!;
   const last = end - size;
-  let mismatchBudget = WASTED_COMPARISONS_MAX * (end - from);
+  let mismatchBudget = MAX_WASTED_COMPARISONS * (end - from);
   for (let at = from; at <= last; at++) {
     if (text[at] !== first) continue;
     let matched = 1;
@@ -46,7 +46,7 @@ export function findFolded(
   if (size === 0) return from;
   const first = needle[0]!;
   const last = end - size;
-  let mismatchBudget = WASTED_COMPARISONS_MAX * (end - from);
+  let mismatchBudget = MAX_WASTED_COMPARISONS * (end - from);
   for (let at = from; at <= last; at++) {
     if (FOLD[text[at]!] !== first) continue;
     let matched = 1;

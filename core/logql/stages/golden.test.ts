@@ -26,11 +26,11 @@ const OPTIONS = {
 };
 
 test("log queries give the recorded streams", OPTIONS, () => {
-  checkAll(readRecordings("answers.json"), readCorpus({ metadata: false }));
+  assertMatchesRecordings(readRecordings("answers.json"), readCorpus({ metadata: false }));
 });
 
 test("log queries over structured metadata give the recorded streams of Loki 3", OPTIONS, () => {
-  checkAll(readRecordings("answers-3x.json"), readCorpus({ metadata: true }));
+  assertMatchesRecordings(readRecordings("answers-3x.json"), readCorpus({ metadata: true }));
 });
 
 /** A request to Loki and its response (fixtures/golden/README.md). */
@@ -41,25 +41,33 @@ interface Recording {
   readonly params: Readonly<Record<string, string>>;
   readonly status: number;
   readonly body: unknown;
+  /** A second response that is also accepted. */
   readonly alt?: { readonly status: number; readonly body: unknown };
 }
 
-interface Streams {
+interface ResultStream {
   readonly stream: Record<string, string>;
   readonly values: (readonly [string, string])[];
 }
 
-function checkAll(recordings: readonly Recording[], corpus: readonly StreamBlock[]): void {
+/**
+ * Asserts that each recorded log query gives Loki's response, except for known Loki bugs, where the
+ * result must differ.
+ */
+function assertMatchesRecordings(
+  recordings: readonly Recording[],
+  corpus: readonly StreamBlock[],
+): void {
   const failures: string[] = [];
   let count = 0;
   for (const recording of recordings) {
-    const expr = logQuery(recording);
+    const expr = parseRecordedQuery(recording);
     if (expr === undefined) continue;
     count++;
     const actual = run(expr, recording, corpus);
     const expected = [recording, ...(recording.alt ? [{ ...recording, ...recording.alt }] : [])];
-    const isRecorded = expected.some((response) => isSame(actual, response));
-    if (isRecorded === KNOWN_LOKI_BUGS.has(recording.id))
+    const matchesLoki = expected.some((response) => isSame(actual, response));
+    if (matchesLoki === KNOWN_LOKI_BUGS.has(recording.id))
       failures.push(describeDifference(actual, recording));
   }
   assert.ok(count > 0);
@@ -67,25 +75,26 @@ function checkAll(recordings: readonly Recording[], corpus: readonly StreamBlock
 }
 
 /** Parses the recorded query, if it is a valid log query. */
-function logQuery({ path, params, body }: Recording): LogExpr | undefined {
+function parseRecordedQuery({ path, params, body }: Recording): LogExpr | undefined {
   if (path !== "/loki/api/v1/query_range" || params.start === undefined) return undefined;
   if (typeof body === "string" && !body.includes(": stage '")) return undefined;
   const expr = parseQuery(params.query!);
   return expr.kind === "log" ? expr : undefined;
 }
 
+/** Returns the resulting streams, or the error message if the query fails. */
 function run(
   expr: LogExpr,
   { params }: Recording,
   corpus: readonly StreamBlock[],
-): Streams[] | string {
+): ResultStream[] | string {
   const backward = params.direction !== "forward";
   const [start, end] = [params.start!, params.end!].map(
     (text) => BigInt(Date.parse(text)) * 1_000_000n,
   );
   try {
     const pipeline = compilePipeline(expr, { search: portableSearch });
-    const lines = matching(corpus, expr.matchers).flatMap(({ stream, block }) => {
+    const lines = selectStreams(corpus, expr.matchers).flatMap(({ stream, block }) => {
       const matched = pipeline.forStream(stream).run(block, { first: 0, end: block.rows });
       return Array.from({ length: matched.count }, (_, index) => ({
         time: matched.time(index),
@@ -96,7 +105,7 @@ function run(
     const inRange = lines.filter(({ time }) => time >= start! && time < end!);
     inRange.sort((a, b) => (backward ? -1 : 1) * (a.time < b.time ? -1 : 1));
     const chosen = inRange.slice(0, Number(params.limit ?? 100));
-    const streams = new Map<object, Streams>();
+    const streams = new Map<object, ResultStream>();
     for (const { time, set, line } of chosen) {
       const stream = streams.get(set) ?? { stream: toObject(set.labels), values: [] };
       streams.set(set, stream);
@@ -108,16 +117,16 @@ function run(
   }
 }
 
-function isSame(actual: Streams[] | string, recording: Pick<Recording, "body">): boolean {
+function isSame(actual: ResultStream[] | string, recording: Pick<Recording, "body">): boolean {
   return JSON.stringify(normalize(actual)) === JSON.stringify(normalize(getExpected(recording)));
 }
 
-function getExpected({ body }: Pick<Recording, "body">): Streams[] | string {
+function getExpected({ body }: Pick<Recording, "body">): ResultStream[] | string {
   if (typeof body === "string") return body;
-  return (body as { data: { result: Streams[] } }).data.result;
+  return (body as { data: { result: ResultStream[] } }).data.result;
 }
 
-function normalize(streams: Streams[] | string): unknown {
+function normalize(streams: ResultStream[] | string): unknown {
   if (typeof streams === "string") return streams;
   const keyed = streams.map(({ stream, values }) => [
     JSON.stringify(Object.entries(stream).sort()),
@@ -126,7 +135,7 @@ function normalize(streams: Streams[] | string): unknown {
   return keyed.sort(([a], [b]) => (a! < b! ? -1 : 1));
 }
 
-function describeDifference(actual: Streams[] | string, recording: Recording): string {
+function describeDifference(actual: ResultStream[] | string, recording: Recording): string {
   const actualJson = JSON.stringify(normalize(actual));
   const expectedJson = JSON.stringify(normalize(getExpected(recording)));
   let at = 0;
@@ -162,7 +171,10 @@ function readCorpus(options: { metadata: boolean }): StreamBlock[] {
   });
 }
 
-function matching(corpus: readonly StreamBlock[], matchers: readonly Matcher[]): StreamBlock[] {
+function selectStreams(
+  corpus: readonly StreamBlock[],
+  matchers: readonly Matcher[],
+): StreamBlock[] {
   const compiled = matchers.map(compileMatcher);
   return corpus
     .filter(({ stream }) => matchesAll(compiled, stream.labels))

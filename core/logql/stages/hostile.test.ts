@@ -11,6 +11,10 @@ import { blockOf, streamOf } from "./testing/blocks.ts";
 
 const SIZE = 200_000;
 
+/**
+ * Runs the stages on one line. Returns the number of labels (including the stream's `app`), the
+ * resulting line and the value of `__error__`.
+ */
 function run(stages: string, line: string): { labels: number; line: string; error: string } {
   const expr = parseQuery(`{app="x"} ${stages}`) as LogExpr;
   const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(

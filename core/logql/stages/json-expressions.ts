@@ -1,7 +1,11 @@
 /**
- * Implements the `json` stage with path expressions, as in `| json a="b.c[0]"`. It makes one
- * lenient pass over the line and descends only along the requested paths, so malformed JSON
+ * Implements the `json` stage with path expressions, as in `| json a="b.c[0]"`. Each `name="path"`
+ * argument is an extraction, and the paths of all extractions are merged into a trie. The stage
+ * makes one lenient pass over the line and descends only along the trie, so malformed JSON
  * elsewhere is ignored.
+ *
+ * `stringEnd` returns the offset of a closing quote, as its bitwise complement if the string has
+ * escapes.
  */
 import type { Extraction } from "../syntax/ast-stages.ts";
 import { cleanText, decodeClean } from "./decode-text.ts";
@@ -45,7 +49,7 @@ export class JsonExpressionStage implements RowStage {
   readonly #root: PathNode = createNode();
   /** The value of each extraction in the current line. */
   readonly #values: (string | undefined)[];
-  #remaining = 0;
+  #missingValueCount = 0;
   #labels!: LabelBuilder;
   #text: Uint8Array = new Uint8Array(0);
   #end = 0;
@@ -68,7 +72,7 @@ export class JsonExpressionStage implements RowStage {
       return true;
     }
     this.#values.fill(undefined);
-    this.#remaining = this.#values.length;
+    this.#missingValueCount = this.#values.length;
     this.#labels = labels;
     this.#text = text;
     this.#end = end;
@@ -91,16 +95,16 @@ export class JsonExpressionStage implements RowStage {
     const text = this.#text;
     const end = this.#end;
     let at = start;
-    while (at < end && this.#remaining > 0) {
+    while (at < end && this.#missingValueCount > 0) {
       const byte = text[at]!;
       if (byte === CLOSE_OBJECT) return at + 1;
       if (byte !== QUOTE) {
         at = byte === OPEN_OBJECT || byte === OPEN_ARRAY ? this.#skipValue(at) : at + 1;
         continue;
       }
-      const closing = stringEnd(text, at + 1, end);
-      if (closing === NO_END) return end;
-      const keyEnd = closing < 0 ? ~closing : closing;
+      const closingQuote = stringEnd(text, at + 1, end);
+      if (closingQuote === NO_END) return end;
+      const keyEnd = closingQuote < 0 ? ~closingQuote : closingQuote;
       const key = node.fields.size === 0 ? undefined : unescapeText(text, at + 1, keyEnd);
       at = skipSpace(text, keyEnd + 1, end);
       if (at >= end || text[at] !== COLON) continue;
@@ -116,7 +120,7 @@ export class JsonExpressionStage implements RowStage {
     const text = this.#text;
     const end = this.#end;
     let at = skipSpace(text, start, end);
-    for (let index = 0; at < end && this.#remaining > 0; index++) {
+    for (let index = 0; at < end && this.#missingValueCount > 0; index++) {
       if (text[at] === CLOSE_ARRAY) return at + 1;
       const child = node.elements.get(index);
       // A malformed element is not an error, but the rest of the array is skipped.
@@ -163,9 +167,9 @@ export class JsonExpressionStage implements RowStage {
     if (at >= this.#end) return at;
     const first = this.#text[at];
     if (first === QUOTE) {
-      const closing = stringEnd(this.#text, at + 1, this.#end);
-      if (closing === NO_END) return this.#end;
-      return (closing < 0 ? ~closing : closing) + 1;
+      const closingQuote = stringEnd(this.#text, at + 1, this.#end);
+      if (closingQuote === NO_END) return this.#end;
+      return (closingQuote < 0 ? ~closingQuote : closingQuote) + 1;
     }
     if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) return at;
     const valueEnd = blockEnd(this.#text, at, this.#end);
@@ -173,25 +177,25 @@ export class JsonExpressionStage implements RowStage {
   }
 
   #capture(targets: readonly number[], at: number): void {
-    const value = this.#read(at);
+    const value = this.#readValue(at);
     for (const target of targets) {
       if (this.#values[target] !== undefined) continue;
       // A malformed value counts as found, so later values at the same path are ignored.
       this.#values[target] = value;
-      this.#remaining--;
+      this.#missingValueCount--;
     }
   }
 
   /** Decodes a label value. A malformed value is empty and sets the row's error. */
-  #read(at: number): string {
+  #readValue(at: number): string {
     const text = this.#text;
     const end = this.#end;
     const first = text[at];
     if (first === QUOTE) {
-      const closing = stringEnd(text, at + 1, end);
-      if (closing === NO_END) return this.#fail(JSON_DETAILS.string);
-      if (closing >= 0) return decodeClean(text, at + 1, closing);
-      return cleanText(unescapeText(text, at + 1, ~closing) ?? "");
+      const closingQuote = stringEnd(text, at + 1, end);
+      if (closingQuote === NO_END) return this.#fail(JSON_DETAILS.string);
+      if (closingQuote >= 0) return decodeClean(text, at + 1, closingQuote);
+      return cleanText(unescapeText(text, at + 1, ~closingQuote) ?? "");
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
       const valueEnd = blockEnd(text, at, end);

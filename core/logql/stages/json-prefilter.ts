@@ -1,51 +1,63 @@
 /**
- * Tests one field of JSON lines without parsing the others, for `| json | status >= 500`. A kernel
- * finds the only value that the label can have. The parser extracts either that value or
- * none, so only filters that also reject a missing label can be tested in this way.
+ * Speeds up queries such as `| json | status >= 500` by dropping rows before the `json` stage
+ * parses them. A WebAssembly routine (the kernel) scans each line for the one field and reports the
+ * byte range of its value. A row is dropped if the field is missing or its value certainly fails
+ * the filter. All other rows, including those that the kernel cannot decide, go through the real
+ * stages.
+ *
+ * On a malformed line the real parser may extract no value at all, so only filters that also reject
+ * a missing label are eligible.
  */
 import { scanRows, UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { matchesAt } from "./find-bytes.ts";
-import { compare, threshold } from "./label-filter.ts";
+import { compare, getThreshold } from "./label-filter.ts";
 import { bareName } from "./name-table.ts";
 import { getLabelName } from "./parser-hints.ts";
 import { QUANTITIES } from "./quantity.ts";
 import type { LokiStage } from "./reorder.ts";
-import type { BlockTest } from "./selection.ts";
+import type { BlockPredicate } from "./selection.ts";
 import { TRAITS } from "./traits.ts";
 
-/** Each test is a pass over the remaining rows. */
-const TESTS_MAX = 3;
-/** A leading underscore may come from a stage, or from a key that starts with a digit. */
+/** Limits the number of prefilters, because each costs a pass over the remaining rows. */
+const MAX_TESTS = 3;
+/**
+ * The eligible label names. A leading underscore is excluded, because such a name may come from a
+ * stage or from a key that starts with a digit.
+ */
 const FIELD_NAME = /^[A-Za-z]\w{0,63}$/;
 
-/** Every row that passes the stages passes these, unless its stream or metadata has the name. */
-export function createJsonFieldTests(stages: readonly LokiStage[]): JsonFieldTest[] {
-  const at = stages.findIndex(({ kind }) => !TRAITS[kind].isNeutral);
-  const parser = stages[at];
+/**
+ * Creates prefilters for the label filters that follow a plain `json` stage. The caller must skip a
+ * prefilter if the stream or its structured metadata has a label of that name.
+ */
+export function createJsonFieldPrefilters(stages: readonly LokiStage[]): JsonFieldPrefilter[] {
+  const parserIndex = stages.findIndex(({ kind }) => !TRAITS[kind].isNeutral);
+  const parser = stages[parserIndex];
   if (parser?.kind !== "json" || parser.extractions.length > 0 || parser.arrays) return [];
-  const tests: JsonFieldTest[] = [];
-  for (const stage of stages.slice(at + 1)) {
+  const prefilters: JsonFieldPrefilter[] = [];
+  for (const stage of stages.slice(parserIndex + 1)) {
     if (!TRAITS[stage.kind].isNeutral) break;
-    if (stage.kind === "label-filter") tests.push(...fromFilter(stage.filter));
+    if (stage.kind === "label-filter") prefilters.push(...createFieldPrefilters(stage.filter));
   }
-  return tests.slice(0, TESTS_MAX);
+  return prefilters.slice(0, MAX_TESTS);
 }
 
-/** False if a value, which has no escapes, certainly fails the filter. */
-type ValueTest = (text: Uint8Array, start: number, end: number) => boolean;
+/** Returns false if the escape-free value in text[start, end) certainly fails the filter. */
+type ValuePredicate = (text: Uint8Array, start: number, end: number) => boolean;
 
-function fromFilter(filter: LabelFilter): JsonFieldTest[] {
-  if (filter.kind === "and") return [...fromFilter(filter.left), ...fromFilter(filter.right)];
+function createFieldPrefilters(filter: LabelFilter): JsonFieldPrefilter[] {
+  if (filter.kind === "and")
+    return [...createFieldPrefilters(filter.left), ...createFieldPrefilters(filter.right)];
   const name = getLabelName(filter) ?? "";
   if (!FIELD_NAME.test(name) || bareName(name) !== name) return [];
-  const mayPass = compileValueTest(filter);
-  return mayPass === undefined ? [] : [new JsonFieldTest(name, mayPass)];
+  const mayPass = compileValuePredicate(filter);
+  return mayPass === undefined ? [] : [new JsonFieldPrefilter(name, mayPass)];
 }
 
-function compileValueTest(filter: LabelFilter): ValueTest | undefined {
+function compileValuePredicate(filter: LabelFilter): ValuePredicate | undefined {
   switch (filter.kind) {
     case "string": {
       const { op, value } = filter.matcher;
@@ -59,7 +71,7 @@ function compileValueTest(filter: LabelFilter): ValueTest | undefined {
     case "bytes": {
       const { op } = filter;
       const { quick } = QUANTITIES[filter.kind];
-      const operand = threshold(filter);
+      const operand = getThreshold(filter);
       return (text, start, end) => {
         const value = quick(text, start, end);
         return Number.isNaN(value) || compare(value, op, operand);
@@ -70,34 +82,38 @@ function compileValueTest(filter: LabelFilter): ValueTest | undefined {
   }
 }
 
-class JsonFieldTest implements BlockTest {
+class JsonFieldPrefilter implements BlockPredicate {
   readonly name: string;
-  readonly #argument: Uint8Array;
-  readonly #mayPass: ValueTest;
+  readonly #nulTerminatedName: Uint8Array;
+  readonly #mayPass: ValuePredicate;
 
-  constructor(name: string, mayPass: ValueTest) {
+  constructor(name: string, mayPass: ValuePredicate) {
     this.name = name;
-    this.#argument = utf8(`${name}\0`);
+    this.#nulTerminatedName = utf8(`${name}\0`);
     this.#mayPass = mayPass;
   }
 
+  /** Sets `marks[i]` to 1 if row `rows[i]` of the block may pass the filter. */
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
     const { text, starts, ends, scattered } = block;
     const lines = { starts: gather(starts, rows), ends: gather(ends, rows), count: rows.length };
-    const values = scattered ? undefined : scanRows("jsonField", this.#argument, text, lines);
-    if (values === undefined) marks.fill(1);
-    else this.#markValues(text, values, marks);
+    const valueBounds = scattered
+      ? undefined
+      : scanRows("jsonField", this.#nulTerminatedName, text, lines);
+    if (valueBounds === undefined) marks.fill(1);
+    else this.#markValues(text, valueBounds, marks);
   }
 
-  #markValues(text: Uint8Array, values: Int32Array, marks: Uint8Array): void {
+  #markValues(text: Uint8Array, valueBounds: Int32Array, marks: Uint8Array): void {
     for (let index = 0; index < marks.length; index++) {
-      const end = values[2 * index + 1]!;
-      if (end === UNDECIDED || (end > 0 && this.#mayPass(text, values[2 * index]!, end)))
+      const end = valueBounds[2 * index + 1]!;
+      if (end === UNDECIDED || (end > 0 && this.#mayPass(text, valueBounds[2 * index]!, end)))
         marks[index] = 1;
     }
   }
 }
 
+/** Returns an array whose element i is `column[rows[i]]`. It may be longer than `rows`. */
 function gather(column: Uint32Array, rows: Uint32Array): Uint32Array {
   const isContiguous = rows.at(-1)! - rows[0]! === rows.length - 1;
   return isContiguous ? column.subarray(rows[0]) : rows.map((row) => column[row]!);

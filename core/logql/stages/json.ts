@@ -1,7 +1,12 @@
 /**
  * Implements the `json` stage without arguments. It makes one pass over the bytes of the line's
  * first JSON object, skips the fields that the query does not need, and turns the rest into lazily
- * decoded labels.
+ * decoded labels. Nested keys are joined with `_`.
+ *
+ * The parser keeps an explicit stack of the open containers (objects and arrays) instead of
+ * recursing. Each container has a KeyTable, which caches the label name of each raw key across
+ * lines. `stringEnd` returns the offset of a closing quote, as its bitwise complement if the string
+ * has escapes.
  */
 
 import { CLEAN, JSON_ESCAPED, type ValueForm } from "./added-labels.ts";
@@ -29,7 +34,7 @@ import { type Key, type KeyBudget, KeyTable, newKeyBudget } from "./key-cache.ts
 import type { LabelBuilder } from "./label-builder.ts";
 import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
-import { wantsInside, wantsName } from "./parser-hints.ts";
+import { wantsName, wantsNestedFields } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 import { joinNames } from "./sanitize.ts";
 
@@ -39,7 +44,7 @@ export interface JsonOptions {
 }
 
 /** Deeper objects are skipped. Names grow with depth, so memory would grow quadratically. */
-export const DEPTH_MAX = 128;
+export const MAX_DEPTH = 128;
 
 /**
  * The parsing methods return the next offset, or a negative status: DONE, DROPPED (a filter
@@ -55,11 +60,11 @@ const FAILURES = [
   JSON_DETAILS.unknown,
   JSON_DETAILS.escape,
 ];
-const NO_OBJECT = -1;
-const NO_ARRAY = -2;
+const BAD_OBJECT = -1;
+const BAD_ARRAY = -2;
 const MALFORMED = -3;
-const NO_STRING = -4;
-const UNKNOWN = -5;
+const BAD_STRING = -4;
+const UNKNOWN_VALUE = -5;
 const BAD_ESCAPE = -6;
 
 export class JsonStage implements RowStage {
@@ -78,13 +83,13 @@ export class JsonStage implements RowStage {
   readonly #outerTables: KeyTable[] = [];
   #depth = 0;
   /** The byte that closes the current container. */
-  #closing = CLOSE_OBJECT;
+  #closingByte = CLOSE_OBJECT;
   /** True before the current container's first member. */
   #isFirst = true;
   /** For each depth, the index of the next array element, or -1 if the container is an object. */
-  readonly #elements = new Int32Array(DEPTH_MAX + 1);
+  readonly #nextElementIndexes = new Int32Array(MAX_DEPTH + 1);
   /** The end offset of the container at each depth, found before its members are read. */
-  readonly #ends = new Int32Array(DEPTH_MAX + 1);
+  readonly #containerEnds = new Int32Array(MAX_DEPTH + 1);
 
   constructor(hints: ParserHints, names: NameTable, options: JsonOptions) {
     this.#hints = hints;
@@ -95,6 +100,7 @@ export class JsonStage implements RowStage {
     this.#table = this.#root;
   }
 
+  /** Discards the cached keys, whose label name IDs are no longer valid. */
   forget(): void {
     this.#budget = newKeyBudget();
     this.#root = this.#newTable("", 0);
@@ -110,20 +116,20 @@ export class JsonStage implements RowStage {
 
   #walk(text: Uint8Array, start: number, lineEnd: number): number {
     let at = skipSpace(text, start, lineEnd);
-    if (at >= lineEnd || text[at] !== OPEN_OBJECT) return NO_OBJECT;
+    if (at >= lineEnd || text[at] !== OPEN_OBJECT) return BAD_OBJECT;
     this.#depth = 0;
     this.#enter(this.#root, -1, lineEnd);
     at++;
     for (;;) {
-      const end = this.#ends[this.#depth]!;
+      const end = this.#containerEnds[this.#depth]!;
       at = skipSpace(text, at, end);
-      if (at >= end) return this.#isFirst ? MALFORMED : NO_ARRAY;
-      if (!this.#isFirst && text[at] !== this.#closing) {
-        if (text[at] !== COMMA) return NO_OBJECT;
+      if (at >= end) return this.#isFirst ? MALFORMED : BAD_ARRAY;
+      if (!this.#isFirst && text[at] !== this.#closingByte) {
+        if (text[at] !== COMMA) return BAD_OBJECT;
         at = skipSpace(text, at + 1, end);
-        if (at >= end) return NO_ARRAY;
+        if (at >= end) return BAD_ARRAY;
       }
-      if (text[at] === this.#closing) {
+      if (text[at] === this.#closingByte) {
         if (this.#depth === 0) return DONE;
         at = this.#leave();
       } else {
@@ -137,10 +143,10 @@ export class JsonStage implements RowStage {
   #readMember(text: Uint8Array, start: number, end: number): number {
     let at = start;
     this.#isFirst = false;
-    if (this.#closing === CLOSE_OBJECT) {
+    if (this.#closingByte === CLOSE_OBJECT) {
       at = this.#readKey(text, at, end);
       if (at < 0) return at;
-    } else this.#key = this.#table.element(this.#elements[this.#depth]!++);
+    } else this.#key = this.#table.element(this.#nextElementIndexes[this.#depth]!++);
     const first = text[at]!;
     if (first === QUOTE) return this.#readString(text, at + 1, end);
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) return this.#readContainer(text, at, end);
@@ -149,7 +155,7 @@ export class JsonStage implements RowStage {
 
   /** Reads a key and returns the offset of its value. */
   #readKey(text: Uint8Array, quote: number, end: number): number {
-    if (text[quote] !== QUOTE) return NO_OBJECT;
+    if (text[quote] !== QUOTE) return BAD_OBJECT;
     const start = quote + 1;
     let key = this.#table.predict(text, start, end, QUOTE);
     if (key === undefined) {
@@ -167,7 +173,7 @@ export class JsonStage implements RowStage {
 
   #readString(text: Uint8Array, start: number, end: number): number {
     const closing = stringEnd(text, start, end);
-    if (closing === NO_END) return NO_STRING;
+    if (closing === NO_END) return BAD_STRING;
     const valueEnd = closing < 0 ? ~closing : closing;
     if (!this.#key.wanted) return valueEnd + 1;
     return this.#extract(closing < 0 ? JSON_ESCAPED : CLEAN, start, valueEnd, valueEnd + 1);
@@ -176,7 +182,7 @@ export class JsonStage implements RowStage {
   #readScalar(text: Uint8Array, start: number, end: number): number {
     const valueEnd = tokenEnd(text, start, end);
     const kind = tokenKind(text, start, valueEnd);
-    if (kind === TOKEN_UNKNOWN) return UNKNOWN;
+    if (kind === TOKEN_UNKNOWN) return UNKNOWN_VALUE;
     if (kind !== TOKEN_VALUE || !this.#key.wanted) return valueEnd;
     return this.#extract(CLEAN, start, valueEnd, valueEnd);
   }
@@ -190,7 +196,7 @@ export class JsonStage implements RowStage {
   #readContainer(text: Uint8Array, start: number, end: number): number {
     const isArray = text[start] === OPEN_ARRAY;
     const nextOffset = blockEnd(text, start, end);
-    if (nextOffset < 0) return isArray ? NO_ARRAY : NO_OBJECT;
+    if (nextOffset < 0) return isArray ? BAD_ARRAY : BAD_OBJECT;
     const inner = isArray && !this.#arrays ? undefined : this.#key.inner;
     if (inner === undefined) return nextOffset;
     this.#outerTables[this.#depth++] = this.#table;
@@ -201,16 +207,16 @@ export class JsonStage implements RowStage {
   #enter(table: KeyTable, element: number, end: number): void {
     this.#table = table;
     table.restart();
-    this.#elements[this.#depth] = element;
-    this.#ends[this.#depth] = end;
-    this.#closing = element < 0 ? CLOSE_OBJECT : CLOSE_ARRAY;
+    this.#nextElementIndexes[this.#depth] = element;
+    this.#containerEnds[this.#depth] = end;
+    this.#closingByte = element < 0 ? CLOSE_OBJECT : CLOSE_ARRAY;
     this.#isFirst = true;
   }
 
   #leave(): number {
-    const nextOffset = this.#ends[this.#depth]!;
+    const nextOffset = this.#containerEnds[this.#depth]!;
     this.#table = this.#outerTables[--this.#depth]!;
-    this.#closing = this.#elements[this.#depth]! < 0 ? CLOSE_OBJECT : CLOSE_ARRAY;
+    this.#closingByte = this.#nextElementIndexes[this.#depth]! < 0 ? CLOSE_OBJECT : CLOSE_ARRAY;
     this.#isFirst = false;
     return nextOffset;
   }
@@ -223,7 +229,7 @@ export class JsonStage implements RowStage {
     const text = unescapeKey(bytes);
     const name = joinNames(prefix, text ?? "");
     const isField = name !== "" && wantsName(this.#hints, name);
-    const shouldDescend = depth < DEPTH_MAX - 1 && wantsInside(this.#hints, name);
+    const shouldDescend = depth < MAX_DEPTH - 1 && wantsNestedFields(this.#hints, name);
     return {
       bytes,
       id: isField ? this.#names.id(name) : -1,

@@ -26,23 +26,25 @@ export interface Key {
 interface Slot {
   readonly key: Key;
   readonly hash: number;
+  /** The next slot in the same hash bucket. */
   next: Slot | undefined;
   /** The key that followed this one last time. */
   successor: Slot | undefined;
 }
 
-/** The number of keys cached per query. Further keys are parsed uncached. */
-const KEYS_MAX = 16_384;
+/** The number of keys cached per budget. Further keys are parsed without caching. */
+const MAX_KEYS = 16_384;
 
-/** Shared by all tables of a query. */
+/** The number of keys that may still be cached. A table shares it with its nested tables. */
 export interface KeyBudget {
   remaining: number;
 }
 
 export function newKeyBudget(): KeyBudget {
-  return { remaining: KEYS_MAX };
+  return { remaining: MAX_KEYS };
 }
 
+/** A chained hash table from the raw bytes of a key to its Key. */
 export class KeyTable {
   readonly #createKey: (bytes: Uint8Array) => Key;
   readonly #budget: KeyBudget;
@@ -50,7 +52,7 @@ export class KeyTable {
   #count = 0;
   /** The first key of the previous line. */
   #first: Slot | undefined;
-  #last: Slot | undefined;
+  #previous: Slot | undefined;
 
   constructor(createKey: (bytes: Uint8Array) => Key, budget: KeyBudget) {
     this.#createKey = createKey;
@@ -59,7 +61,7 @@ export class KeyTable {
 
   /** To be called before the first key of a line or an object. */
   restart(): void {
-    this.#last = undefined;
+    this.#previous = undefined;
   }
 
   /**
@@ -67,29 +69,29 @@ export class KeyTable {
    * Most keys are found this way, without scanning for their end.
    */
   predict(text: Uint8Array, start: number, end: number, terminator: number): Key | undefined {
-    const predicted = this.#last === undefined ? this.#first : this.#last.successor;
+    const predicted = this.#previous === undefined ? this.#first : this.#previous.successor;
     if (predicted === undefined) return undefined;
     const { bytes } = predicted.key;
     if (start + bytes.length >= end || text[start + bytes.length] !== terminator) return undefined;
     for (let index = 0; index < bytes.length; index++) {
       if (text[start + index] !== bytes[index]) return undefined;
     }
-    this.#last = predicted;
+    this.#previous = predicted;
     return predicted.key;
   }
 
   /** Returns the key for text[start, end), creating it if it is not cached. */
   find(text: Uint8Array, start: number, end: number): Key {
-    const predicted = this.#last === undefined ? this.#first : this.#last.successor;
+    const predicted = this.#previous === undefined ? this.#first : this.#previous.successor;
     if (predicted !== undefined && isKey(predicted.key, text, start, end)) {
-      this.#last = predicted;
+      this.#previous = predicted;
       return predicted.key;
     }
     const hash = hashBytes(text, start, end);
-    const slot = this.#find(hash, text, start, end) ?? this.#add(hash, text, start, end);
-    if (this.#last === undefined) this.#first = slot;
-    else this.#last.successor = slot;
-    this.#last = slot;
+    const slot = this.#findInBucket(hash, text, start, end) ?? this.#add(hash, text, start, end);
+    if (this.#previous === undefined) this.#first = slot;
+    else this.#previous.successor = slot;
+    this.#previous = slot;
     return slot.key;
   }
 
@@ -99,7 +101,7 @@ export class KeyTable {
     return this.find(digits, 0, digits.length);
   }
 
-  #find(hash: number, text: Uint8Array, start: number, end: number): Slot | undefined {
+  #findInBucket(hash: number, text: Uint8Array, start: number, end: number): Slot | undefined {
     let slot = this.#buckets[hash & (this.#buckets.length - 1)];
     while (slot !== undefined && !(slot.hash === hash && isKey(slot.key, text, start, end))) {
       slot = slot.next;

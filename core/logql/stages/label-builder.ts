@@ -1,6 +1,9 @@
 /**
- * The labels of the current row: the stream's labels, overlaid with additions from structured
- * metadata and stages, minus deletions.
+ * Builds the labels of the current row while the pipeline's stages run. The result is the stream's
+ * labels (the base), plus those that structured metadata and stages add, minus the deleted ones.
+ * Label names are passed as the integer IDs of a NameTable. When a parser extracts a label, the
+ * builder immediately applies the query's filter on that label (an early filter), so that the
+ * parser can abandon a rejected line.
  */
 
 import { AddedLabels, METADATA, type ValueForm } from "./added-labels.ts";
@@ -9,7 +12,7 @@ import { PRESERVE } from "./error-labels.ts";
 import type { NameTable } from "./name-table.ts";
 
 /** A condition on the labels of a row. It may set the row's error. */
-export interface LabelTest {
+export interface LabelPredicate {
   test(labels: LabelBuilder): boolean;
 }
 
@@ -27,7 +30,7 @@ export interface BuilderHints {
 }
 
 /** For each name ID, the filter that a value must pass as soon as it is parsed. */
-export type EarlyTests = readonly (LabelTest | undefined)[];
+export type EarlyTests = readonly (LabelPredicate | undefined)[];
 
 export class LabelBuilder extends AddedLabels {
   readonly names: NameTable;
@@ -38,7 +41,9 @@ export class LabelBuilder extends AddedLabels {
   readonly #deleted: number[] = [];
   #foundCount = 0;
 
+  /** The value of `__error__`, or "" if the row has no error. */
   error = "";
+  /** The value of `__error_details__`, or "". */
   details = "";
   /** The early filters of the running parser. */
   earlyTests: EarlyTests = [];
@@ -97,7 +102,8 @@ export class LabelBuilder extends AddedLabels {
    */
   equals(id: number, text: string, bytes: Uint8Array | undefined): boolean {
     const slot = this.findSlot(id);
-    if (slot >= 0 && bytes !== undefined && this.isPlain(slot)) return this.hasBytes(slot, bytes);
+    if (slot >= 0 && bytes !== undefined && this.isPlain(slot))
+      return this.equalsBytes(slot, bytes);
     return (this.get(id) ?? "") === text;
   }
 
@@ -126,27 +132,27 @@ export class LabelBuilder extends AddedLabels {
   }
 
   /** Adds a parsed label from a byte range of the line. Returns false to drop the row. */
-  extract(name: number, form: ValueForm, start: number, end: number): boolean {
-    const id = this.resolveName(name);
+  extract(nameId: number, form: ValueForm, start: number, end: number): boolean {
+    const id = this.resolveName(nameId);
     if (this.isParsed(id)) return true;
     this.setBytes(id, form, start, end);
-    return this.#passes(id);
+    return this.#countAndFilter(id);
   }
 
   /** Like `extract`, for a decoded value. */
-  extractText(name: number, value: string): boolean {
-    const id = this.resolveName(name);
+  extractText(nameId: number, value: string): boolean {
+    const id = this.resolveName(nameId);
     if (this.isParsed(id)) return true;
     this.set(id, value);
-    return this.#passes(id);
+    return this.#countAndFilter(id);
   }
 
   /** Like `extractText`, but overwrites an earlier parsed value. */
-  replaceText(name: number, value: string): boolean {
-    const id = this.resolveName(name);
-    if (!this.isParsed(id)) return this.extractText(name, value);
+  replaceText(nameId: number, value: string): boolean {
+    const id = this.resolveName(nameId);
+    if (!this.isParsed(id)) return this.extractText(nameId, value);
     this.set(id, value);
-    return this.#passesEarly(id);
+    return this.#passesEarlyFilter(id);
   }
 
   /** Records a parser error. */
@@ -156,12 +162,12 @@ export class LabelBuilder extends AddedLabels {
     if (this.#hints.preserveErrors) this.set(this.#preserveErrorId, "true");
   }
 
-  #passes(id: number): boolean {
+  #countAndFilter(id: number): boolean {
     if (id < this.#hints.wanted.length && this.#hints.wanted[id] === 1) this.#foundCount++;
-    return this.#passesEarly(id);
+    return this.#passesEarlyFilter(id);
   }
 
-  #passesEarly(id: number): boolean {
+  #passesEarlyFilter(id: number): boolean {
     if (id >= this.earlyTests.length) return true;
     const early = this.earlyTests[id];
     return early === undefined || early.test(this);

@@ -8,7 +8,7 @@ import { compileIp } from "../../lib/regex/ip.ts";
 import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import type { CompareOp, LabelFilter } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
-import type { LabelBuilder, LabelTest } from "./label-builder.ts";
+import type { LabelBuilder, LabelPredicate } from "./label-builder.ts";
 import type { NameTable } from "./name-table.ts";
 import { QUANTITIES, type Quantity, readQuantity } from "./quantity.ts";
 import type { Row, RowStage } from "./row.ts";
@@ -18,18 +18,18 @@ const NS_PER_SECOND = 1_000_000_000n;
 
 export class LabelFilterStage implements RowStage {
   readonly labelsOnly = true;
-  readonly #test: LabelTest;
+  readonly #predicate: LabelPredicate;
 
-  constructor(test: LabelTest) {
-    this.#test = test;
+  constructor(test: LabelPredicate) {
+    this.#predicate = test;
   }
 
   run(row: Row): boolean {
-    return this.#test.test(row.labels);
+    return this.#predicate.test(row.labels);
   }
 }
 
-export function compileLabelFilter(filter: LabelFilter, names: NameTable): LabelTest {
+export function compileLabelFilter(filter: LabelFilter, names: NameTable): LabelPredicate {
   switch (filter.kind) {
     case "and":
       return both(compileLabelFilter(filter.left, names), compileLabelFilter(filter.right, names));
@@ -39,16 +39,24 @@ export function compileLabelFilter(filter: LabelFilter, names: NameTable): Label
         compileLabelFilter(filter.right, names),
       );
     case "string":
-      return stringTest(filter.matcher, names);
+      return compileStringFilter(filter.matcher, names);
     case "ip":
-      return ipTest(filter, names);
+      return compileIpFilter(filter, names);
     default:
-      return new QuantityTest(names.id(filter.name), filter.op, QUANTITIES[filter.kind], filter);
+      return new QuantityPredicate(
+        names.id(filter.name),
+        filter.op,
+        QUANTITIES[filter.kind],
+        filter,
+      );
   }
 }
 
-/** Does not short-circuit, because the right side may set an error. */
-function both(left: LabelTest, right: LabelTest): LabelTest {
+/**
+ * Combines two predicates with `and`. It does not short-circuit, because the right side may set an
+ * error.
+ */
+function both(left: LabelPredicate, right: LabelPredicate): LabelPredicate {
   return {
     test(labels) {
       const first = left.test(labels);
@@ -57,7 +65,7 @@ function both(left: LabelTest, right: LabelTest): LabelTest {
   };
 }
 
-function either(left: LabelTest, right: LabelTest): LabelTest {
+function either(left: LabelPredicate, right: LabelPredicate): LabelPredicate {
   return { test: (labels) => left.test(labels) || right.test(labels) };
 }
 
@@ -66,22 +74,27 @@ type StringFilter = Extract<LabelFilter, { kind: "string" }>;
 /**
  * A missing label has the value "". Of the two error labels, only `__error__` can be filtered on.
  */
-function stringTest({ name, op, value }: StringFilter["matcher"], names: NameTable): LabelTest {
+function compileStringFilter(
+  { name, op, value }: StringFilter["matcher"],
+  names: NameTable,
+): LabelPredicate {
   const isNegated = op === "!=" || op === "!~";
   const isPattern = op === "=~" || op === "!~";
   if (name === ERROR) {
-    const test: ValueTest = isPattern ? patternTest(value) : (error) => error === value;
+    const test: ValuePredicate = isPattern
+      ? compileRegexPredicate(value)
+      : (error) => error === value;
     return { test: (labels) => test(labels.error) !== isNegated };
   }
   const id = names.id(name);
   if (isPattern) {
-    const test = patternTest(value);
+    const test = compileRegexPredicate(value);
     return { test: (labels) => test(labels.get(id) ?? "") !== isNegated };
   }
-  return new EqualTest(id, value, isNegated);
+  return new EqualsPredicate(id, value, isNegated);
 }
 
-class EqualTest implements LabelTest {
+class EqualsPredicate implements LabelPredicate {
   readonly #id: number;
   readonly #value: string;
   readonly #bytes: Uint8Array | undefined;
@@ -105,7 +118,7 @@ class EqualTest implements LabelTest {
  * Compares a label with a number, duration or size. A row without the label is dropped. A row with
  * an unparsable value is kept and gets an error.
  */
-class QuantityTest implements LabelTest {
+class QuantityPredicate implements LabelPredicate {
   readonly #id: number;
   readonly #op: CompareOp;
   readonly #quantity: Quantity;
@@ -115,7 +128,7 @@ class QuantityTest implements LabelTest {
     this.#id = id;
     this.#op = op;
     this.#quantity = quantity;
-    this.#threshold = threshold(filter);
+    this.#threshold = getThreshold(filter);
   }
 
   test(labels: LabelBuilder): boolean {
@@ -133,7 +146,7 @@ class QuantityTest implements LabelTest {
 
 type QuantityFilter = Extract<LabelFilter, { kind: "number" | "duration" | "bytes" }>;
 
-export function threshold(filter: QuantityFilter): number {
+export function getThreshold(filter: QuantityFilter): number {
   if (filter.kind === "number") return filter.value;
   if (filter.kind === "bytes") return Number(filter.value);
   // This is the same arithmetic as goDurationSeconds, so that equal durations compare equal.
@@ -160,7 +173,7 @@ export function compare(value: number, op: CompareOp, operand: number): boolean 
 type IpFilter = Extract<LabelFilter, { kind: "ip" }>;
 
 /** Searches the value for addresses. Both `=` and `!=` require the label to exist. */
-function ipTest({ name, op, pattern }: IpFilter, names: NameTable): LabelTest {
+function compileIpFilter({ name, op, pattern }: IpFilter, names: NameTable): LabelPredicate {
   const id = names.id(name);
   const ip = compileIp(pattern);
   const isNegated = op === "!=";
@@ -176,16 +189,16 @@ function ipTest({ name, op, pattern }: IpFilter, names: NameTable): LabelTest {
 
 // Regex predicates on label values, for `| a=~"…"`.
 
-type ValueTest = (value: string) => boolean;
+type ValuePredicate = (value: string) => boolean;
 
-/** Whether the pattern matches the whole value. */
-function patternTest(pattern: string): ValueTest {
+/** Returns a predicate that is true if the pattern matches the whole value. */
+function compileRegexPredicate(pattern: string): ValuePredicate {
   if (pattern === ".+") return (value) => value !== "" && isOneLine(value);
-  const tests = simplifyRegex(pattern, "label").map(compileTest);
+  const tests = simplifyRegex(pattern, "label").map(compileSimplified);
   return tests.length === 1 ? tests[0]! : (value) => tests.some((test) => test(value));
 }
 
-function compileTest(filter: Simplified<"label">): ValueTest {
+function compileSimplified(filter: Simplified<"label">): ValuePredicate {
   if (filter.kind === "regex") return (value) => filter.regex.test(value);
   const { literal } = filter;
   switch (filter.kind) {
@@ -200,6 +213,7 @@ function compileTest(filter: Simplified<"label">): ValueTest {
   }
 }
 
+/** The string comparisons stand in for `.*` and `.+`, which do not match a newline. */
 function isOneLine(value: string): boolean {
   return !value.includes("\n");
 }

@@ -11,9 +11,9 @@ import type { NameTable } from "./name-table.ts";
 import type { Row, RowStage } from "./row.ts";
 import {
   compileLabelTemplate,
-  frozenData,
+  createLiveData,
+  createSnapshotData,
   type LabelTemplate,
-  liveData,
   type StageTemplateOptions,
   TEMPLATE_ERROR,
 } from "./template.ts";
@@ -69,8 +69,8 @@ export class LabelFormatStage implements RowStage {
 
   /** All templates of the stage see the labels as they were when the first one ran. */
   #getTemplateData(labels: LabelBuilder): TemplateData {
-    if (this.#templateCount > 1) return frozenData(labels);
-    this.#liveData ??= liveData(labels);
+    if (this.#templateCount > 1) return createSnapshotData(labels);
+    this.#liveData ??= createLiveData(labels);
     return this.#liveData;
   }
 }

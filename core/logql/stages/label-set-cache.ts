@@ -1,7 +1,12 @@
 /**
- * Resolves a row's label builder to an interned label set, with a cache per stream. Rows differ
- * from their stream in few labels, so that difference is the cache key. A new set reuses a cached
- * shape (the sorted names) and fills in only the values.
+ * Converts the labels of a processed row to an interned LabelSet, with one cache per stream. The
+ * cache key is the row's difference from its stream: the labels that were added or deleted, each
+ * with its name ID, value and origin (stream, metadata or parsed). A deleted name is stored as the
+ * bitwise complement of its ID.
+ *
+ * There are two levels. A Shape is shared by the rows that differ in the same names, and holds the
+ * sorted final names and where each value comes from. An Entry adds the values and holds the
+ * finished set. A row with new values therefore needs no sorting.
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
@@ -20,16 +25,17 @@ interface Entry {
   readonly shape: Shape;
   readonly values: readonly string[];
   readonly set: LabelSet;
+  /** The next entry with the same hash. */
   readonly next: Entry | undefined;
 }
 
 /** The cache is cleared at this size; the pipeline still interns every set. */
-const ENTRIES_MAX = 8192;
-const SHAPES_MAX = 1024;
+const MAX_ENTRIES = 8192;
+const MAX_SHAPES = 1024;
 
 export class LabelSetCache {
   readonly #base: BaseLabels;
-  readonly #sets: LabelSetInterner;
+  readonly #interner: LabelSetInterner;
   readonly #names: NameTable;
   readonly #projection: Projection;
   readonly #errorId: number;
@@ -46,12 +52,12 @@ export class LabelSetCache {
   #origins = new Uint8Array(64);
   readonly #values: string[] = [];
   #count = 0;
-  #idsHash = 0;
-  #hash = 0;
+  #shapeHash = 0;
+  #entryHash = 0;
 
   constructor(base: BaseLabels, sets: LabelSetInterner, names: NameTable, projection: Projection) {
     this.#base = base;
-    this.#sets = sets;
+    this.#interner = sets;
     this.#names = names;
     this.#projection = projection;
     this.#errorId = names.id(ERROR);
@@ -66,15 +72,16 @@ export class LabelSetCache {
     this.#lastEntry = undefined;
   }
 
+  /** Returns the interned set of the row's labels, after applying the projection. */
   resolve(labels: LabelBuilder): LabelSet {
     if (labels.isUnchanged && this.#unchangedSet !== undefined) return this.#unchangedSet;
     this.#collectDifference(labels);
     const shape = this.#getShape(labels.error !== "");
     if (this.#lastEntry !== undefined && this.#matchesCurrentRow(this.#lastEntry, shape))
       return this.#lastEntry.set;
-    let entry = this.#entries.get(this.#hash);
+    let entry = this.#entries.get(this.#entryHash);
     while (entry !== undefined && !this.#matchesCurrentRow(entry, shape)) entry = entry.next;
-    entry ??= this.#add(shape);
+    entry ??= this.#addEntry(shape);
     this.#lastEntry = entry;
     if (labels.isUnchanged) this.#unchangedSet = entry.set;
     return entry.set;
@@ -82,15 +89,16 @@ export class LabelSetCache {
 
   #collectDifference(labels: LabelBuilder): void {
     this.#count = 0;
-    this.#idsHash = 0;
-    this.#hash = 0;
+    this.#shapeHash = 0;
+    this.#entryHash = 0;
     // Error details alone are ignored.
     if (labels.isUnchanged && this.#projection.kind !== "by") return;
-    const projection = labels.error === "" ? this.#projection : ALL;
+    const projection = labels.error === "" ? this.#projection : KEEP_ALL;
     if (projection.kind === "by") {
       for (const id of projection.ids) {
         const value = labels.get(id);
-        if (value !== undefined) this.#push(id, value, labels.getHash(id), labels.getOrigin(id));
+        if (value !== undefined)
+          this.#addToDifference(id, value, labels.getHash(id), labels.getOrigin(id));
       }
       return;
     }
@@ -99,9 +107,9 @@ export class LabelSetCache {
       const id = labels.id(slot);
       if (without?.has(id)) continue;
       const value = labels.value(slot);
-      this.#push(id, value, labels.hash(slot), labels.category(slot));
+      this.#addToDifference(id, value, labels.hash(slot), labels.category(slot));
     }
-    for (const id of labels.deleted) this.#push(~id, "", 0, STREAM);
+    for (const id of labels.deleted) this.#addToDifference(~id, "", 0, STREAM);
     if (labels.error !== "") this.#pushError(this.#errorId, labels.error);
     // If `__error__` was dropped, a grouping omits `__error_details__` too.
     if (labels.details !== "" && projection.kind === "all") {
@@ -110,17 +118,17 @@ export class LabelSetCache {
   }
 
   #pushError(id: number, text: string): void {
-    this.#push(id, text, hashText(text), PARSED);
+    this.#addToDifference(id, text, hashText(text), PARSED);
   }
 
-  #push(id: number, value: string, hash: number, origin: number): void {
+  #addToDifference(id: number, value: string, hash: number, origin: number): void {
     if (this.#count === this.#ids.length) this.#grow();
     this.#ids[this.#count] = id;
     this.#hashes[this.#count] = hash;
     this.#origins[this.#count] = origin;
     this.#values[this.#count++] = value;
-    this.#idsHash = mix(this.#idsHash, id, origin);
-    this.#hash = mix(this.#hash, id, hash);
+    this.#shapeHash = mixHash(this.#shapeHash, id, origin);
+    this.#entryHash = mixHash(this.#entryHash, id, hash);
   }
 
   #grow(): void {
@@ -138,16 +146,16 @@ export class LabelSetCache {
     return true;
   }
 
-  #add(shape: Shape): Entry {
-    if (this.#entries.size >= ENTRIES_MAX) this.#entries.clear();
+  #addEntry(shape: Shape): Entry {
+    if (this.#entries.size >= MAX_ENTRIES) this.#entries.clear();
     const values = this.#values.slice(0, this.#count);
-    const set = this.#compose(shape);
-    const entry: Entry = { shape, values, set, next: this.#entries.get(this.#hash) };
-    this.#entries.set(this.#hash, entry);
+    const set = this.#buildLabelSet(shape);
+    const entry: Entry = { shape, values, set, next: this.#entries.get(this.#entryHash) };
+    this.#entries.set(this.#entryHash, entry);
     return entry;
   }
 
-  #compose(shape: Shape): LabelSet {
+  #buildLabelSet(shape: Shape): LabelSet {
     const { names, sources } = shape;
     const labels = new Array<Label>(sources.length);
     let hash = sources.length;
@@ -156,9 +164,9 @@ export class LabelSetCache {
       labels[index] =
         source < 0 ? this.#base.labels[~source]! : [names[index]!, this.#values[source]!];
       const value = source < 0 ? this.#base.hash(~source) : this.#valueHash(source);
-      hash = mix(hash, shape.nameHashes[index]!, value);
+      hash = mixHash(hash, shape.nameHashes[index]!, value);
     }
-    return this.#sets.intern(hash, labels, shape.categories);
+    return this.#interner.intern(hash, labels, shape.categories);
   }
 
   /**
@@ -175,11 +183,11 @@ export class LabelSetCache {
     if (this.#lastShape !== undefined && this.#matchesShape(this.#lastShape, hasError)) {
       return this.#lastShape;
     }
-    let shape = this.#shapes.get(this.#idsHash);
+    let shape = this.#shapes.get(this.#shapeHash);
     if (shape === undefined || !this.#matchesShape(shape, hasError)) {
       shape = this.#newShape(hasError);
-      if (this.#shapes.size >= SHAPES_MAX) this.#shapes.clear();
-      this.#shapes.set(this.#idsHash, shape);
+      if (this.#shapes.size >= MAX_SHAPES) this.#shapes.clear();
+      this.#shapes.set(this.#shapeHash, shape);
     }
     this.#lastShape = shape;
     return shape;
@@ -201,8 +209,8 @@ export class LabelSetCache {
   }
 }
 
-const ALL: Projection = { kind: "all" };
-function mix(hash: number, a: number, b: number): number {
+const KEEP_ALL: Projection = { kind: "all" };
+function mixHash(hash: number, a: number, b: number): number {
   const mixed = Math.imul(hash ^ a, 0x85ebca6b);
   return Math.imul((mixed ^ (mixed >>> 13)) + b, 0xc2b2ae35);
 }
@@ -210,7 +218,10 @@ function mix(hash: number, a: number, b: number): number {
 // A shape is the sorted list of a row's final label names, computed once for all rows that share
 // it.
 
-/** Which labels a row keeps. Rows with an error keep all. */
+/**
+ * Selects the labels that a row keeps, like a `by` or `without` clause. A row with an error keeps
+ * all its labels.
+ */
 export type Projection =
   | { readonly kind: "all" }
   | { readonly kind: "by"; readonly ids: readonly number[] }
@@ -234,7 +245,7 @@ interface Shape {
   readonly sources: Int32Array;
 }
 
-const NONE: ReadonlySet<number> = new Set();
+const NO_IDS: ReadonlySet<number> = new Set();
 
 function makeShape(
   { ids, origins, hasError }: Pick<Shape, "ids" | "origins" | "hasError">,
@@ -242,7 +253,7 @@ function makeShape(
 ): Shape {
   const found = new Map<string, { source: number; category: number }>();
   if (projection.kind !== "by" || hasError) {
-    const without = projection.kind === "without" && !hasError ? projection.ids : NONE;
+    const without = projection.kind === "without" && !hasError ? projection.ids : NO_IDS;
     for (const [index, [name]] of base.labels.entries()) {
       if (!without.has(names.id(name))) found.set(name, { source: ~index, category: STREAM });
     }

@@ -13,8 +13,8 @@ export class LabelSet {
   /** The sets of one pipeline are numbered from 0. */
   readonly id: number;
   /**
-   * The origin of each label. Unless `categorize` is set, it comes from the first row with these
-   * labels.
+   * The category of each label: STREAM, METADATA or PARSED. Unless the interner's `categorize`
+   * option is set, the categories are those of the first row that had these labels.
    */
   readonly #categories: Uint8Array;
   #key: string | undefined;
@@ -72,16 +72,19 @@ export class LabelSet {
 const SET_BYTES = 150;
 const LABEL_BYTES = 40;
 
-/** Interns the label sets of one pipeline. */
+/**
+ * Interns the label sets of one pipeline, and throws LimitExceeded if they take too much memory.
+ * With `categorize`, equal labels of different categories form different sets.
+ */
 export class LabelSetInterner {
   readonly #buckets = new Map<number, LabelSet[]>();
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #categorize: boolean;
   #bytes = 0;
   #count = 0;
 
   constructor(options: { bytesMax: number; categorize: boolean }) {
-    this.#bytesMax = options.bytesMax;
+    this.#maxBytes = options.bytesMax;
     this.#categorize = options.categorize;
   }
 
@@ -101,10 +104,10 @@ export class LabelSetInterner {
   #accountMemory(labels: Labels): void {
     this.#bytes += SET_BYTES;
     for (const label of labels) this.#bytes += LABEL_BYTES + 2 * label[1].length;
-    if (this.#bytes > this.#bytesMax) {
+    if (this.#bytes > this.#maxBytes) {
       throw new LimitExceeded(
         "max_query_memory_bytes",
-        `the label sets of the query take more than ${this.#bytesMax} bytes; drop or aggregate labels`,
+        `the label sets of the query take more than ${this.#maxBytes} bytes; drop or aggregate labels`,
       );
     }
   }

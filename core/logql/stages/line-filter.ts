@@ -1,6 +1,8 @@
 /**
- * Compiles line filters into byte-level tests. A filter matches a substring (`|= "a"`), a regex
- * (`|~ "b|c"`), a pattern (`|> "<_> d"`) or an address (`|= ip("10.0.0.0/8")`), and may be negated.
+ * Compiles line filters into predicates on the bytes of a line. A filter matches a substring (`|=
+ * "a"`), a regex (`|~ "b|c"`), a pattern (`|> "<_> d"`) or an address (`|= ip("10.0.0.0/8")`), and
+ * may be negated. Simple regexes are reduced to substring searches. Other regexes and patterns get
+ * prefilters: fast searches for literals that every matching line must contain.
  */
 
 import { rawBytes } from "../../lib/bytes/raw-text.ts";
@@ -12,11 +14,11 @@ import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import {
-  AlwaysTest,
-  BytesTest,
-  ContainsTest,
-  FoldedTest,
-  type LineTest,
+  CallbackPredicate,
+  ContainsIgnoreCasePredicate,
+  ContainsPredicate,
+  type LinePredicate,
+  MatchAllPredicate,
 } from "./line-predicates.ts";
 import { anyOf } from "./multi-literal.ts";
 import { PatternFilter } from "./pattern-filter.ts";
@@ -24,7 +26,7 @@ import type { Row, RowStage } from "./row.ts";
 
 /** A line passes if the result of `test` equals `wanted`, which is false for a negated filter. */
 export interface LineFilter {
-  readonly test: LineTest;
+  readonly test: LinePredicate;
   readonly wanted: boolean;
 }
 
@@ -33,14 +35,20 @@ export function compileLineFilter(stage: LineFilterStage, search: ByteSearch): L
   const wanted = !stage.op.startsWith("!");
   const isIp = stage.ip || stage.or.some(({ ip }) => ip);
   if (isIp && stage.op !== "|=" && stage.op !== "!=") throw new BadRequest("ip: invalid operation");
-  const tests = getAlternatives(stage).flatMap(({ match, ip }) =>
-    ip ? ipTest(match) : textTests(stage.op, match, search),
+  const predicates = getAlternatives(stage).flatMap(({ match, ip }) =>
+    ip ? compileIpPredicate(match) : compileTextPredicates(stage.op, match, search),
   );
-  const always = tests.find((test) => test instanceof AlwaysTest);
-  return { test: always ?? anyOf([...tests, ...foldedLetterTests(tests, search)]), wanted };
+  const always = predicates.find((test) => test instanceof MatchAllPredicate);
+  return {
+    test: always ?? anyOf([...predicates, ...createUnicodeFoldFallback(predicates, search)]),
+    wanted,
+  };
 }
 
-/** The operands of `or`. As in Loki, `|=` and `|~` ignore an empty string beside other operands. */
+/**
+ * Returns the operands of `or`. As in Loki, `|=` and `|~` ignore an empty string if there are other
+ * operands.
+ */
 export function getAlternatives(stage: LineFilterStage): LineFilterStage["or"] {
   const all = [stage, ...stage.or];
   if (stage.op !== "|=" && stage.op !== "|~") return all;
@@ -63,49 +71,53 @@ export class RowLineFilter implements RowStage {
   }
 }
 
-function ipTest(pattern: string): LineTest {
+function compileIpPredicate(pattern: string): LinePredicate {
   const ip = compileIp(pattern);
-  return new BytesTest((text, start, end) => ip.testBytes(text, start, end));
+  return new CallbackPredicate((text, start, end) => ip.testBytes(text, start, end));
 }
 
-function textTests(op: LineFilterStage["op"], match: string, search: ByteSearch): LineTest[] {
+function compileTextPredicates(
+  op: LineFilterStage["op"],
+  match: string,
+  search: ByteSearch,
+): LinePredicate[] {
   switch (op) {
     case "|=":
     case "!=":
       return [contains(match, search)];
     case "|~":
     case "!~":
-      return simplifyRegex(match, "line").map((filter) => simplifiedTest(filter, search));
+      return simplifyRegex(match, "line").map((filter) => compileSimplified(filter, search));
     case "|>":
     case "!>":
-      return [patternTest(match, search)];
+      return [compilePatternPredicate(match, search)];
   }
 }
 
-function contains(text: string, search: ByteSearch): LineTest {
-  return text === "" ? new AlwaysTest() : new ContainsTest(search, rawBytes(text));
+function contains(text: string, search: ByteSearch): LinePredicate {
+  return text === "" ? new MatchAllPredicate() : new ContainsPredicate(search, rawBytes(text));
 }
 
-function patternTest(pattern: string, search: ByteSearch): LineTest {
+function compilePatternPredicate(pattern: string, search: ByteSearch): LinePredicate {
   const filter = new PatternFilter(pattern);
   const { required } = filter;
-  const prefilter = required === undefined ? [] : [new ContainsTest(search, required)];
-  return new BytesTest((text, start, end) => filter.test(text, start, end), prefilter);
+  const prefilter = required === undefined ? [] : [new ContainsPredicate(search, required)];
+  return new CallbackPredicate((text, start, end) => filter.test(text, start, end), prefilter);
 }
 
 /** Shorter literals occur in too many lines to be useful prefilters. */
-const SELECTIVE_LENGTH_MIN = 3;
+const MIN_SELECTIVE_LENGTH = 3;
 
 /**
  * The maximum number of literal prefilters per regex. Each costs about 2% of running the regex on
  * every line.
  */
-const SEARCHES_MAX = 2;
+const MAX_SEARCHES = 2;
 
-/** Tests for the literals that a line must contain before the pattern is run on it. */
-function createLiteralPrefilters(regex: Regex, search: ByteSearch): LineTest[] {
+/** Returns searches for the literals that a line must contain before the regex is run on it. */
+function createLiteralPrefilters(regex: Regex, search: ByteSearch): LinePredicate[] {
   return [...regex.literalSets().slice(0, 1).filter(areSelective), ...getSecondaryLiterals(regex)]
-    .slice(0, SEARCHES_MAX)
+    .slice(0, MAX_SEARCHES)
     .map((texts) => anyOf(texts.map((text) => contains(text, search))));
 }
 
@@ -118,15 +130,17 @@ function getSecondaryLiterals(regex: Regex): (readonly string[])[] {
 }
 
 function areSelective(texts: readonly string[]): boolean {
-  return texts.every(({ length }) => length >= SELECTIVE_LENGTH_MIN);
+  return texts.every(({ length }) => length >= MIN_SELECTIVE_LENGTH);
 }
 
-function simplifiedTest(filter: Simplified<"line">, search: ByteSearch): LineTest {
+function compileSimplified(filter: Simplified<"line">, search: ByteSearch): LinePredicate {
   if (filter.kind === "contains")
-    return filter.fold ? new FoldedTest(filter.literal) : contains(filter.literal, search);
+    return filter.fold
+      ? new ContainsIgnoreCasePredicate(filter.literal)
+      : contains(filter.literal, search);
   const { regex } = filter;
   const required = createLiteralPrefilters(regex, search);
-  return new BytesTest((text, start, end) => regex.testBytes(text, start, end), required);
+  return new CallbackPredicate((text, start, end) => regex.testBytes(text, start, end), required);
 }
 
 /**
@@ -138,17 +152,21 @@ const FOLDED_LETTERS = [
 ];
 
 /**
- * FoldedTest folds only ASCII. This adds a test for the rare lines that contain one of
- * FOLDED_LETTERS, which retries them with the ASCII equivalent.
+ * The case-insensitive search handles only ASCII. This returns an extra predicate for the rare
+ * lines that contain one of FOLDED_LETTERS, which replaces those letters with ASCII and searches
+ * again.
  */
-function foldedLetterTests(tests: readonly LineTest[], search: ByteSearch): LineTest[] {
-  const folded = tests.filter((test) => test instanceof FoldedTest);
+function createUnicodeFoldFallback(
+  predicates: readonly LinePredicate[],
+  search: ByteSearch,
+): LinePredicate[] {
+  const folded = predicates.filter((test) => test instanceof ContainsIgnoreCasePredicate);
   const letters = FOLDED_LETTERS.filter(({ ascii }) =>
     folded.some(({ needle }) => needle.includes(ascii.charCodeAt(0))),
   );
   if (letters.length === 0) return [];
   const hasLetter = anyOf(letters.map(({ letter }) => contains(letter, search)));
-  let anyFolded: LineTest | undefined;
+  let anyFolded: LinePredicate | undefined;
   const test = (text: Uint8Array, start: number, end: number) => {
     if (!hasLetter.test(text, start, end)) return false;
     let line = fromUtf8(text, start, end);
@@ -157,5 +175,5 @@ function foldedLetterTests(tests: readonly LineTest[], search: ByteSearch): Line
     anyFolded ??= anyOf(folded);
     return anyFolded.test(bytes, 0, bytes.length);
   };
-  return [new BytesTest(test, [hasLetter])];
+  return [new CallbackPredicate(test, [hasLetter])];
 }

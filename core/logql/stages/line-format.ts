@@ -6,8 +6,8 @@ import type { TemplateData } from "../../lib/template/values.ts";
 import type { Row, RowStage } from "./row.ts";
 import {
   compileLabelTemplate,
+  createLiveData,
   type LabelTemplate,
-  liveData,
   type StageTemplateOptions,
   TEMPLATE_ERROR,
 } from "./template.ts";
@@ -26,7 +26,7 @@ export class LineFormatStage implements RowStage {
 
   run(row: Row): boolean {
     // All rows share one label builder, so its view is reusable.
-    this.#data ??= liveData(row.labels);
+    this.#data ??= createLiveData(row.labels);
     const result = this.#template.execute(this.#data, row);
     if (result.error === undefined) row.setLine(result.text);
     else {

@@ -8,14 +8,19 @@ import fc from "fast-check";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import type { Block } from "../../model/block.ts";
 import { compileLineFilter } from "./line-filter.ts";
-import { ContainsTest, FoldedTest, type LineTest } from "./line-predicates.ts";
+import {
+  ContainsIgnoreCasePredicate,
+  ContainsPredicate,
+  type LinePredicate,
+} from "./line-predicates.ts";
 import { Selection } from "./selection.ts";
 import { blockOf } from "./testing/blocks.ts";
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
-const contains = (needle: string): LineTest => new ContainsTest(portableSearch, utf8(needle));
+const contains = (needle: string): LinePredicate =>
+  new ContainsPredicate(portableSearch, utf8(needle));
 
-function selectRows(test: LineTest, block: Block, wanted = true): number[] {
+function selectRows(test: LinePredicate, block: Block, wanted = true): number[] {
   const selection = new Selection();
   selection.fill(0, block.rows);
   selection.narrow(block, test, wanted);
@@ -62,13 +67,13 @@ test("a sparse selection is searched line by line with the same result", () => {
 });
 
 test("case-insensitive search folds ASCII by bytes and other text by Unicode rules", () => {
-  const check = (test: LineTest, line: string, expected: boolean) => {
+  const check = (test: LinePredicate, line: string, expected: boolean) => {
     const bytes = utf8(line);
     assert.equal(test.test(bytes, 0, bytes.length), expected, line);
   };
-  check(new FoldedTest("ab"), "aAb", true);
-  check(new FoldedTest("error1"), "ERRORQ", false);
-  check(new FoldedTest("k"), "\u212a", false); // The Kelvin sign is not ASCII.
+  check(new ContainsIgnoreCasePredicate("ab"), "aAb", true);
+  check(new ContainsIgnoreCasePredicate("error1"), "ERRORQ", false);
+  check(new ContainsIgnoreCasePredicate("k"), "\u212a", false); // The Kelvin sign is not ASCII.
   const regex = (match: string) =>
     compileLineFilter({ kind: "line-filter", op: "|~", match, ip: false, or: [] }, portableSearch)
       .test;

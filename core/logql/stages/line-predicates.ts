@@ -1,31 +1,46 @@
 /**
- * Predicates on the bytes of a line, applicable to one line or a whole block. A block is searched
- * once, from its first to its last selected line, and hits are mapped to lines.
+ * Predicates on the bytes of a log line, from which line filters are built. Each has two methods.
+ * `test(text, start, end)` checks a single line. `mark(block, rows, marks)` checks many lines of a
+ * block: `rows` holds ascending row numbers, and `marks[i]` is set to 1 if row `rows[i]` matches. A
+ * mark is never cleared, so calling several predicates with one array computes their OR.
+ *
+ * A block keeps all its lines in one buffer, with row r at text[starts[r], ends[r]). A substring
+ * search can therefore scan the buffer once and map the hits to rows, unless the block is
+ * `scattered`, which means that its lines are not stored in row order.
  */
 
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { findBytes, findFolded } from "./find-bytes.ts";
-import type { BlockTest } from "./selection.ts";
+import type { BlockPredicate } from "./selection.ts";
 
-export interface LineTest extends BlockTest {
+export interface LinePredicate extends BlockPredicate {
   test(text: Uint8Array, start: number, end: number): boolean;
 }
 
-/** Tests line by line, for sparse selections and predicates without a block search. */
-export function markEach(test: LineTest, block: Block, rows: Uint32Array, marks: Uint8Array): void {
+/** Implements `mark` by testing each unmarked row separately. */
+export function markEach(
+  predicate: LinePredicate,
+  block: Block,
+  rows: Uint32Array,
+  marks: Uint8Array,
+): void {
   const { text, starts, ends } = block;
   for (let index = 0; index < rows.length; index++) {
     const row = rows[index]!;
-    if (marks[index] === 0 && test.test(text, starts[row]!, ends[row]!)) marks[index] = 1;
+    if (marks[index] === 0 && predicate.test(text, starts[row]!, ends[row]!)) marks[index] = 1;
   }
 }
 
 /** Block search covers rows about sixteen times faster than line-by-line search. */
 const SPARSE_RATIO = 16;
 
-/** Compares bytes, because a block of a file may have other lines between its rows. */
+/**
+ * Whether the selected lines make up so little of the bytes from the first to the last that
+ * searching each is faster. It counts bytes rather than rows, because the buffer may hold other
+ * data between rows.
+ */
 function isSparse({ starts, ends }: Block, rows: Uint32Array): boolean {
   let remaining = ends[rows[rows.length - 1]!]! - starts[rows[0]!]!;
   for (let index = 0; index < rows.length && remaining > 0; index++)
@@ -34,7 +49,7 @@ function isSparse({ starts, ends }: Block, rows: Uint32Array): boolean {
 }
 
 /** Matches lines that contain the needle. */
-export class ContainsTest implements LineTest {
+export class ContainsPredicate implements LinePredicate {
   readonly #search: ByteSearch;
   readonly needle: Uint8Array;
 
@@ -61,26 +76,26 @@ export class ContainsTest implements LineTest {
     const area = limit < text.length ? text.subarray(0, limit) : text;
     const size = this.needle.length;
     let index = 0;
-    let at = starts[rows[0]!]!;
+    let searchOffset = starts[rows[0]!]!;
     for (;;) {
-      const hit = this.#search.indexOf(area, this.needle, at);
+      const hit = this.#search.indexOf(area, this.needle, searchOffset);
       if (hit < 0) return;
       while (index < rows.length && ends[rows[index]!]! < hit + size) index++;
       if (index === rows.length) return;
       const row = rows[index]!;
       if (hit < starts[row]!) {
-        at = starts[row]!;
+        searchOffset = starts[row]!;
         continue;
       }
       marks[index++] = 1;
       if (index === rows.length) return;
-      at = starts[rows[index]!]!;
+      searchOffset = starts[rows[index]!]!;
     }
   }
 }
 
-/** Like ContainsTest, ignoring ASCII case. */
-export class FoldedTest implements LineTest {
+/** Matches lines that contain the needle, ignoring ASCII case. */
+export class ContainsIgnoreCasePredicate implements LinePredicate {
   readonly needle: Uint8Array;
 
   /** The needle is ASCII. */
@@ -97,7 +112,7 @@ export class FoldedTest implements LineTest {
   }
 }
 
-export class AlwaysTest implements LineTest {
+export class MatchAllPredicate implements LinePredicate {
   test(): boolean {
     return true;
   }
@@ -107,37 +122,37 @@ export class AlwaysTest implements LineTest {
   }
 }
 
-/** Matches if any of the tests does. */
-export class AnyTest implements LineTest {
-  readonly #tests: readonly LineTest[];
+/** Matches if any of the predicates does. */
+export class AnyOfPredicate implements LinePredicate {
+  readonly #predicates: readonly LinePredicate[];
 
-  constructor(tests: readonly LineTest[]) {
-    this.#tests = tests;
+  constructor(predicates: readonly LinePredicate[]) {
+    this.#predicates = predicates;
   }
 
   test(text: Uint8Array, start: number, end: number): boolean {
-    return this.#tests.some((test) => test.test(text, start, end));
+    return this.#predicates.some((predicate) => predicate.test(text, start, end));
   }
 
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
-    for (const test of this.#tests) test.mark(block, rows, marks);
+    for (const predicate of this.#predicates) predicate.mark(block, rows, marks);
   }
 }
 
 /**
- * Wraps a per-line predicate. `required` are block-level prefilters that every matching line
- * passes.
+ * Wraps a function that tests one line. `mark` calls it only for the rows that pass all the given
+ * prefilters, so every matching line must pass them.
  */
-export class BytesTest implements LineTest {
+export class CallbackPredicate implements LinePredicate {
   readonly #testBytes: (text: Uint8Array, start: number, end: number) => boolean;
-  readonly #required: readonly BlockTest[];
+  readonly #prefilters: readonly BlockPredicate[];
 
   constructor(
     testBytes: (text: Uint8Array, start: number, end: number) => boolean,
-    required: readonly BlockTest[] = [],
+    prefilters: readonly BlockPredicate[] = [],
   ) {
     this.#testBytes = testBytes;
-    this.#required = required;
+    this.#prefilters = prefilters;
   }
 
   test(text: Uint8Array, start: number, end: number): boolean {
@@ -146,18 +161,18 @@ export class BytesTest implements LineTest {
 
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
     const { text, starts, ends } = block;
-    const requiredMarks = this.#required.map((test) => {
+    const prefilterMarks = this.#prefilters.map((predicate) => {
       const testMarks = new Uint8Array(rows.length);
-      test.mark(block, rows, testMarks);
+      predicate.mark(block, rows, testMarks);
       return testMarks;
     });
-    const [first] = requiredMarks;
+    const [first] = prefilterMarks;
     for (let index = 0; index < rows.length; index++) {
       if (first !== undefined) index = first.indexOf(1, index);
       if (index < 0) return;
       let isCandidate = marks[index] === 0;
-      for (let other = 1; other < requiredMarks.length; other++)
-        isCandidate &&= requiredMarks[other]![index] === 1;
+      for (let other = 1; other < prefilterMarks.length; other++)
+        isCandidate &&= prefilterMarks[other]![index] === 1;
       const row = rows[index]!;
       if (isCandidate && this.#testBytes(text, starts[row]!, ends[row]!)) marks[index] = 1;
     }

@@ -7,6 +7,7 @@ import type { LabelSet } from "./label-set.ts";
 /** The rewritten line of each row, or undefined if it is unchanged. */
 export type ChangedLines = readonly (string | undefined)[];
 
+/** The methods take an `index` from 0 to `count - 1`, which is a position in `rows`. */
 export class MatchedRows {
   readonly count: number;
   /** Indexes into the block, ascending. */
@@ -29,6 +30,7 @@ export class MatchedRows {
     this.#changed = changed;
   }
 
+  /** Whether a stage has rewritten any of the lines. */
   get isChanged(): boolean {
     return this.#changed !== undefined;
   }

@@ -8,13 +8,16 @@ import type { Labels } from "../../model/labels.ts";
 import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
 import type { BaseLabels } from "./base-labels.ts";
 import type { NameTable } from "./name-table.ts";
-import type { BlockTest, Selection } from "./selection.ts";
+import type { BlockPredicate, Selection } from "./selection.ts";
 import { TRAITS } from "./traits.ts";
 
 /** With more alternatives, prefiltering a row costs as much as building its labels. */
-const PAIRS_MAX = 16;
+const MAX_PAIRS = 16;
 
-/** A line passes only if its stream or metadata has one pair from each returned list. */
+/**
+ * Returns one list of alternative name-value pairs per condition. A line can pass the stages only
+ * if its stream or metadata has at least one pair from every list.
+ */
 export function findRequiredPairs(stages: readonly Stage[]): Labels[] {
   const end = stages.findIndex(({ kind }) => TRAITS[kind].isFilter !== true);
   return (end < 0 ? stages : stages.slice(0, end)).flatMap((stage) =>
@@ -30,7 +33,7 @@ function getFilterPairs(filter: LabelFilter): Labels[] {
       const [left] = getFilterPairs(filter.left);
       const [right] = getFilterPairs(filter.right);
       if (left === undefined || right === undefined) return [];
-      return left.length + right.length > PAIRS_MAX ? [] : [[...left, ...right]];
+      return left.length + right.length > MAX_PAIRS ? [] : [[...left, ...right]];
     }
     case "string": {
       const { name, op, value } = filter.matcher;
@@ -45,7 +48,7 @@ function getFilterPairs(filter: LabelFilter): Labels[] {
 /**
  * Keeps rows that have one of the values under any name. The label filter checks them afterwards.
  */
-export class MetadataPrefilter implements BlockTest {
+export class MetadataPrefilter implements BlockPredicate {
   readonly #ids: readonly number[];
   readonly #values: readonly string[];
 
@@ -54,10 +57,16 @@ export class MetadataPrefilter implements BlockTest {
     this.#values = pairs.map(([, value]) => value);
   }
 
+  /** Removes rows from the selection, unless the stream's labels (`base`) have one of the names. */
   narrow(block: Block, selection: Selection, base: BaseLabels): void {
     if (!this.#ids.some((id) => base.has(id))) selection.narrow(block, this, true);
   }
 
+  /**
+   * Sets `marks[i]` to 1 if row `rows[i]` has one of the values. Row r owns the pairs from
+   * `firsts[r]` up to `firsts[r + 1]`, and each pair is two indexes into `symbols`: name, then
+   * value.
+   */
   mark({ metadata }: Block, rows: Uint32Array, marks: Uint8Array): void {
     if (metadata === undefined) return;
     const { symbols, firsts, pairs } = metadata;

@@ -1,20 +1,22 @@
 /**
- * Adds a row's structured metadata to its labels. A block stores metadata as pairs of symbols,
- * which are indexes into a table of strings.
+ * Adds a row's structured metadata to its labels. A block stores its metadata strings once, in
+ * `symbols`, and refers to them by index. Pair p has its name index at `pairs[2 * p]` and its value
+ * index at `pairs[2 * p + 1]`. Row r owns the pairs from `firsts[r]` up to, but excluding,
+ * `firsts[r + 1]`. A name that the stream already has is renamed with the suffix `_extracted`.
  */
-import { metadataName, storedNameTest } from "../../lib/labels/metadata-name.ts";
+import { createStoredNameMatcher, metadataName } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 
 /** Sentinels used instead of a name ID. */
-const UNKNOWN = -1;
+const UNRESOLVED = -1;
 const NO_LABEL = -2;
 const IS_ERROR = -3;
 const IS_DETAILS = -4;
 
-const GROUPS_MAX = 255;
+const MAX_GROUPS = 255;
 
 export class MetadataReader {
   #symbols: readonly string[] = [];
@@ -34,12 +36,12 @@ export class MetadataReader {
   /** Adds the metadata of row `index` to the labels. */
   read(column: MetadataColumn, index: number, labels: LabelBuilder): void {
     if (column.symbols !== this.#symbols || labels.names.generation !== this.#generation) {
-      this.#start(column.symbols, labels.names.generation);
+      this.#resetCaches(column.symbols, labels.names.generation);
     }
     const { firsts, pairs } = column;
-    const last = firsts[index + 1]!;
+    const pairsEnd = firsts[index + 1]!;
     let isAnyRenamed = false;
-    for (let pair = firsts[index]!; pair < last; pair++) {
+    for (let pair = firsts[index]!; pair < pairsEnd; pair++) {
       if (this.#resolveId(pairs[2 * pair]!, labels) === NO_LABEL) continue;
       this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
       isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
@@ -47,23 +49,26 @@ export class MetadataReader {
     if (!isAnyRenamed) return;
     // Add the other pairs again, so that an explicit `x_extracted` overrides an `x` that was
     // renamed to it.
-    for (let pair = firsts[index]!; pair < last; pair++) {
+    for (let pair = firsts[index]!; pair < pairsEnd; pair++) {
       if (!this.#isRenamed(pairs[2 * pair]!, labels))
         this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
     }
   }
 
   /**
-   * Groups the rows to which `read` adds the same label, or none. Returns the group of each row and
-   * the first row of each group, or undefined if the rows have several names or many values.
+   * Groups rows by the value of their only relevant metadata label, so that the caller can process
+   * one row per group. Rows without the label form a group too. `groups[i]` is the group of
+   * `rows[i]`, and `firstRows[g]` is the first row of group g. Returns undefined if more than one
+   * name is relevant or there are too many values.
    */
   group({ symbols, firsts, pairs }: MetadataColumn, rows: Uint32Array, labels: LabelBuilder) {
     if (symbols !== this.#symbols || labels.names.generation !== this.#generation)
-      this.#start(symbols, labels.names.generation);
+      this.#resetCaches(symbols, labels.names.generation);
     const groups = new Uint8Array(rows.length);
     const firstRows: number[] = [];
-    // One more than the group of each value. The last element is for rows without the label.
-    const byValue = new Uint8Array(symbols.length + 1);
+    // Maps a value's symbol to its group + 1, or to 0 if it is new. The last element is for rows
+    // without the label.
+    const groupByValue = new Uint8Array(symbols.length + 1);
     let onlyName = -1;
     for (let index = 0; index < rows.length; index++) {
       const row = rows[index]!;
@@ -78,11 +83,11 @@ export class MetadataReader {
         if (value < symbols.length || pairs[2 * pair + 1]! >= symbols.length) return undefined;
         value = pairs[2 * pair + 1]!;
       }
-      if (byValue[value] === 0) {
-        if (firstRows.length === GROUPS_MAX) return undefined;
-        byValue[value] = firstRows.push(row);
+      if (groupByValue[value] === 0) {
+        if (firstRows.length === MAX_GROUPS) return undefined;
+        groupByValue[value] = firstRows.push(row);
       }
-      groups[index] = byValue[value]! - 1;
+      groups[index] = groupByValue[value]! - 1;
     }
     return { groups, firstRows };
   }
@@ -104,7 +109,7 @@ export class MetadataReader {
     // An out-of-range index reads as "", which is not a name.
     if (symbol >= this.#symbols.length) return NO_LABEL;
     let id = this.#ids[symbol]!;
-    if (id === UNKNOWN) {
+    if (id === UNRESOLVED) {
       const stored = this.#symbols[symbol]!;
       // Older versions of Loki stored names such as `http.method` as they were sent.
       const name = metadataName(stored);
@@ -124,10 +129,10 @@ export class MetadataReader {
     return (this.#hashes[symbol] = hashText(text));
   }
 
-  #start(symbols: readonly string[], generation: number): void {
+  #resetCaches(symbols: readonly string[], generation: number): void {
     this.#symbols = symbols;
     this.#generation = generation;
-    this.#ids = new Int32Array(symbols.length).fill(UNKNOWN);
+    this.#ids = new Int32Array(symbols.length).fill(UNRESOLVED);
     this.#hashes = new Int32Array(symbols.length);
   }
 }
@@ -140,7 +145,7 @@ export class MetadataRelevance {
   #isNeeded = false;
 
   constructor(wanted: ReadonlySet<string> | undefined) {
-    this.#isWanted = wanted && storedNameTest(new Set([...wanted, ERROR]));
+    this.#isWanted = wanted && createStoredNameMatcher(new Set([...wanted, ERROR]));
   }
 
   isRelevant(column: MetadataColumn | undefined): boolean {

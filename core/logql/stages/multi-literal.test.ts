@@ -4,13 +4,17 @@ import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
-import { ContainsTest, FoldedTest, type LineTest } from "./line-predicates.ts";
+import {
+  ContainsIgnoreCasePredicate,
+  ContainsPredicate,
+  type LinePredicate,
+} from "./line-predicates.ts";
 import { anyOf } from "./multi-literal.ts";
 
-const contains = (text: string) => new ContainsTest(portableSearch, utf8(text));
+const contains = (text: string) => new ContainsPredicate(portableSearch, utf8(text));
 
 /** Tests a line surrounded by unrelated bytes. */
-function passes(test: LineTest, line: string, padding = "ab"): boolean {
+function passes(test: LinePredicate, line: string, padding = "ab"): boolean {
   const text = utf8(padding + line + padding);
   return test.test(text, padding.length, text.length - padding.length);
 }
@@ -26,7 +30,10 @@ test("a multi-string search matches exactly when one of its strings does", () =>
       Array.from({ length: count }, () => word(letters, shortest + random.int(0, 4)));
     const exact = words("abBé\0", random.int(0, 60));
     const folded = words("abc", random.int(1, 5));
-    const combined = anyOf([...exact.map(contains), ...folded.map((text) => new FoldedTest(text))]);
+    const combined = anyOf([
+      ...exact.map(contains),
+      ...folded.map((text) => new ContainsIgnoreCasePredicate(text)),
+    ]);
     for (let round = 0; round < 20; round++) {
       const line = word("abcABé\0", random.int(0, 30));
       const want =
@@ -41,7 +48,7 @@ test("a multi-string search matches exactly when one of its strings does", () =>
 
 test("strings are tried individually only after many long partial matches", () => {
   let tries = 0;
-  class Counted extends ContainsTest {
+  class Counted extends ContainsPredicate {
     override test(text: Uint8Array, start: number, end: number): boolean {
       tries++;
       return super.test(text, start, end);

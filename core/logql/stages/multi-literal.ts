@@ -1,21 +1,30 @@
 /**
- * Searches a line for many literals in one pass. A table of prefix hashes selects candidate
- * positions, at which the sorted literals are binary-searched.
+ * Searches a line for any of many literals (needles) in one pass. The first few bytes of each
+ * needle are hashed into a table of flags. The search slides a window of that many bytes over the
+ * line, and where the window's hash is flagged, it binary-searches the sorted needles for a match.
+ * Each byte of the line is first mapped through a fold table, which lowercases it for a
+ * case-insensitive search.
  */
 import type { Block } from "../../model/block.ts";
 import { FOLD } from "./find-bytes.ts";
-import { AnyTest, ContainsTest, FoldedTest, type LineTest, markEach } from "./line-predicates.ts";
+import {
+  AnyOfPredicate,
+  ContainsIgnoreCasePredicate,
+  ContainsPredicate,
+  type LinePredicate,
+  markEach,
+} from "./line-predicates.ts";
 
 const IDENTITY = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 const HASH_BITS = 16;
-const PREFIX_LENGTH_MAX = 4;
+const MAX_PREFIX_LENGTH = 4;
 /**
  * After this many byte comparisons per byte of the line, the search falls back to one pass per
  * literal. This bounds the cost of long partial matches.
  */
-const COMPARISONS_PER_BYTE_MAX = 64;
+const MAX_COMPARISONS_PER_BYTE = 64;
 
-class MultiLiteralTest implements LineTest {
+class MultiLiteralPredicate implements LinePredicate {
   /**
    * The literals in sorted order. None is a prefix of another, so a binary search finds the only
    * one that can match at a position.
@@ -25,21 +34,21 @@ class MultiLiteralTest implements LineTest {
   /** The prefix length in bytes. */
   readonly #prefixLength: number;
   readonly #prefixes = new Uint8Array(1 << HASH_BITS);
-  readonly #fallback: LineTest;
-  #compared = 0;
+  readonly #fallback: LinePredicate;
+  #comparedBytes = 0;
 
-  /** Replaces the given tests, whose needles must be non-empty. */
-  constructor(tests: readonly ContainsTest[] | readonly FoldedTest[]) {
-    this.#fold = tests[0] instanceof FoldedTest ? FOLD : IDENTITY;
-    this.#fallback = new AnyTest(tests);
-    for (const needle of tests.map(({ needle }) => needle).sort(compareBytes)) {
+  /** Combines the given single-literal searches, whose needles must be non-empty. */
+  constructor(predicates: readonly ContainsPredicate[] | readonly ContainsIgnoreCasePredicate[]) {
+    this.#fold = predicates[0] instanceof ContainsIgnoreCasePredicate ? FOLD : IDENTITY;
+    this.#fallback = new AnyOfPredicate(predicates);
+    for (const needle of predicates.map(({ needle }) => needle).sort(compareBytes)) {
       const last = this.#needles.at(-1);
       if (last === undefined || this.#compare(last, needle, 0, needle.length) !== 0)
         this.#needles.push(needle);
     }
     this.#prefixLength = this.#needles.reduce(
       (least, { length }) => Math.min(least, length),
-      PREFIX_LENGTH_MAX,
+      MAX_PREFIX_LENGTH,
     );
     for (const needle of this.#needles) {
       const prefix = needle
@@ -53,13 +62,13 @@ class MultiLiteralTest implements LineTest {
     const fold = this.#fold;
     const prefixes = this.#prefixes;
     const prefixLength = this.#prefixLength;
-    const mask = -1 >>> (8 * (PREFIX_LENGTH_MAX - prefixLength));
-    this.#compared = 0;
+    const mask = -1 >>> (8 * (MAX_PREFIX_LENGTH - prefixLength));
+    this.#comparedBytes = 0;
     for (let at = start, recentBytes = 0; at < end; at++) {
       recentBytes = ((recentBytes << 8) | fold[text[at]!]!) & mask;
       if (prefixes[hashPrefix(recentBytes)] === 0 || at + 1 - prefixLength < start) continue;
       if (this.#matchesAt(text, at + 1 - prefixLength, end)) return true;
-      if (this.#compared > COMPARISONS_PER_BYTE_MAX * (end - start))
+      if (this.#comparedBytes > MAX_COMPARISONS_PER_BYTE * (end - start))
         return this.#fallback.test(text, start, end);
     }
     return false;
@@ -86,7 +95,7 @@ class MultiLiteralTest implements LineTest {
     const size = Math.min(needle.length, end - at);
     let matched = 0;
     while (matched < size && needle[matched] === fold[text[at + matched]!]) matched++;
-    this.#compared += matched;
+    this.#comparedBytes += matched;
     return matched < size ? needle[matched]! - fold[text[at + matched]!]! : needle.length - size;
   }
 }
@@ -106,20 +115,25 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
  * first is higher because the runtime's native search, which is case-sensitive, is about twenty
  * times faster per pass.
  */
-const EXACT_MIN = 16;
-const FOLDED_MIN = 2;
+const MIN_EXACT = 16;
+const MIN_FOLDED = 2;
 
 /**
- * Returns a test that matches if any of `tests` does, combining literal searches where that is
- * faster.
+ * Returns a predicate that matches if any of the given ones does, combining literal searches where
+ * that is faster.
  */
-export function anyOf(tests: readonly LineTest[]): LineTest {
-  const exact = tests.filter((test) => test instanceof ContainsTest);
-  const folded = tests.filter((test) => test instanceof FoldedTest);
+export function anyOf(predicates: readonly LinePredicate[]): LinePredicate {
+  const exact = predicates.filter((predicate) => predicate instanceof ContainsPredicate);
+  const folded = predicates.filter((predicate) => predicate instanceof ContainsIgnoreCasePredicate);
   const all = [
-    ...(exact.length < EXACT_MIN ? exact : [new MultiLiteralTest(exact)]),
-    ...(folded.length < FOLDED_MIN ? folded : [new MultiLiteralTest(folded)]),
-    ...tests.filter((test) => !(test instanceof ContainsTest || test instanceof FoldedTest)),
+    ...(exact.length < MIN_EXACT ? exact : [new MultiLiteralPredicate(exact)]),
+    ...(folded.length < MIN_FOLDED ? folded : [new MultiLiteralPredicate(folded)]),
+    ...predicates.filter(
+      (predicate) =>
+        !(
+          predicate instanceof ContainsPredicate || predicate instanceof ContainsIgnoreCasePredicate
+        ),
+    ),
   ];
-  return all.length === 1 ? all[0]! : new AnyTest(all);
+  return all.length === 1 ? all[0]! : new AnyOfPredicate(all);
 }

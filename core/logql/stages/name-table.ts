@@ -18,7 +18,7 @@ export function extractedName(name: string): string {
 }
 
 /** Above this count, parsed names are evicted before the next block. */
-const NAMES_MAX = 65_536;
+const MAX_NAMES = 65_536;
 
 export class NameTable {
   readonly #ids = new Map<string, number>();
@@ -33,6 +33,7 @@ export class NameTable {
     return this.#texts.length;
   }
 
+  /** Returns the ID of a name, assigning one if the name is new. */
   id(name: string): number {
     let id = this.#ids.get(name);
     if (id === undefined) {
@@ -69,9 +70,12 @@ export class NameTable {
     this.#pinnedCount = this.#texts.length;
   }
 
-  /** Must be called between blocks. Returns true if names were evicted. */
+  /**
+   * Evicts all unpinned names if there are too many, and returns whether it did. Call it only
+   * between blocks.
+   */
   trim(): boolean {
-    if (this.#texts.length <= NAMES_MAX + this.#pinnedCount) return false;
+    if (this.#texts.length <= MAX_NAMES + this.#pinnedCount) return false;
     for (let id = this.#pinnedCount; id < this.#texts.length; id++)
       this.#ids.delete(this.#texts[id]!);
     this.#texts.length = this.#pinnedCount;

@@ -11,8 +11,8 @@ const MINUS = 0x2d;
  * Integers of this many digits and powers of ten up to 22 are exact doubles, so only one rounding
  * occurs.
  */
-const DIGITS_MAX = 15;
-const POWERS = Array.from({ length: DIGITS_MAX + 1 }, (_, power) => 10 ** power);
+const MAX_DIGITS = 15;
+const POWERS = Array.from({ length: MAX_DIGITS + 1 }, (_, power) => 10 ** power);
 
 /**
  * The result of the last scan: all digits as an integer, the integer part, the decimal places and
@@ -40,7 +40,7 @@ function scan(bytes: Uint8Array, start: number, end: number): boolean {
   }
   const hasPoint = point >= 0;
   const count = at - start - (hasPoint ? 1 : 0);
-  if (count === 0 || count > DIGITS_MAX) return false;
+  if (count === 0 || count > MAX_DIGITS) return false;
   digits = value;
   places = hasPoint ? at - point - 1 : 0;
   if (!hasPoint) wholePart = value;
@@ -61,13 +61,13 @@ const U = 0x75;
 const M = 0x6d;
 const S = 0x73;
 const H = 0x68;
-const WHOLE_MAX = 1e9;
+const MAX_WHOLE = 1e9;
 
 /** Parses a duration with a single unit, such as `59.08ms`, into seconds. */
 export function parseSecondsFast(bytes: Uint8Array, start: number, end: number): number {
   if (!scan(bytes, start, end)) return Number.NaN;
   const unit = parseDurationUnit(bytes, unitStart, end);
-  if (unit === 0 || wholePart >= WHOLE_MAX || places > 9) return Number.NaN;
+  if (unit === 0 || wholePart >= MAX_WHOLE || places > 9) return Number.NaN;
   const scale = POWERS[places]!;
   const fraction = digits - wholePart * scale;
   // As in Go's time package, fractions of a nanosecond are truncated.

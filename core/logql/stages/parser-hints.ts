@@ -45,7 +45,7 @@ export function logHints(stages: readonly Stage[], used?: UsedFields): ParserHin
     stopsEarly: used?.stopsEarly ?? false,
     skipsObjects: false,
     preserveErrors: false,
-    early: (parser) => earlyFilters(stages, parser),
+    early: (parser) => findEarlyFilters(stages, parser),
     earlyErrors: true,
   };
 }
@@ -59,12 +59,16 @@ export interface MetricHintInput {
   readonly getTemplateFields: (stage: Stage) => readonly string[];
 }
 
+/**
+ * Returns the hints for a metric query. With a `by` grouping, parsers extract only the labels that
+ * the grouping, filters, templates and `unwrap` refer to.
+ */
 export function metricHints(input: MetricHintInput): ParserHints {
   const { grouping, stages } = input;
-  const early = (parser: Stage) => earlyFilters(stages, parser);
+  const early = (parser: Stage) => findEarlyFilters(stages, parser);
   // Without a `by` grouping, any label may matter.
   if (grouping === undefined || grouping.without) return logHints(stages);
-  const wanted = withBareNames(requiredNames(input));
+  const wanted = withBareNames(collectRequiredNames(input));
   return {
     skip: wanted.size === 0,
     wanted,
@@ -82,7 +86,7 @@ export function metricHints(input: MetricHintInput): ParserHints {
   };
 }
 
-function requiredNames({
+function collectRequiredNames({
   stages,
   unwrap,
   grouping,
@@ -102,7 +106,7 @@ function requiredNames({
   return names;
 }
 
-/** A label `x_extracted` comes from a field `x`. */
+/** Adds `x` for each name `x_extracted`, because that label comes from a field named `x`. */
 function withBareNames(names: ReadonlySet<string>): Set<string> {
   return new Set([...names].flatMap((name) => [name, bareName(name)]));
 }
@@ -112,7 +116,7 @@ function withBareNames(names: ReadonlySet<string>): Set<string> {
  * that label. Loki ignores such stages, so its `| logfmt | label_format a="x" | a="x"` loses lines
  * that had another `a`.
  */
-function earlyFilters(stages: readonly Stage[], parser: Stage): Map<string, LabelFilter> {
+function findEarlyFilters(stages: readonly Stage[], parser: Stage): Map<string, LabelFilter> {
   const early = new Map<string, LabelFilter>();
   const changed = new Set<string>();
   /** The labels that survive the `keep` stages so far, or undefined if there was none. */
@@ -152,6 +156,7 @@ function changedNames(stage: Stage): string[] {
   }
 }
 
+/** Returns the label that a filter tests, or undefined for `and` and `or`. */
 export function getLabelName(filter: LabelFilter): string | undefined {
   switch (filter.kind) {
     case "and":
@@ -172,7 +177,7 @@ function addFilterNames(filter: LabelFilter, names: Set<string>): void {
 }
 
 /** Whether the object with the flattened name `prefix` may contain a needed label. */
-export function wantsInside(hints: ParserHints, prefix: string): boolean {
+export function wantsNestedFields(hints: ParserHints, prefix: string): boolean {
   if (hints.wanted === undefined || !hints.skipsObjects) return true;
   for (const name of hints.wanted) if (name.startsWith(prefix)) return true;
   return false;

@@ -20,11 +20,11 @@ interface Token {
 const END: Token = { kind: "$end", text: "" };
 
 export function parseJsonPath(text: string): PathStep[] {
-  return new PathParser(text, "FIELD").json();
+  return new PathParser(text, "FIELD").parseJsonPath();
 }
 
 export function parseLogfmtKey(text: string): string {
-  return new PathParser(text, "KEY").logfmt();
+  return new PathParser(text, "KEY").parseLogfmtKey();
 }
 
 const SPACE = /[ \t\n]*/y;
@@ -37,7 +37,7 @@ const PUNCTUATION: Readonly<Record<string, TokenKind>> = { ".": "DOT", "[": "LSB
 class PathParser {
   readonly #text: string;
   readonly #wordKind: TokenKind;
-  #at = 0;
+  #offset = 0;
   #token: Token = END;
   /** An unrecognized character. A syntax error takes precedence over it. */
   #unknownChar: string | undefined;
@@ -48,7 +48,7 @@ class PathParser {
     this.#advance();
   }
 
-  json(): PathStep[] {
+  parseJsonPath(): PathStep[] {
     const steps: PathStep[] = [this.#parseFirstStep()];
     for (;;) {
       const { kind } = this.#token;
@@ -58,15 +58,15 @@ class PathParser {
       } else if (kind === "LSB") steps.push(this.#parseBracket());
       else break;
     }
-    this.#finish();
+    this.#expectEnd();
     return steps;
   }
 
-  logfmt(): string {
+  parseLogfmtKey(): string {
     const { kind, text } = this.#token;
     if (kind !== "STRING" && kind !== "KEY") throw this.#unexpected("STRING", "KEY");
     this.#advance();
-    this.#finish();
+    this.#expectEnd();
     return text;
   }
 
@@ -93,7 +93,7 @@ class PathParser {
     return token;
   }
 
-  #finish(): void {
+  #expectEnd(): void {
     if (this.#token.kind !== "$end") throw this.#unexpected();
     if (this.#unknownChar !== undefined)
       throw this.#createError(`unexpected char ${this.#unknownChar}`);
@@ -120,11 +120,11 @@ class PathParser {
     if (quoted !== undefined) return { kind: "STRING", text: quoted };
     const index = this.#consume(INDEX);
     if (index !== undefined) return { kind: "INDEX", text: index };
-    const char = [...this.#text.slice(this.#at, this.#at + 2)][0];
+    const char = [...this.#text.slice(this.#offset, this.#offset + 2)][0];
     const punctuation =
       char === undefined || this.#wordKind === "KEY" ? undefined : PUNCTUATION[char];
     if (punctuation !== undefined) {
-      this.#at++;
+      this.#offset++;
       return { kind: punctuation, text: char! };
     }
     this.#unknownChar = char;
@@ -133,10 +133,10 @@ class PathParser {
 
   /** Consumes a match at the current offset and returns its first group, or the whole match. */
   #consume(pattern: RegExp): string | undefined {
-    pattern.lastIndex = this.#at;
+    pattern.lastIndex = this.#offset;
     const match = pattern.exec(this.#text);
     if (match === null) return undefined;
-    this.#at += match[0].length;
+    this.#offset += match[0].length;
     return match[1] ?? match[0];
   }
 }

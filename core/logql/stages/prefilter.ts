@@ -5,65 +5,77 @@
  */
 
 import { utf8 } from "../../lib/bytes/text.ts";
-import { storedNameTest } from "../../lib/labels/metadata-name.ts";
+import { createStoredNameMatcher } from "../../lib/labels/metadata-name.ts";
 import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import type { BaseLabels } from "./base-labels.ts";
-import { createJsonFieldTests } from "./json-prefilter.ts";
-import { ContainsTest, type LineTest } from "./line-predicates.ts";
+import { createJsonFieldPrefilters } from "./json-prefilter.ts";
+import { ContainsPredicate, type LinePredicate } from "./line-predicates.ts";
 import { anyOf } from "./multi-literal.ts";
 import { bareName, type NameTable } from "./name-table.ts";
 import type { LokiStage } from "./reorder.ts";
-import type { BlockTest, Selection } from "./selection.ts";
+import type { BlockPredicate, Selection } from "./selection.ts";
 import { TRAITS } from "./traits.ts";
 
 /** The number of rows after which the prefilter's selectivity is judged. */
 const TRIAL_ROWS = 4096;
 /** The prefilter is disabled if a larger share of rows passes. */
-const PASS_RATIO_MAX = 0.7;
+const MAX_PASS_RATIO = 0.7;
 
+/**
+ * Applies a cheap check that every row passing the filter on one label must also pass. It disables
+ * itself if it drops too few rows.
+ */
 export class Prefilter {
-  readonly #isName: (symbol: string) => boolean;
+  readonly #matchesName: (symbol: string) => boolean;
   readonly #id: number;
-  readonly #test: BlockTest;
+  readonly #predicate: BlockPredicate;
   #symbols: readonly string[] | undefined;
   #isInMetadata = false;
   #rowsTested = 0;
   #rowsPassed = 0;
 
-  constructor(name: string, id: number, test: BlockTest) {
-    this.#isName = storedNameTest(new Set([name, bareName(name)]));
+  constructor(name: string, id: number, predicate: BlockPredicate) {
+    this.#matchesName = createStoredNameMatcher(new Set([name, bareName(name)]));
     this.#id = id;
-    this.#test = test;
+    this.#predicate = predicate;
   }
 
+  /**
+   * Removes the rows that fail the check from the selection. It does nothing if the label could
+   * come from the stream's labels (`base`) or from metadata instead of the line.
+   */
   narrow(block: Block, selection: Selection, base: BaseLabels): void {
-    if (this.#isDisabled || base.has(this.#id) || this.#isMetadata(block)) return;
+    if (this.#isDisabled || base.has(this.#id) || this.#mayComeFromMetadata(block)) return;
     this.#rowsTested += selection.count;
-    selection.narrow(block, this.#test, true);
+    selection.narrow(block, this.#predicate, true);
     this.#rowsPassed += selection.count;
   }
 
   get #isDisabled(): boolean {
-    return this.#rowsTested > TRIAL_ROWS && this.#rowsPassed > PASS_RATIO_MAX * this.#rowsTested;
+    return this.#rowsTested > TRIAL_ROWS && this.#rowsPassed > MAX_PASS_RATIO * this.#rowsTested;
   }
 
   /**
    * Whether the block's structured metadata could supply the label, with or without the
    * `_extracted` suffix.
    */
-  #isMetadata({ metadata }: Block): boolean {
+  #mayComeFromMetadata({ metadata }: Block): boolean {
     if (metadata === undefined) return false;
     if (metadata.symbols !== this.#symbols) {
       this.#symbols = metadata.symbols;
-      this.#isInMetadata = metadata.symbols.some(this.#isName);
+      this.#isInMetadata = metadata.symbols.some(this.#matchesName);
     }
     return this.#isInMetadata;
   }
 }
 
+/**
+ * Creates prefilters for the label filters, up to the first stage after which a label's value might
+ * not appear in the stored line.
+ */
 export function createPrefilters(
   stages: readonly LokiStage[],
   names: NameTable,
@@ -77,12 +89,12 @@ export function createPrefilters(
     mayBeEscaped ||= values === "escaped";
     if (stage.kind !== "label-filter") continue;
     for (const { name, literals } of findRequiredLiterals(stage.filter)) {
-      const test = createLineTest(literals, search, mayBeEscaped);
-      if (test !== undefined) prefilters.push(new Prefilter(name, names.id(name), test));
+      const predicate = createLinePredicate(literals, search, mayBeEscaped);
+      if (predicate !== undefined) prefilters.push(new Prefilter(name, names.id(name), predicate));
     }
   }
-  for (const test of createJsonFieldTests(stages))
-    prefilters.push(new Prefilter(test.name, names.id(test.name), test));
+  for (const predicate of createJsonFieldPrefilters(stages))
+    prefilters.push(new Prefilter(predicate.name, names.id(predicate.name), predicate));
   return prefilters;
 }
 
@@ -109,15 +121,15 @@ function getLiterals(filter: Simplified<"label">): readonly string[] {
 }
 
 /** Returns undefined if a literal has no searchable part. */
-function createLineTest(
+function createLinePredicate(
   literals: readonly string[],
   search: ByteSearch,
   mayBeEscaped: boolean,
-): LineTest | undefined {
+): LinePredicate | undefined {
   const needles = literals.map(longestVerbatimPart);
   if (needles.includes("")) return undefined;
   const texts = mayBeEscaped ? [...needles, "\\"] : needles;
-  return anyOf(texts.map((text) => new ContainsTest(search, utf8(text))));
+  return anyOf(texts.map((text) => new ContainsPredicate(search, utf8(text))));
 }
 
 /**

@@ -6,7 +6,9 @@
 import type { ExtensionStage, LineFilterStage, Stage } from "../syntax/ast-stages.ts";
 import { TRAITS } from "./traits.ts";
 
+/** A stage that Loki also has, as opposed to an extension such as `sort`. */
 export type LokiStage = Exclude<Stage, ExtensionStage>;
+/** Any Loki stage other than a line filter. */
 export type WorkStage = Exclude<LokiStage, LineFilterStage>;
 
 /**
@@ -19,17 +21,17 @@ export interface StageGroup {
 }
 
 export function reorder(stages: readonly LokiStage[]): StageGroup[] {
-  const segments: { filters: LineFilterStage[]; work: WorkStage[] }[] = [];
+  const groups: { filters: LineFilterStage[]; work: WorkStage[] }[] = [];
   let current = { filters: [] as LineFilterStage[], work: [] as WorkStage[] };
   for (const stage of stages) {
     if (stage.kind === "line-filter") current.filters.push(stage);
     else current.work.push(stage);
     if (TRAITS[stage.kind].replacesLine !== true) continue;
-    segments.push(current);
+    groups.push(current);
     current = { filters: [], work: [] };
   }
-  segments.push(current);
-  return segments;
+  groups.push(current);
+  return groups;
 }
 
 export function isExtensionStage(stage: Stage): stage is ExtensionStage {

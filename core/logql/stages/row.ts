@@ -85,10 +85,10 @@ export class Row {
   #encode(): void {
     const line = this.#line!;
     // Undecoded label values point into the old line, so they are decoded first.
-    this.labels.moveTo(this.#scratch);
+    this.labels.switchBuffer(this.#scratch);
     if (this.#scratch.length < 3 * line.length) {
       this.#scratch = new Uint8Array(Math.max(4096, 4 * line.length));
-      this.labels.moveTo(this.#scratch);
+      this.labels.switchBuffer(this.#scratch);
     }
     this.text = this.#scratch;
     this.start = 0;

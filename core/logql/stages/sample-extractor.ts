@@ -1,6 +1,9 @@
 /**
- * Extracts the samples of a range aggregation from blocks. Each row that passes the stages yields a
- * value and its grouping labels.
+ * Extracts the samples of a range aggregation, such as `rate({app="x"} | json [5m])`, from blocks
+ * of log rows. Each row that passes the stages yields a value and its grouping labels. An Extractor
+ * is compiled once per query and creates a StreamExtractor for each stream. In general the stages
+ * run on every row. If they read only labels, they run just once per block, or once per distinct
+ * value of the structured metadata.
  */
 import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
@@ -30,13 +33,13 @@ import { templateFields } from "./template.ts";
 import { TRAITS } from "./traits.ts";
 import { UnwrapValue } from "./unwrap.ts";
 
-/** Whether a row is in a window of the query. */
+/** Whether a row's timestamp lies in a time window that the query aggregates. */
 type InWindow = (block: Block, row: number) => boolean;
 
 export interface ExtractorOptions extends StageRunnerOptions {
   /**
-   * Tells whether a row is inside a query window. Errors in other rows are ignored. By default, any
-   * row's error fails the query.
+   * By default, an error in any row fails the query. If this is set, errors are ignored in the rows
+   * for which it returns false, which lie outside all query windows.
    */
   readonly counts?: InWindow;
   /**
@@ -87,8 +90,8 @@ type ValueSource = "one" | "bytes" | UnwrapValue;
 export class Extractor {
   readonly #runner: StageRunner;
   readonly #projection: Projection;
-  readonly #value: ValueSource;
-  readonly #metadata: MetadataRelevance;
+  readonly #valueSource: ValueSource;
+  readonly #metadataRelevance: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
   readonly #metadataReader: MetadataReader | undefined;
@@ -102,11 +105,12 @@ export class Extractor {
     const hints = options.usedFields
       ? logHints(stages, options.usedFields)
       : sampleHints(aggregation);
-    this.#value = unwrap !== undefined ? new UnwrapValue(unwrap, names) : isBytes ? "bytes" : "one";
+    this.#valueSource =
+      unwrap !== undefined ? new UnwrapValue(unwrap, names) : isBytes ? "bytes" : "one";
     this.#projection = createProjection(options.output ?? sampleGrouping(aggregation), names);
     this.#runner = new StageRunner(names, stages, hints, options);
     const onlyFilters = stages.every(({ kind }) => TRAITS[kind].isFilter);
-    this.#metadata = new MetadataRelevance(onlyFilters ? hints.wanted : undefined);
+    this.#metadataRelevance = new MetadataRelevance(onlyFilters ? hints.wanted : undefined);
     this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#isInWindow = options.counts ?? (() => true);
     this.#keepsFailures = options.keepsFailures ?? false;
@@ -117,8 +121,8 @@ export class Extractor {
     if (extractor === undefined) {
       const state = new StreamState(this.#runner, stream, this.#projection);
       extractor = new StreamExtractor(this.#runner, state, {
-        value: this.#value,
-        metadata: this.#metadata,
+        value: this.#valueSource,
+        metadata: this.#metadataRelevance,
         projected: this.#metadataReader,
         counts: this.#isInWindow,
         keepsFailures: this.#keepsFailures,
@@ -132,6 +136,7 @@ export class Extractor {
 interface ExtractorDeps {
   readonly value: ValueSource;
   readonly metadata: MetadataRelevance;
+  /** A reader of only the metadata names that the query needs, if those are known. */
   readonly projected: MetadataReader | undefined;
   readonly counts: InWindow;
   readonly keepsFailures: boolean;
@@ -141,8 +146,8 @@ export class StreamExtractor {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
   readonly #metadataReader: MetadataReader | undefined;
-  readonly #value: ValueSource;
-  readonly #metadata: MetadataRelevance;
+  readonly #valueSource: ValueSource;
+  readonly #metadataRelevance: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
 
@@ -154,8 +159,8 @@ export class StreamExtractor {
     this.#runner = runner;
     this.#state = state;
     this.#metadataReader = projected;
-    this.#value = value;
-    this.#metadata = metadata;
+    this.#valueSource = value;
+    this.#metadataRelevance = metadata;
     this.#isInWindow = counts;
     this.#keepsFailures = keepsFailures;
   }
@@ -171,18 +176,26 @@ export class StreamExtractor {
     this.#state.refresh();
     const selection = this.#runner.select(block, rows, this.#state.base);
     if (selection.count === 0) return NO_SAMPLES;
-    const value = this.#value;
-    const isUniform = this.#runner.labelsOnly && !this.#metadata.isRelevant(block.metadata);
-    if (typeof value !== "string") return this.#runEach(block, selection, value);
-    if (isUniform) return this.#runOnce(block, selection, value);
-    return this.#runDistinct(block, selection, value) ?? this.#runEach(block, selection, value);
+    const value = this.#valueSource;
+    const isUniform =
+      this.#runner.labelsOnly && !this.#metadataRelevance.isRelevant(block.metadata);
+    if (typeof value !== "string") return this.#runPerRow(block, selection, value);
+    if (isUniform) return this.#runPerBlock(block, selection, value);
+    return (
+      this.#runPerMetadataValue(block, selection, value) ?? this.#runPerRow(block, selection, value)
+    );
   }
 
   /**
-   * Processes one row for each value of the metadata, as in a count by level. Returns undefined if
-   * anything else can affect a row, or if there are many values.
+   * Fast path for queries such as a count by level: runs the stages on one row per distinct
+   * metadata value, and applies the result to the other rows with that value. Returns undefined if
+   * the fast path does not apply.
    */
-  #runDistinct(block: Block, selection: Selection, value: "one" | "bytes"): Samples | undefined {
+  #runPerMetadataValue(
+    block: Block,
+    selection: Selection,
+    value: "one" | "bytes",
+  ): Samples | undefined {
     const { metadata } = block;
     const reader = this.#metadataReader;
     if (!this.#runner.labelsOnly || metadata === undefined || reader === undefined)
@@ -197,25 +210,25 @@ export class StreamExtractor {
       sets.push(passes ? this.#state.sets.resolve(builder) : undefined);
     }
     const kept = selection.copy();
-    const labels = keepLabelled(kept, grouped.groups, sets);
+    const labels = compactPassingRows(kept, grouped.groups, sets);
     const count = labels.length;
     const rows = truncateArray(kept, count);
     return { count, rows, labels, values: value === "one" ? ones(count) : lineSizes(block, rows) };
   }
 
   /** Fast path: if the stages read only stream labels, the result of one row applies to all. */
-  #runOnce(block: Block, selection: Selection, value: "one" | "bytes"): Samples {
+  #runPerBlock(block: Block, selection: Selection, value: "one" | "bytes"): Samples {
     const { row } = this.#runner;
     if (!this.#runner.process(block, selection.row(0), this.#state.base)) return NO_SAMPLES;
     // Whether a failed row matters depends on its timestamp.
-    if (hasFailed(row)) return this.#runEach(block, selection, value);
+    if (hasFailed(row)) return this.#runPerRow(block, selection, value);
     const labels = this.#state.sets.resolve(row.labels);
     const rows = selection.copy();
     const values = value === "one" ? ones(rows.length) : lineSizes(block, rows);
     return { count: rows.length, rows, labels, values };
   }
 
-  #runEach(block: Block, selection: Selection, value: ValueSource): Samples {
+  #runPerRow(block: Block, selection: Selection, value: ValueSource): Samples {
     const { row } = this.#runner;
     const rows = new Uint32Array(selection.count);
     const values = new Float64Array(selection.count);
@@ -252,8 +265,11 @@ export class StreamExtractor {
   }
 }
 
-/** Moves the rows whose group has a label set to the front, and returns their sets. */
-function keepLabelled(
+/**
+ * Compacts `rows` in place to those that passed, and returns their label sets. `groups[i]` is the
+ * group of `rows[i]`, and `sets[g]` is undefined if group g was dropped.
+ */
+function compactPassingRows(
   rows: Uint32Array,
   groups: Uint8Array,
   sets: readonly (LabelSet | undefined)[],

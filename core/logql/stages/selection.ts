@@ -37,15 +37,15 @@ export class Selection {
     return this.#rows.slice(0, this.count);
   }
 
-  /** Keeps the rows whose test result equals `wanted`. */
-  narrow(block: Block, test: BlockTest, wanted: boolean): void {
+  /** Keeps the rows that match the predicate or, if `wanted` is false, those that do not. */
+  narrow(block: Block, predicate: BlockPredicate, wanted: boolean): void {
     const marks = this.#marks.subarray(0, this.count);
     marks.fill(0);
-    test.mark(block, this.view(), marks);
+    predicate.mark(block, this.view(), marks);
     this.keep(marks, wanted ? 1 : 0);
   }
 
-  /** Keeps the rows whose mark is `wanted`. */
+  /** Keeps the i-th selected row if `marks[i]` equals `wanted`. */
   keep(marks: Uint8Array, wanted: number): void {
     const rows = this.#rows;
     let kept = 0;
@@ -57,7 +57,7 @@ export class Selection {
 }
 
 /** A condition that is evaluated for many rows of a block in one call. */
-export interface BlockTest {
+export interface BlockPredicate {
   /** Sets `marks[i]` to 1 for each `rows[i]` that passes, and leaves the others alone. Rows ascend. */
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void;
 }

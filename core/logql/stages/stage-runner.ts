@@ -1,13 +1,15 @@
 /**
- * Runs a query's compiled stages on rows. All streams of the query share one runner, whose row
- * state is valid only during a call.
+ * Runs a query's compiled stages on blocks of log rows. For each block, the caller first calls
+ * `trim`, then `select` to apply the filters that work on a whole block, and then `process` for
+ * each selected row. The resulting line and labels are in `row` until the next row is processed.
+ * All streams of a query share one runner, and pass their own labels as `base`.
  */
 import { TemplateBudget } from "../../lib/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { BaseLabels } from "./base-labels.ts";
-import { builderHints, compileStages, type Substitute } from "./compile.ts";
+import { compileStages, createBuilderHints, type Substitute } from "./compile.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import { LabelBuilder } from "./label-builder.ts";
 import { LabelSetInterner } from "./label-set.ts";
@@ -45,7 +47,7 @@ export interface RowRange {
 }
 
 const ERROR_LABELS = [ERROR, DETAILS];
-const LABEL_BYTES_MAX = 256 * 1024 * 1024;
+const MAX_LABEL_BYTES = 256 * 1024 * 1024;
 const NO_STREAM = new BaseLabels([], new NameTable());
 
 export class StageRunner {
@@ -92,9 +94,9 @@ export class StageRunner {
     ];
     // Streams retain these IDs, so they must be pinned.
     for (const name of ERROR_LABELS) names.id(name);
-    this.row = new Row(new LabelBuilder(names, NO_STREAM, builderHints(hints, names)));
+    this.row = new Row(new LabelBuilder(names, NO_STREAM, createBuilderHints(hints, names)));
     this.sets = new LabelSetInterner({
-      bytesMax: options.labelBytesMax ?? LABEL_BYTES_MAX,
+      bytesMax: options.labelBytesMax ?? MAX_LABEL_BYTES,
       categorize: options.categorize ?? false,
     });
     names.pinAll();
@@ -150,6 +152,7 @@ export class StreamState {
     this.sets = new LabelSetCache(this.base, runner.sets, runner.names, projection);
   }
 
+  /** Clears the caches if label names have been evicted, which invalidates their IDs. */
   refresh(): void {
     if (this.#generation === this.#names.generation) return;
     this.#generation = this.#names.generation;

@@ -5,7 +5,7 @@
 import { LimitExceeded } from "../../model/errors.ts";
 
 /** The limit on output beyond the per-row allowance, in UTF-16 units summed over all rows. */
-const GROWTH_MAX = 2 * 1024 * 1024;
+const MAX_GROWTH = 2 * 1024 * 1024;
 
 /** The output always allowed per row, in addition to four times the line size. */
 const ROW_ALLOWANCE = 1024;
@@ -17,14 +17,14 @@ export class GrowthLimiter {
    * Records a template's output for an input line of `lineSize` bytes. Throws LimitExceeded once
    * the total excess is over the limit.
    */
-  count(text: string, lineSize: number): void {
+  recordOutput(text: string, lineSize: number): void {
     const excess = text.length - ROW_ALLOWANCE - 4 * lineSize;
     if (excess <= 0) return;
     this.#excess += excess;
-    if (this.#excess > GROWTH_MAX) {
+    if (this.#excess > MAX_GROWTH) {
       throw new LimitExceeded(
         "template_growth",
-        `templates make ${this.#excess} characters more than four times what they read, the limit template_growth is ${GROWTH_MAX}`,
+        `templates make ${this.#excess} characters more than four times what they read, the limit template_growth is ${MAX_GROWTH}`,
       );
     }
   }

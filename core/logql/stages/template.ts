@@ -40,7 +40,7 @@ export class LabelTemplate {
   execute(data: TemplateData, row: Row): TemplateResult {
     try {
       const text = this.#template.execute(data, row);
-      this.#growth.count(text, row.storedSize);
+      this.#growth.recordOutput(text, row.storedSize);
       return { text, error: undefined };
     } catch (error) {
       if (!(error instanceof TemplateError)) throw error;
@@ -84,8 +84,8 @@ function getFields(text: string): readonly string[] {
   }
 }
 
-/** A live view of the labels. */
-export function liveData(labels: LabelBuilder): TemplateData {
+/** Returns template data that reflects later changes to the labels. */
+export function createLiveData(labels: LabelBuilder): TemplateData {
   return {
     get(name) {
       if (name === ERROR && labels.error !== "") return labels.error;
@@ -96,8 +96,8 @@ export function liveData(labels: LabelBuilder): TemplateData {
   };
 }
 
-/** A snapshot of the labels. */
-export function frozenData(labels: LabelBuilder): TemplateData {
+/** Returns template data with a copy of the current labels. */
+export function createSnapshotData(labels: LabelBuilder): TemplateData {
   const frozen = snapshot(labels);
   return { get: (name) => frozen.get(name), all: () => frozen };
 }

@@ -3,7 +3,7 @@
  * It also applies the label filters that follow.
  */
 import type { Unwrap } from "../syntax/ast.ts";
-import type { LabelTest } from "./label-builder.ts";
+import type { LabelPredicate } from "./label-builder.ts";
 import { compileLabelFilter } from "./label-filter.ts";
 import type { NameTable } from "./name-table.ts";
 import { QUANTITIES, type Quantity, readQuantity } from "./quantity.ts";
@@ -24,7 +24,7 @@ export function unwrapQuantity({ conversion }: Unwrap): Quantity {
 export class UnwrapValue {
   readonly #id: number;
   readonly #conversion: Quantity;
-  readonly #filters: readonly LabelTest[];
+  readonly #filters: readonly LabelPredicate[];
 
   constructor(unwrap: Unwrap, names: NameTable) {
     this.#id = names.id(unwrap.name);

@@ -5,7 +5,10 @@ import { BadRequest } from "../../model/errors.ts";
 import { getQueryAdvice } from "./advice.ts";
 import { parseQuery } from "./parse.ts";
 
-/** The brackets ⟦ ⟧ mark the expected highlight. */
+/**
+ * Asserts the advice for an invalid query. In `marked`, the brackets ⟦ ⟧ enclose the expected
+ * highlight. `message` defaults to the query's parse error.
+ */
 function check(marked: string, fix: string | undefined, message?: string): void {
   const query = marked.replace(/[⟦⟧]/g, "");
   const advice = getQueryAdvice(query, message ?? getParseError(query));

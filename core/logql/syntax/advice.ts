@@ -25,7 +25,7 @@ export function getQueryAdvice(query: string, message: string): Advice | undefin
   const found = new Diagnosis(
     text,
     findParseError(text) ?? { message, offset: undefined },
-  ).advice();
+  ).findAdvice();
   if (found === undefined) return undefined;
   const toQueryOffset = (offset: number) => Math.max(0, offset - selector.length);
   return { ...found, start: toQueryOffset(found.start), end: toQueryOffset(found.end) };
@@ -58,6 +58,10 @@ const PIPE = tokenKind("|");
 const OPEN = tokenKind("(");
 const RANGE = tokenKind("RANGE");
 
+/**
+ * Tries a series of heuristics on the tokens around a parse error. Each `#check…` method returns
+ * advice, or undefined if its kind of mistake does not apply.
+ */
 class Diagnosis {
   readonly #text: string;
   readonly #message: string;
@@ -74,7 +78,7 @@ class Diagnosis {
     this.#errorIndex = this.#tokens.findIndex((token) => token.offset === offset);
   }
 
-  advice(): Advice | undefined {
+  findAdvice(): Advice | undefined {
     const offset = this.#offset;
     if (offset === undefined || this.#text.trim() === "")
       return getSemanticAdvice(this.#text, this.#message, this.#tokens);
@@ -85,15 +89,15 @@ class Diagnosis {
       this.#checkRange(offset) ??
       this.#checkWord() ??
       this.#checkEnd() ??
-      this.#mark(offset, undefined)
+      this.#highlight(offset, undefined)
     );
   }
 
-  #mark(offset: number, fix: string | undefined): Advice {
-    return markAt(this.#text, offset, fix);
+  #highlight(offset: number, fix: string | undefined): Advice {
+    return highlightAt(this.#text, offset, fix);
   }
 
-  #token(distance: number): Token | undefined {
+  #tokenNearError(distance: number): Token | undefined {
     return this.#errorIndex < 0 ? undefined : this.#tokens[this.#errorIndex + distance];
   }
 
@@ -107,18 +111,18 @@ class Diagnosis {
     const name = describeConfusable(char);
     if (name === undefined) return undefined;
     const replacement = /one character for (\S+)/.exec(name)?.[1];
-    if (replacement !== undefined) return this.#mark(start, `write ${replacement}`);
+    if (replacement !== undefined) return this.#highlight(start, `write ${replacement}`);
     const fix = isConfusableQuote(char)
       ? 'use double quotes, "…"'
       : isConfusableSpace(char)
         ? "delete it or use a plain space"
         : "use the ASCII character";
-    return this.#mark(start, `this is ${name}: ${fix}`);
+    return this.#highlight(start, `this is ${name}: ${fix}`);
   }
 
   /** Recognizes syntax of other languages, starting up to two tokens before the error. */
   #checkCommonMistake(offset: number): Advice | undefined {
-    const tokens = [-2, -1].map((distance) => this.#token(distance)?.offset ?? offset);
+    const tokens = [-2, -1].map((distance) => this.#tokenNearError(distance)?.offset ?? offset);
     return findCommonMistake(this.#text, offset, [...tokens, offset]);
   }
 
@@ -131,26 +135,27 @@ class Diagnosis {
       return { start: offset, end, fix: `use double quotes: ${JSON.stringify(inner)}` };
     }
     if (this.#message.includes("literal not terminated")) {
-      return this.#mark(offset, "the string that begins here has no closing quote");
+      return this.#highlight(offset, "the string that begins here has no closing quote");
     }
     if (/invalid (char escape|syntax)/.test(this.#message) && rest.startsWith('"')) {
       const whole = /^"((?:[^"\\]|\\.)*)"/su.exec(rest);
       const fix = "a backslash is literal only in backticks";
-      if (whole === null) return this.#mark(offset, fix);
+      if (whole === null) return this.#highlight(offset, fix);
       const end = offset + whole[0].length;
       return { start: offset, end, fix: `${fix}: \`${whole[1]}\`` };
     }
     if (!/expecting STRING/.test(this.#message)) {
-      const before = this.#token(-1);
+      const before = this.#tokenNearError(-1);
       if (!/unexpected STRING/.test(this.#message) || before === undefined) return undefined;
       const string = /^("(?:[^"\\]|\\.)*"|`[^`]*`)/su.exec(rest)?.[0] ?? '"…"';
       const fix = `to search lines for it: |= ${string}`;
       return { start: offset, end: offset + string.length, fix };
     }
     const word = /^[^\s{}()|,"`]+/u.exec(rest)?.[0];
-    if (rest.trim() === "") return this.#mark(offset, 'a string in double quotes is missing: "…"');
+    if (rest.trim() === "")
+      return this.#highlight(offset, 'a string in double quotes is missing: "…"');
     if (word === undefined) {
-      return this.#mark(
+      return this.#highlight(
         offset,
         rest.startsWith("{{") ? "put the template in backticks" : undefined,
       );
@@ -167,23 +172,23 @@ class Diagnosis {
       const end = offset + Math.max(1, inner?.[0].length ?? 1);
       return { start: offset, end, fix: `needs a range such as [${range}]` };
     }
-    const call = this.#openCall();
+    const call = this.#findEnclosingCall();
     if (call === undefined || !/unexpected (\)|\$end|,)/.test(this.#message)) return undefined;
     const callTokens = this.#tokens.slice(this.#tokens.indexOf(call), this.#errorIndex);
     if (callTokens.some(({ kind }) => kind === RANGE)) return undefined;
     if (RANGE_FUNCTION.test(call.text)) {
-      return this.#mark(offset, `${call.text} needs a range such as [5m] here`);
+      return this.#highlight(offset, `${call.text} needs a range such as [5m] here`);
     }
     if (!AGGREGATES.test(call.text) || callTokens.at(-1)?.kind === OPEN) return undefined;
     const fix = `takes numbers, not lines: ${call.text}(count_over_time({…} [5m]))`;
-    return this.#mark(call.offset, fix);
+    return this.#highlight(call.offset, fix);
   }
 
   /**
    * Returns the token before the innermost parenthesis that is still open at the error, usually a
    * function name.
    */
-  #openCall(): Token | undefined {
+  #findEnclosingCall(): Token | undefined {
     let closed = 0;
     for (let index = this.#errorIndex - 1; index > 0; index--) {
       const { text, kind } = this.#tokens[index]!;
@@ -195,7 +200,9 @@ class Diagnosis {
 
   /** Handles an unknown word where a stage or function is expected. */
   #checkWord(): Advice | undefined {
-    const [before, last, current, next] = [-2, -1, 0, 1].map((distance) => this.#token(distance));
+    const [before, last, current, next] = [-2, -1, 0, 1].map((distance) =>
+      this.#tokenNearError(distance),
+    );
     const isAdjacent =
       before?.kind === NUMBER && before.offset + before.text.length === last?.offset;
     if (isAdjacent && last?.kind === IDENTIFIER) {
@@ -208,7 +215,7 @@ class Diagnosis {
       const fix = suggestion
         ? `did you mean ${suggestion}?`
         : `unknown stage; a label filter needs a comparison: ${last.text}="…"`;
-      return this.#mark(last.offset, fix);
+      return this.#highlight(last.offset, fix);
     }
     if (current?.kind !== IDENTIFIER) return undefined;
     if (next?.kind === OPEN) {
@@ -216,30 +223,30 @@ class Diagnosis {
       const suggestion = Object.hasOwn(PROMQL_EQUIVALENTS, name)
         ? PROMQL_EQUIVALENTS[name]
         : nearest(current.text, FUNCTION_NAMES);
-      return this.#mark(current.offset, suggestion && `did you mean ${suggestion}?`);
+      return this.#highlight(current.offset, suggestion && `did you mean ${suggestion}?`);
     }
     for (const [word, label] of [
       [last, current],
-      [next, this.#token(2)],
+      [next, this.#tokenNearError(2)],
     ] as const) {
       if (!/^(by|without)$/i.test(word?.text ?? "") || label?.kind !== IDENTIFIER) continue;
       const fix = `put labels in parentheses: ${word!.text} (${label.text})`;
-      return this.#mark(label.offset, fix);
+      return this.#highlight(label.offset, fix);
     }
     if (this.#errorIndex > 0) return undefined;
     const fix = /^[\w.]+\s*(=~|!=|!~|=)\s*["`]/.test(this.#text)
       ? `put the stream selector in braces: {${this.#text.trim()}}`
       : 'a query begins with a stream selector, such as {app="x"}';
-    return this.#mark(current.offset, fix);
+    return this.#highlight(current.offset, fix);
   }
 
   /** Handles a query that ends too early. */
   #checkEnd(): Advice | undefined {
-    if (TOKEN_NAMES[this.#token(0)?.kind ?? -1] !== "$end") return undefined;
+    if (TOKEN_NAMES[this.#tokenNearError(0)?.kind ?? -1] !== "$end") return undefined;
     const count = (name: string) =>
       this.#tokens.filter(({ kind }) => kind === tokenKind(name)).length;
     const missing = count("{") > count("}") ? "}" : count("(") > count(")") ? ")" : undefined;
-    const isStage = this.#token(-1)?.kind === PIPE;
+    const isStage = this.#tokenNearError(-1)?.kind === PIPE;
     const what = isStage ? 'a stage, such as json or level="error",' : "something";
     const fix = missing === undefined ? `${what} is missing here` : `a ${missing} is missing`;
     return { start: this.#text.length, end: this.#text.length + 1, fix };
@@ -256,7 +263,7 @@ interface Advice {
 }
 
 /** Highlights the word or character at `offset`. */
-function markAt(text: string, offset: number, fix: string | undefined): Advice {
+function highlightAt(text: string, offset: number, fix: string | undefined): Advice {
   const char = String.fromCodePoint(text.codePointAt(offset) ?? 0x20);
   const word = /^[\p{L}\p{N}_]+/u.exec(text.slice(offset, offset + 100))?.[0];
   return { start: offset, end: offset + (word ?? char).length, fix };
@@ -274,12 +281,12 @@ function getSemanticAdvice(
   if (parameter !== undefined) {
     const example = parameter === "quantile_over_time" ? "0.95" : "10";
     const fix = `needs a number first: ${parameter}(${example}, …)`;
-    return markAt(text, text.toLowerCase().indexOf(parameter), fix);
+    return highlightAt(text, text.toLowerCase().indexOf(parameter), fix);
   }
   const unwrap = /invalid aggregation (\w+) without unwrap/.exec(message)?.[1];
   if (unwrap !== undefined) {
     const fix = "needs a number from each line: … | logfmt | unwrap LABEL [5m]";
-    return markAt(text, text.toLowerCase().indexOf(unwrap), fix);
+    return highlightAt(text, text.toLowerCase().indexOf(unwrap), fix);
   }
   const operator = /leg of binary operation \((.*?)\): \*syntax\.(Match|Pipe)/.exec(message)?.[1];
   if (operator !== undefined) {
@@ -287,7 +294,7 @@ function getSemanticAdvice(
     const fix = /^\w/.test(operator)
       ? 'use a single selector: {app=~"x|y"}'
       : "this needs a metric query: count_over_time({…} [5m])";
-    return sign && markAt(text, sign.offset, fix);
+    return sign && highlightAt(text, sign.offset, fix);
   }
   return getRegexAdvice(text, message);
 }

@@ -1,4 +1,7 @@
-/** Builds the AST of matchers and label filters from the parse tree. */
+/**
+ * Builds the AST of matchers and label filters from the Ohm parse tree. A node's children are the
+ * terms of its rule in grammar.ohm, in order and including punctuation.
+ */
 import type { Matcher, MatchOp } from "../../model/matcher.ts";
 import type { CompareOp, LabelFilter } from "./ast-stages.ts";
 import { readBytes, readDuration, readNumber } from "./literals.ts";
@@ -38,21 +41,21 @@ export function buildFilter(filter: ParseNode): LabelFilter {
 
 function buildCondition(condition: ParseNode): LabelFilter {
   const alternative = getChild(condition, 0);
-  const [first, op, third] = getChildren(alternative) as [ParseNode, ParseNode, ParseNode];
+  const [first, second, third] = getChildren(alternative) as [ParseNode, ParseNode, ParseNode];
   switch (getRule(alternative)) {
     case "condition_group":
-      return buildFilter(op);
+      return buildFilter(second);
     case "condition_ip":
       return {
         kind: "ip",
         name: getText(first),
-        op: getText(op) as "=" | "!=",
+        op: getText(second) as "=" | "!=",
         pattern: getText(getChild(alternative, 4)),
       };
     case "condition_matcher":
       return { kind: "string", matcher: buildMatcher(first) };
     default:
-      return buildComparison(getText(first), getText(op), getChild(third, 0));
+      return buildComparison(getText(first), getText(second), getChild(third, 0));
   }
 }
 

@@ -1,4 +1,8 @@
-/** Builds the AST of log queries and their stages from the parse tree. */
+/**
+ * Builds the AST of log queries and their stages from the Ohm parse tree. A node's children are the
+ * terms of its rule in grammar.ohm, in order and including punctuation. A rule with alternatives
+ * has the matched alternative as its only child, with a name such as `pipe_json`.
+ */
 import type { LogExpr } from "./ast.ts";
 import type {
   Extraction,
@@ -19,7 +23,7 @@ import {
   optional,
   type ParseNode,
 } from "./parse-tree.ts";
-import { checkLimit, checkPatternParser, checkRegexpParser } from "./validate-patterns.ts";
+import { checkPatternParser, checkRegexpParser, parseLimitCount } from "./validate-patterns.ts";
 
 export function buildLog(log: ParseNode): LogExpr {
   const [selector, stages] = getChildren(log) as [ParseNode, ParseNode];
@@ -89,7 +93,7 @@ function buildPipe(pipe: ParseNode): Stage {
     case "pipe_names":
       return {
         kind: getText(pipe).toLowerCase() as "drop" | "keep",
-        names: getItems(second).map(buildSelected),
+        names: getItems(second).map(buildDropOrKeepItem),
       };
     case "pipe_distinct":
       return { kind: "distinct", names: getItems(second).map(getText) };
@@ -98,7 +102,7 @@ function buildPipe(pipe: ParseNode): Stage {
     case "pipe_limit":
       return {
         kind: getText(pipe).toLowerCase() as "first" | "last",
-        count: checkLimit(getText(pipe).toLowerCase(), getText(second)),
+        count: parseLimitCount(getText(pipe).toLowerCase(), getText(second)),
       };
     default:
       return { kind: "label-filter", filter: buildFilter(getChild(pipe, 0)) };
@@ -118,7 +122,7 @@ function buildFormat(format: ParseNode): LabelFormat {
     : { kind: "template", name: getText(name), template: getText(source) };
 }
 
-function buildSelected(selected: ParseNode): NamesStage["names"][number] {
+function buildDropOrKeepItem(selected: ParseNode): NamesStage["names"][number] {
   const alternative = getChild(selected, 0);
   if (getRule(alternative) === "name") return { name: getText(alternative) };
   const matcher = buildMatcher(alternative);

@@ -1,4 +1,9 @@
-/** Builds the AST of metric queries, and of the query as a whole, from the parse tree. */
+/**
+ * Builds the AST of metric queries, and of the query as a whole, from the Ohm parse tree. A node's
+ * children are the terms of its rule in grammar.ohm, in order and including punctuation, so the
+ * arguments of `f(a, b)` are children 2 and 4. A rule with alternatives has the matched alternative
+ * as its only child, with a name such as `operand_group`.
+ */
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { assert } from "../../model/errors.ts";
 import type {
@@ -28,7 +33,7 @@ import {
   type ParseNode,
 } from "./parse-tree.ts";
 import { foldOperators, type Operator } from "./precedence.ts";
-import { rangeParameter, vectorParameter } from "./validate.ts";
+import { parseRangeParameter, parseVectorParameter } from "./validate.ts";
 
 export function buildQuery(query: ParseNode): Expr {
   const alternative = getChild(query, 0);
@@ -101,7 +106,7 @@ function buildRangeAggregation(call: ParseNode): MetricExpr {
     kind: "range",
     op,
     range: buildRange(range!),
-    ...rangeParameter(op, parameterText(parameter!)),
+    ...parseRangeParameter(op, parameterText(parameter!)),
     ...buildGrouping(optional(grouping!)),
   };
 }
@@ -122,7 +127,7 @@ function buildVectorAggregation(call: ParseNode): MetricExpr {
     kind: "vector-aggregation",
     op,
     inner: buildMetric(inner!),
-    ...vectorParameter(op, parameterText(parameter!)),
+    ...parseVectorParameter(op, parameterText(parameter!)),
     ...dropEmptyGrouping(buildGrouping(grouping)),
   };
 }
@@ -180,6 +185,10 @@ function buildNames(names: ParseNode): string[] {
   return getItems(getChild(names, 1)).map(getText);
 }
 
+/**
+ * Builds the argument of a range aggregation. The alternatives differ in their parentheses, and in
+ * whether the range (`[5m]`) comes before or after the stages.
+ */
 function buildRange(range: ParseNode): LogRange {
   const alternative = getChild(range, 0);
   const child = (index: number) => getChild(alternative, index);
@@ -187,19 +196,19 @@ function buildRange(range: ParseNode): LogRange {
     case "range_group":
       return buildRange(child(1));
     case "range_bareGroup":
-      return createLogRange(bareLog(child(1)), child(3), child(4));
+      return createLogRange(buildSelectorOnlyLog(child(1)), child(3), child(4));
     case "range_logGroup":
       return createLogRange(buildLog(child(1)), child(4), child(2));
     case "range_early": {
       const stages = buildStages(child(2));
-      return createLogRange({ ...bareLog(child(0)), stages }, child(1), child(3));
+      return createLogRange({ ...buildSelectorOnlyLog(child(0)), stages }, child(1), child(3));
     }
     default:
       return createLogRange(buildLog(child(0)), child(2), child(1));
   }
 }
 
-function bareLog(selector: ParseNode): LogExpr {
+function buildSelectorOnlyLog(selector: ParseNode): LogExpr {
   return { kind: "log", matchers: buildSelector(selector), stages: [] };
 }
 

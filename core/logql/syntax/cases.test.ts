@@ -10,6 +10,7 @@ import { type Case, printTree, readCases } from "./testing/cases.ts";
 
 const FOLDER = new URL("../../../fixtures/logql-parse/", import.meta.url);
 
+/** The check for each keyword with which a case in the fixture files can start. */
 const CHECKS: Readonly<Record<string, (testCase: Case) => void>> = {
   refuse: ({ query, expected }) => {
     assert.equal(getParseError(query), expected);

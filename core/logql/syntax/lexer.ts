@@ -46,8 +46,9 @@ const CALL = new RegExp(String.raw`${GAP}(?:(?:by|without)${GAP})?\(`, "iuy");
 const COMPARISON = /\s*[=<>]/uy;
 
 /**
- * The keywords of extension stages. Each counts only if it is followed by `before`, text that would
- * be a syntax error in Loki.
+ * The keywords of the stages that lokits adds to LogQL. A word is a keyword only if the text after
+ * it matches the `before` pattern. Such text is a syntax error in Loki, so no valid Loki query
+ * changes its meaning.
  */
 const STAGE_WORDS: ReadonlyMap<string, { readonly kind: TokenKind; readonly before: RegExp }> =
   new Map([
@@ -77,19 +78,19 @@ function classifyWord(
   const reserved = RESERVED.get(key);
   if (reserved !== undefined) {
     // Keywords are case-sensitive in Loki 2.9.1, so `Pattern="x"` must remain a label comparison.
-    return key !== word && follows(scanner, COMPARISON) ? IDENTIFIER : reserved;
+    return key !== word && isFollowedBy(scanner, COMPARISON) ? IDENTIFIER : reserved;
   }
   const call = FUNCTIONS.get(key) ?? (plain ? undefined : EXTENSION_FUNCTIONS.get(key));
   const isKnown = call !== undefined && (call !== APPROX_TOPK || approxTopk);
-  if (isKnown && follows(scanner, plain ? PLAIN_CALL : CALL)) return call;
+  if (isKnown && isFollowedBy(scanner, plain ? PLAIN_CALL : CALL)) return call;
   if (plain) return IDENTIFIER;
   const stage = previous === PIPE ? STAGE_WORDS.get(key) : undefined;
-  if (stage !== undefined && follows(scanner, stage.before)) return stage.kind;
+  if (stage !== undefined && isFollowedBy(scanner, stage.before)) return stage.kind;
   const order = previous === IDENTIFIER ? ORDER_WORDS.get(key) : undefined;
   return order ?? IDENTIFIER;
 }
 
-function follows({ index, text }: TextScanner, pattern: RegExp): boolean {
+function isFollowedBy({ index, text }: TextScanner, pattern: RegExp): boolean {
   pattern.lastIndex = index;
   return pattern.test(text);
 }
@@ -116,7 +117,7 @@ const FLAG = tokenKind("PARSER_FLAG");
 const ARRAYS_FLAG = tokenKind("ARRAYS_FLAG");
 
 // No flag, duration or size is this long. Without the bound, lookahead would take quadratic time.
-const LOOKAHEAD_MAX = 100;
+const MAX_LOOKAHEAD = 100;
 const LETTERS = /[\p{L}-]{0,100}/uy;
 const DURATION_REST = /[\p{N}.nuµmshdwy]{0,100}/uy;
 const BYTES_REST = /[\p{N}.BikKMGTP]{0,100}/uy;
@@ -135,16 +136,16 @@ class Lexer {
       const lexeme = this.#scanner.scan();
       switch (lexeme) {
         case "end":
-          return this.#token(END);
+          return this.#createToken(END);
         case "word":
-          return this.#token(classifyWord(this.#scanner, previous, this.#options));
+          return this.#createToken(classifyWord(this.#scanner, previous, this.#options));
         case "number":
-          return this.#token(this.#scanNumber());
+          return this.#createToken(this.#scanNumber());
         case "string":
         case "raw-string":
           return this.#scanString(lexeme);
         case "char":
-          return this.#token(IDENTIFIER);
+          return this.#createToken(IDENTIFIER);
         case "other": {
           const token = this.#scanOther();
           if (token !== undefined) return token;
@@ -153,7 +154,7 @@ class Lexer {
     }
   }
 
-  #token(kind: TokenKind, text = this.#scanner.lexeme()): Token {
+  #createToken(kind: TokenKind, text = this.#scanner.lexeme()): Token {
     const { offset, position } = this.#scanner;
     return { kind, text, offset, line: position.line, column: position.column };
   }
@@ -176,11 +177,11 @@ class Lexer {
   #scanString(lexeme: "string" | "raw-string"): Token {
     const body = this.#scanner.lexeme().slice(1, -1);
     if (lexeme === "raw-string" || this.#scanner.error !== undefined) {
-      return this.#token(STRING, body);
+      return this.#createToken(STRING, body);
     }
     const text = unquote(body);
     if (text === undefined) this.#scanner.fail("invalid syntax");
-    return this.#token(STRING, text);
+    return this.#createToken(STRING, text);
   }
 
   /** Scans punctuation, a range or a flag. Returns undefined after skipping a `#` comment. */
@@ -193,16 +194,16 @@ class Lexer {
     if (char === "[") return this.#scanRange();
     if (char === "-") {
       const kind = this.#scanMinus();
-      if (kind !== undefined) return this.#token(kind);
+      if (kind !== undefined) return this.#createToken(kind);
     }
     const pair = char + this.#scanner.char;
     const kind =
       PUNCTUATION.get(pair) ?? (this.#options.plain ? undefined : PUNCTUATION_3X.get(pair));
     if (pair.length > 1 && kind !== undefined) {
       this.#scanner.skip(1);
-      return this.#token(kind);
+      return this.#createToken(kind);
     }
-    return this.#token(PUNCTUATION.get(char) ?? IDENTIFIER);
+    return this.#createToken(PUNCTUATION.get(char) ?? IDENTIFIER);
   }
 
   #skipLine(): void {
@@ -217,7 +218,7 @@ class Lexer {
     this.#skip(text);
     if (end < 0) {
       this.#scanner.fail("missing closing ']' in duration");
-      return this.#token(RANGE, text);
+      return this.#createToken(RANGE, text);
     }
     this.#scanner.skip(1);
     try {
@@ -226,14 +227,14 @@ class Lexer {
       if (!(error instanceof GoError)) throw error;
       this.#scanner.fail(error.message);
     }
-    return this.#token(RANGE, text);
+    return this.#createToken(RANGE, text);
   }
 
   /** Scans a flag or a negative duration. Returns undefined if the minus is an operator. */
   #scanMinus(): TokenKind | undefined {
     if (this.#scanner.char === "-") {
       const letters = this.#lookAhead(LETTERS);
-      const kind = this.#flag(`-${letters}`);
+      const kind = this.#classifyFlag(`-${letters}`);
       if (kind !== undefined) this.#skip(letters);
       return kind;
     }
@@ -244,7 +245,7 @@ class Lexer {
     return DURATION;
   }
 
-  #flag(text: string): TokenKind | undefined {
+  #classifyFlag(text: string): TokenKind | undefined {
     if (text === "--strict" || text === "--keep-empty") return FLAG;
     return text === "--arrays" && !this.#options.plain ? ARRAYS_FLAG : undefined;
   }
@@ -253,7 +254,7 @@ class Lexer {
   #lookAhead(pattern: RegExp): string {
     pattern.lastIndex = this.#scanner.index;
     const [text] = pattern.exec(this.#scanner.text)!;
-    return text.length < LOOKAHEAD_MAX ? text : "";
+    return text.length < MAX_LOOKAHEAD ? text : "";
   }
 
   #skip(text: string): void {

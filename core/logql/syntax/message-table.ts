@@ -1,7 +1,10 @@
 /**
  * Runs an LALR(1) parser over tokens to find the first unexpected token and the expected
- * alternatives, for error messages. It builds no tree. scripts/generate/grammar.ts describes the table
- * format.
+ * alternatives, for error messages. It builds no tree.
+ *
+ * The generated table is text. Its second line lists the productions as `nonterminal:length`. Each
+ * later line is one state, in the form `shifts;gotos;default reduction;reductions`. Shifts and
+ * gotos are space-separated `symbol>state` entries, and reductions are `token<production` entries.
  */
 import { END, TOKEN_NAMES, type Token } from "./tokens.ts";
 
@@ -30,7 +33,7 @@ export class MessageTable {
 
   /** Returns the first syntax error, or undefined if all tokens are accepted. */
   run(tokens: readonly Token[]): ParseFailure | undefined {
-    return this.#read(tokens, [0]);
+    return this.#parse(tokens, [0]);
   }
 
   /**
@@ -39,16 +42,18 @@ export class MessageTable {
    */
   following(tokens: readonly Token[]): number[] {
     const stack = [0];
-    if (this.#read(tokens, stack) !== undefined) return [];
+    if (this.#parse(tokens, stack) !== undefined) return [];
     return [...TOKEN_NAMES.keys()].filter(
-      (kind) => this.#read([{ kind }], [...stack]) === undefined,
+      (kind) => this.#parse([{ kind }], [...stack]) === undefined,
     );
   }
 
-  #read(tokens: readonly Pick<Token, "kind">[], stack: number[]): ParseFailure | undefined {
+  #parse(tokens: readonly Pick<Token, "kind">[], stack: number[]): ParseFailure | undefined {
     for (let index = 0; index < tokens.length; ) {
       const { kind } = tokens[index]!;
-      const [shifts = "", , defaultReduction = "", reductions = ""] = this.#state(stack.at(-1)!);
+      const [shifts = "", , defaultReduction = "", reductions = ""] = this.#getStateFields(
+        stack.at(-1)!,
+      );
       const shift = lookUp(shifts, `${kind}>`);
       if (shift !== undefined) {
         if (kind === END) return undefined;
@@ -66,13 +71,13 @@ export class MessageTable {
   }
 
   #reduce(stack: number[], production: number): void {
-    const [left, size] = this.#productions[production]!.split(":");
+    const [nonterminal, size] = this.#productions[production]!.split(":");
     stack.length -= Number(size);
-    const [, gotos = ""] = this.#state(stack.at(-1)!);
-    stack.push(lookUp(gotos, `${left}>`)!);
+    const [, gotos = ""] = this.#getStateFields(stack.at(-1)!);
+    stack.push(lookUp(gotos, `${nonterminal}>`)!);
   }
 
-  #state(index: number): string[] {
+  #getStateFields(index: number): string[] {
     return this.#states[index]!.split(";");
   }
 }

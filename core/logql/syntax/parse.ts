@@ -16,7 +16,7 @@ import { ParseError } from "./errors.ts";
 import { RECIPE } from "./grammar.gen.ts";
 import type { LexOptions } from "./lexer.ts";
 import { type Lexed, lex } from "./lexer.ts";
-import { simpleQuery } from "./simple-query.ts";
+import { parseSimpleQuery } from "./simple-query.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { encodeTokenKind, IDENTIFIER, type Token, tokenKind } from "./tokens.ts";
 import { checkExpr } from "./validate.ts";
@@ -41,7 +41,7 @@ export type ParseOptions = Pick<LexOptions, "approxTopk">;
 
 /** Throws ParseError with Loki's message. */
 export function parseQuery(text: string, options: ParseOptions = {}): Expr {
-  const expr = parseTree(text, options);
+  const expr = parseCached(text, options);
   checkExpr(expr);
   return expr;
 }
@@ -54,8 +54,8 @@ export function parseLogQuery(text: string, options: ParseOptions = {}): LogExpr
 }
 
 /** Like `parseLogQuery`, but allows match-all matchers, for callers that already have the lines. */
-export function parseLineTest(text: string): LogExpr {
-  const expr = parseTree(text, {});
+export function parseMatchAllLogQuery(text: string): LogExpr {
+  const expr = parseCached(text, {});
   if (expr.kind === "log" && expr.matchers.length > 0) return expr;
   const at = text.search(/\S/);
   const prefix = `parse error at line 1, col ${at + (expr.kind === "log" ? 2 : 1)}`;
@@ -78,7 +78,7 @@ export function parseSelector(
   text: string,
   options: { checked?: boolean } = {},
 ): readonly Matcher[] {
-  const expr = parseTree(text, {});
+  const expr = parseCached(text, {});
   if (expr.kind !== "log" || expr.stages.length > 0) {
     throw new BadRequest("only label matchers are supported");
   }
@@ -88,16 +88,16 @@ export function parseSelector(
 
 /** Caches recent ASTs, which are immutable. Dashboards and rules repeat the same queries. */
 const astCache = new Memo<Expr>(512);
-const CACHED_CHARS_MAX = 1024;
+const MAX_CACHED_CHARS = 1024;
 
-function parseTree(text: string, options: ParseOptions): Expr {
-  if (text.length > CACHED_CHARS_MAX) return parseUncached(text, options);
+function parseCached(text: string, options: ParseOptions): Expr {
+  if (text.length > MAX_CACHED_CHARS) return parseUncached(text, options);
   return astCache.get(`${options.approxTopk} ${text}`, () => parseUncached(text, options));
 }
 
 /** The grammar sees only the kinds of tokens, so queries that differ in names and literals share a match. */
 const matchCache = new Memo<ohm.MatchResult>(64);
-const CACHED_TOKENS_MAX = 128;
+const MAX_CACHED_TOKENS = 128;
 
 function parseUncached(text: string, options: ParseOptions): Expr {
   const bytes = utf8Size(text);
@@ -107,12 +107,12 @@ function parseUncached(text: string, options: ParseOptions): Expr {
   const lexed = lex(text, options);
   if (lexed.error !== undefined) throw syntaxError(text, lexed, options);
   checkSize(lexed.tokens);
-  const simple = simpleQuery(lexed.tokens);
+  const simple = parseSimpleQuery(lexed.tokens);
   if (simple !== undefined) return simple;
   const { grammar, read } = (parser ??= makeParser());
   const kinds = encodeTokens(lexed);
   const match =
-    kinds.length > CACHED_TOKENS_MAX
+    kinds.length > MAX_CACHED_TOKENS
       ? grammar.match(kinds)
       : matchCache.get(kinds, () => grammar.match(kinds));
   if (match.failed()) throw syntaxError(text, lexed, options);

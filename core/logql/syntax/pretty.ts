@@ -13,7 +13,7 @@ import { readDuration } from "./literals.ts";
 import { bindsFirst } from "./precedence.ts";
 import { printExpr, printGrouping, printOperator, printStage, printUnwrap } from "./print.ts";
 
-const LINE_BYTES_MAX = 100;
+const MAX_LINE_BYTES = 100;
 
 export function prettyExpr(expr: Expr): string {
   return formatLines(expr, 0).join("\n");
@@ -21,14 +21,14 @@ export function prettyExpr(expr: Expr): string {
 
 function formatLines(expr: Expr, level: number): string[] {
   const line = printExpr(expr);
-  if (fits(line)) return [indent(line, level)];
+  if (fitsOnLine(line)) return [indent(line, level)];
   switch (expr.kind) {
     case "log":
-      return logLines(expr, level);
+      return formatLog(expr, level);
     case "range":
       return formatCall(expr.op, level, [
         ...parameterLine(expr.parameter, level),
-        ...rangeLines(expr.range, level + 1),
+        ...formatRange(expr.range, level + 1),
       ]).concat([`${indent(")", level)}${printGrouping(expr.grouping, ", ")}`]);
     case "vector-aggregation":
       return formatCall(`${expr.op}${printGrouping(expr.grouping, ", ")}`, level, [
@@ -47,16 +47,16 @@ function formatLines(expr: Expr, level: number): string[] {
       ]);
       const inner = formatLines(expr.inner, level + 1);
       return [
-        ...formatCall("label_replace", level, commaLines([inner, ...texts])),
+        ...formatCall("label_replace", level, joinWithCommas([inner, ...texts])),
         indent(")", level),
       ];
     }
     case "variants": {
       const variants = expr.variants.map((variant) => formatLines(variant, level + 1));
       return [
-        ...formatCall("variants", level, commaLines(variants)),
+        ...formatCall("variants", level, joinWithCommas(variants)),
         indent(") of (", level),
-        ...rangeLines(expr.of, level + 1),
+        ...formatRange(expr.of, level + 1),
         indent(")", level),
       ];
     }
@@ -72,7 +72,7 @@ function formatLines(expr: Expr, level: number): string[] {
  */
 function formatOperand(expr: BinaryExpr, side: "left" | "right", level: number): string[] {
   const operand = expr[side];
-  const isMultiline = operand.kind === "binary" && !fits(printExpr(operand));
+  const isMultiline = operand.kind === "binary" && !fitsOnLine(printExpr(operand));
   const isGrouped =
     isMultiline &&
     (side === "left" ? !bindsFirst(operand.op, expr.op) : bindsFirst(expr.op, operand.op));
@@ -80,6 +80,7 @@ function formatOperand(expr: BinaryExpr, side: "left" | "right", level: number):
   return [indent("(", level), ...formatLines(operand, level + 1), indent(")", level)];
 }
 
+/** Returns the opening line and the body of a call. The caller adds the closing parenthesis. */
 function formatCall(head: string, level: number, body: readonly string[]): string[] {
   return [indent(`${head}(`, level), ...body];
 }
@@ -89,16 +90,16 @@ function parameterLine(parameter: number | undefined, level: number): string[] {
 }
 
 /** Concatenates multiline parts, with a comma at the end of every part except the last. */
-function commaLines(parts: readonly (readonly string[])[]): string[] {
+function joinWithCommas(parts: readonly (readonly string[])[]): string[] {
   return parts.flatMap((part, index) =>
     index < parts.length - 1 ? [...part.slice(0, -1), `${part.at(-1)},`] : part,
   );
 }
 
-function logLines(log: LogExpr, level: number): string[] {
+function formatLog(log: LogExpr, level: number): string[] {
   return [
     indent(printMatchers(log.matchers), level),
-    ...groupLineFilters(log.stages).flatMap((chain) => chainLines(chain, level + 1)),
+    ...groupLineFilters(log.stages).flatMap((chain) => formatStageGroup(chain, level + 1)),
   ];
 }
 
@@ -114,18 +115,18 @@ function groupLineFilters(stages: readonly Stage[]): Stage[][] {
   return groups;
 }
 
-function chainLines(chain: readonly Stage[], level: number): string[] {
+function formatStageGroup(chain: readonly Stage[], level: number): string[] {
   // Loki does not indent `decolorize`.
   if (chain[0]!.kind === "decolorize") return [printStage(chain[0]!)];
   const texts = chain.map(printStage);
   const line = texts.join(" ");
-  return fits(line) ? [indent(line, level)] : texts.map((text) => indent(text, level));
+  return fitsOnLine(line) ? [indent(line, level)] : texts.map((text) => indent(text, level));
 }
 
 /**
  * Formats a log query and its `unwrap` stages, and appends the range and offset to the last line.
  */
-function rangeLines({ log, unwrap, range, offset }: LogRange, level: number): string[] {
+function formatRange({ log, unwrap, range, offset }: LogRange, level: number): string[] {
   const body = formatLines(log, level);
   if (unwrap !== undefined) {
     body.push(...printUnwrap(unwrap).map((text) => indent(text, level + 1)));
@@ -140,8 +141,8 @@ function formatOffset(offset: bigint): string {
   return readDuration(text) === offset ? text : printGoDuration(offset);
 }
 
-function fits(line: string): boolean {
-  return utf8(line).length <= LINE_BYTES_MAX;
+function fitsOnLine(line: string): boolean {
+  return utf8(line).length <= MAX_LINE_BYTES;
 }
 
 function indent(text: string, level: number): string {

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Random } from "../../sim/random.ts";
 import { lex } from "./lexer.ts";
 import { parseQuery } from "./parse.ts";
-import { simpleQuery } from "./simple-query.ts";
+import { parseSimpleQuery } from "./simple-query.ts";
 
 test("the fast path and the full grammar parse simple queries identically", () => {
   const random = new Random(3);
@@ -20,7 +20,7 @@ test("the fast path and the full grammar parse simple queries identically", () =
       return "refused";
     }
   };
-  assert.ok(simpleQuery(lex('{a="b"} |= "c"', {}).tokens));
+  assert.ok(parseSimpleQuery(lex('{a="b"} |= "c"', {}).tokens));
   for (let round = 0; round < 150; round++) {
     const filters = Array.from(
       { length: random.int(0, 2) },

@@ -9,6 +9,7 @@ import type { LineFilterOp, LineFilterStage } from "./ast-stages.ts";
 import { END, IDENTIFIER, STRING, type Token, tokenKind } from "./tokens.ts";
 import { checkMatcher } from "./validate-patterns.ts";
 
+/** The token kinds allowed at each position of a selector with one matcher. */
 const SELECTOR = [
   [tokenKind("{")],
   [IDENTIFIER],
@@ -16,11 +17,11 @@ const SELECTOR = [
   [STRING],
   [tokenKind("}")],
 ];
-const FILTERS = ["|=", "!=", "|~", "!~"].map(tokenKind);
-const FILTERS_MAX = 4;
+const FILTER_OPERATORS = ["|=", "!=", "|~", "!~"].map(tokenKind);
+const MAX_FILTERS = 4;
 
 /** Returns the AST, or undefined if the query needs the full parser. */
-export function simpleQuery(tokens: readonly Token[]): LogExpr | undefined {
+export function parseSimpleQuery(tokens: readonly Token[]): LogExpr | undefined {
   if (
     !SELECTOR.every((kinds, at) => kinds.includes(tokens[at]?.kind ?? END)) ||
     !/^[a-z]\w*$/.test(tokens[1]!.text)
@@ -31,10 +32,10 @@ export function simpleQuery(tokens: readonly Token[]): LogExpr | undefined {
     const op = tokens[at]!;
     const { kind, text } = tokens[at + 1]!;
     if (
-      !FILTERS.includes(op.kind) ||
+      !FILTER_OPERATORS.includes(op.kind) ||
       kind !== STRING ||
       !text.isWellFormed() ||
-      stages.length === FILTERS_MAX
+      stages.length === MAX_FILTERS
     )
       return undefined;
     stages.push({

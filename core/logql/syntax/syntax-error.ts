@@ -1,7 +1,8 @@
 /**
  * Reproduces Loki's `syntax error: unexpected X, expecting A or B`. That text depends on the state
- * of Loki's LALR(1) parser, so a second parser runs over an equivalent table. It parses as Loki
- * 2.9.1 would, unless that fails on syntax that lokits accepts.
+ * of Loki's LALR(1) parser, so the failed query is parsed again with two LALR tables: one for the
+ * grammar of Loki 2.9.1, and one that adds the syntax that only lokits accepts. Loki's error is
+ * reported unless it comes earlier in the query, which means that it concerns such added syntax.
  */
 
 import { ParseError } from "./errors.ts";
@@ -17,8 +18,8 @@ import { checkMatcher } from "./validate-patterns.ts";
  * options)`.
  */
 export function syntaxError(text: string, lexed: Lexed, options: LexOptions): ParseError {
-  const ours = firstError(lexed, OUR_TABLE);
-  const loki = firstError(lex(text, { ...options, plain: true }), LOKI_TABLE);
+  const ours = findFirstError(lexed, OUR_TABLE);
+  const loki = findFirstError(lex(text, { ...options, plain: true }), LOKI_TABLE);
   if (ours === undefined) return (loki ?? { error: new ParseError("syntax error") }).error;
   return loki !== undefined && loki.offset >= ours.offset ? loki.error : ours.error;
 }
@@ -28,7 +29,7 @@ interface FoundError {
   readonly offset: number;
 }
 
-function firstError({ tokens, error }: Lexed, tableText: string): FoundError | undefined {
+function findFirstError({ tokens, error }: Lexed, tableText: string): FoundError | undefined {
   const failure = new MessageTable(tableText).run(tokens);
   const acceptedTokens = failure === undefined ? tokens : tokens.slice(0, failure.index);
   const matcherError = findInvalidMatcher(acceptedTokens);

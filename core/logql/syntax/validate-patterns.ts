@@ -65,7 +65,7 @@ export function checkPatternParser(expression: string): string {
 }
 
 /** Parses the count of `| first 5`, which must be a positive integer. */
-export function checkLimit(stage: string, text: string): number {
+export function parseLimitCount(stage: string, text: string): number {
   const count = readInteger(text) ?? Number.NaN;
   if (!Number.isSafeInteger(count) || count < 1) {
     throw new ParseError(`invalid parameter for ${stage}: ${text}, want a whole number above 0`);

@@ -19,7 +19,7 @@ export const NO_REAL_MATCHER =
   'value. For instance, app=~".*" does not meet this requirement, but app=~".+" will';
 
 /** Whether each range aggregation requires, allows or forbids `unwrap`. */
-const UNWRAP: Readonly<Record<RangeOp, "needed" | "allowed" | "forbidden">> = {
+const UNWRAP_RULES: Readonly<Record<RangeOp, "needed" | "allowed" | "forbidden">> = {
   rate: "allowed",
   rate_counter: "needed",
   count_over_time: "forbidden",
@@ -76,10 +76,10 @@ function checkRangeAggregation({ op, range, grouping }: RangeAggregation): void 
   if (grouping !== undefined && !GROUPABLE_OPS.has(op)) {
     throw new ParseError(`grouping not allowed for ${op} aggregation`);
   }
-  if (range.unwrap !== undefined && UNWRAP[op] === "forbidden") {
+  if (range.unwrap !== undefined && UNWRAP_RULES[op] === "forbidden") {
     throw new ParseError(`invalid aggregation ${op} with unwrap`);
   }
-  if (range.unwrap === undefined && UNWRAP[op] === "needed") {
+  if (range.unwrap === undefined && UNWRAP_RULES[op] === "needed") {
     throw new ParseError(`invalid aggregation ${op} without unwrap`);
   }
 }
@@ -96,7 +96,7 @@ function checkVectorAggregation({ op, grouping }: VectorAggregation): void {
  * Parses the quantile of `quantile_over_time`, and rejects a parameter on any other range
  * aggregation.
  */
-export function rangeParameter(op: RangeOp, text: string | undefined): { parameter?: number } {
+export function parseRangeParameter(op: RangeOp, text: string | undefined): { parameter?: number } {
   if (op !== "quantile_over_time") {
     if (text === undefined) return {};
     throw new ParseError(`parameter ${text} not supported for operation ${op}`);
@@ -106,7 +106,10 @@ export function rangeParameter(op: RangeOp, text: string | undefined): { paramet
 }
 
 /** Parses the k of topk, bottomk and approx_topk. */
-export function vectorParameter(op: VectorOp, text: string | undefined): { parameter?: number } {
+export function parseVectorParameter(
+  op: VectorOp,
+  text: string | undefined,
+): { parameter?: number } {
   if (!TOP_K_OPS.has(op)) {
     if (text === undefined) return {};
     throw new ParseError(`unsupported parameter for operation ${op}(${text},`);

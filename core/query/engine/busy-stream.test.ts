@@ -1,6 +1,7 @@
 /**
- * Tests a stream with many lines per millisecond, whose adjacent chunks appear to overlap in the
- * index.
+ * Tests queries over a stream with many lines per millisecond. The index rounds times to
+ * milliseconds, so adjacent chunks appear to overlap, yet each line must count once. The last tests
+ * cover how chunks (spans) are divided among worker tasks.
  */
 
 import assert from "node:assert/strict";
@@ -21,9 +22,15 @@ import { partitionSpans, scanRanges } from "./exchange/partition.ts";
 import type { Querier } from "./querier.ts";
 
 const labels = createLabels({ app: "x" });
+/**
+ * Tiny chunks that are all flushed (`flushed` counts tenths of the lines) and have index segments
+ * (`skips`). Tests also set `twice` to push the flushed lines again, and `asGiven` to push lines
+ * unsorted.
+ */
 const INDEXED_LAYOUT = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
 const COUNT_QUERY = 'sum(count_over_time({app="x"}[10s]))';
 
+/** Generates 150 lines. `gapNs` returns the time from each line to the next. */
 function generateEntries(gapNs: () => number) {
   // The lines cross a window boundary.
   let time = EPOCH + 5n * SECOND - 9_000_000n;

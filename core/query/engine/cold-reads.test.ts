@@ -34,24 +34,24 @@ const LIMITS = {
 };
 const DAYS = 3;
 const CHUNKS_PER_DAY = 20;
-const LINES = 30;
+const LINES_PER_CHUNK = 30;
 
 class SlowStore extends MemoryObjectStore {
   readonly gets = new Map<string, number>();
   /** The current and the peak number of requests in flight. */
   inFlight = 0;
-  inFlightMax = 0;
-  fetched = 0;
+  peakInFlight = 0;
+  fetchedBytes = 0;
 
   override async get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
     this.gets.set(key, (this.gets.get(key) ?? 0) + 1);
     this.inFlight++;
-    this.inFlightMax = Math.max(this.inFlightMax, this.inFlight);
+    this.peakInFlight = Math.max(this.peakInFlight, this.inFlight);
     // Yield, so that the caller can start all its concurrent requests.
     for (let turn = 0; turn < 20; turn++) await undefined;
     const bytes = await super.get(key, options);
     this.inFlight--;
-    this.fetched += bytes?.length ?? 0;
+    this.fetchedBytes += bytes?.length ?? 0;
     return bytes;
   }
 }
@@ -79,8 +79,8 @@ const populatedStore = (async (): Promise<MemoryObjectStore> => {
     const ingester = new Ingester({ ...deps, settings: DEFAULT_INGESTER, meter: NOOP_METER });
     for (let chunk = 0; chunk < CHUNKS_PER_DAY; chunk++) {
       const labels = createLabels({ app: `a${day}-${chunk}` });
-      const texts = Array.from({ length: LINES }, () => hex(random.bytes(200)));
-      const ends = new Uint32Array(LINES);
+      const texts = Array.from({ length: LINES_PER_CHUNK }, () => hex(random.bytes(200)));
+      const ends = new Uint32Array(LINES_PER_CHUNK);
       texts.reduce((end, text, row) => (ends[row] = end + text.length), 0);
       const at = START - BigInt((day * 24 + 1 + (chunk % 8)) * 3600) * 10n ** 9n;
       await ingester.push(SINGLE_TENANT, [
@@ -88,7 +88,7 @@ const populatedStore = (async (): Promise<MemoryObjectStore> => {
           labels,
           labelText: printLabels(labels),
           rows: {
-            rows: LINES,
+            rows: LINES_PER_CHUNK,
             text: utf8(texts.join("")),
             ends,
             times: BigInt64Array.from(texts, (_, row) => at + BigInt(row)),
@@ -173,13 +173,13 @@ test("concurrent queries share one fetch of each index file", async () => {
 test("objects are fetched concurrently, within the bound", async () => {
   const parallel = await setUp();
   await run(parallel.querier, '{app=~".+"}');
-  assert.ok(parallel.store.inFlightMax > 8, `${parallel.store.inFlightMax} at once`);
-  assert.ok(parallel.store.inFlightMax <= 32 + 1);
+  assert.ok(parallel.store.peakInFlight > 8, `${parallel.store.peakInFlight} at once`);
+  assert.ok(parallel.store.peakInFlight <= 32 + 1);
   const narrow = await setUp({ bytes: 1 << 30, spans: 3 });
   await run(narrow.querier, '{app=~".+"}');
   assert.ok(
-    narrow.store.inFlightMax <= Math.max(DAYS, 3 + 1),
-    `${narrow.store.inFlightMax} at once`,
+    narrow.store.peakInFlight <= Math.max(DAYS, 3 + 1),
+    `${narrow.store.peakInFlight} at once`,
   );
 });
 
@@ -190,11 +190,14 @@ test("a query that reaches its limit prefetches no more than the bound", async (
   assert.ok(chunks.length < (DAYS * CHUNKS_PER_DAY) / 2, `${chunks.length} chunks for five lines`);
 });
 
-/** Spans with an estimated and an actual size. Tracks the bytes in memory or in flight. */
+/**
+ * Fake chunk handles (spans) with an estimated and an actual size. `held` counts the bytes of
+ * opened spans, and a test subtracts from it as it consumes them.
+ */
 class TrackedSpans {
   readonly spans: readonly Span[];
   held = 0;
-  heldMax = 0;
+  peakHeld = 0;
 
   constructor(count: number, { estimated, real }: { estimated: number; real: number }) {
     this.spans = Array.from({ length: count }, (_, index) => this.#span(index, estimated, real));
@@ -208,7 +211,7 @@ class TrackedSpans {
       heldBytes: () => real,
       open: async () => {
         this.held += real;
-        this.heldMax = Math.max(this.heldMax, this.held);
+        this.peakHeld = Math.max(this.peakHeld, this.held);
         for (let turn = 0; turn < 5; turn++) await undefined;
         return [] as BlockHandle[];
       },
@@ -228,8 +231,8 @@ test("prefetched bytes stay within the bound in any order of consumption", async
     }
     assert.equal(tracked.held, 0);
     // The awaited span is fetched even if it exceeds the bound.
-    assert.ok(tracked.heldMax <= 100 + size, `${tracked.heldMax} of spans of ${size}`);
-    assert.ok(tracked.heldMax > 100 - size);
+    assert.ok(tracked.peakHeld <= 100 + size, `${tracked.peakHeld} of spans of ${size}`);
+    assert.ok(tracked.peakHeld > 100 - size);
   }
 });
 

@@ -52,8 +52,8 @@ export interface CountContext {
 }
 
 /** The maximum number of distinct fields that a `field_counts` request reports. */
-export const FIELDS_MAX = 1000;
-const TALLY_BYTES_MAX = 128 << 20;
+export const MAX_COUNTED_FIELDS = 1000;
+const MAX_TALLY_BYTES = 128 << 20;
 const TALLY_ENTRY_BYTES = 64;
 
 /**
@@ -63,6 +63,10 @@ const TALLY_ENTRY_BYTES = 64;
  */
 const METRIC_LIMIT_ERROR = /^(maximum (number )?of series|\[interval\] value exceeds limit)/;
 
+/**
+ * Executes a count request. It tries metric queries first, and reads the matching lines if the
+ * request has no metric form or exceeds a limit on metric queries.
+ */
 export async function runCount(request: CountRequest, context: CountContext): Promise<Counts> {
   const { service, tenants, warn, signal } = context;
   const original = parseLogQuery(request.query);
@@ -119,6 +123,10 @@ async function aggregateValues(
   };
 }
 
+/**
+ * Counts lines by their stored level. If some lines have no stored level, a second set of queries
+ * detects their level from the text.
+ */
 async function aggregateLevels(plan: LineCountsPlan, context: CountContext): Promise<LineCounts> {
   const { by, stepMs } = plan;
   const tally = new Tally();
@@ -175,6 +183,7 @@ async function visitSamples(
 
 // ---- By scanning ----
 
+/** Runs the log query and calls `visit` for every matching line. */
 type LineScan = (visit: (entry: LineEntry) => void) => Promise<void>;
 
 function createLineScan(
@@ -242,7 +251,8 @@ async function scanFields(scan: LineScan): Promise<FieldCounts> {
       if (field !== undefined) {
         field.lines++;
         if (!field.sources.includes(source)) field.sources.push(source);
-      } else if (fields.size < FIELDS_MAX) fields.set(name, { name, sources: [source], lines: 1 });
+      } else if (fields.size < MAX_COUNTED_FIELDS)
+        fields.set(name, { name, sources: [source], lines: 1 });
       else truncated = true;
     }
   });
@@ -266,15 +276,16 @@ class Tally {
   add(key: string, lines: number): void {
     const previous = this.counts.get(key);
     if (previous === undefined) this.#bytes += TALLY_ENTRY_BYTES + key.length;
-    if (this.#bytes > TALLY_BYTES_MAX) {
+    if (this.#bytes > MAX_TALLY_BYTES) {
       throw new BadRequest(
-        `the counts need more than ${TALLY_BYTES_MAX >> 20} MiB: narrow the query or the time range`,
+        `the counts need more than ${MAX_TALLY_BYTES >> 20} MiB: narrow the query or the time range`,
       );
     }
     this.counts.set(key, (previous ?? 0) + lines);
   }
 }
 
+/** Returns the tally key "<start of the step in ms> <level> <label value>". */
 function stepKey(timeMs: number, stepMs: number, level: string, value: string): string {
   return `${Math.floor(timeMs / stepMs) * stepMs} ${level} ${value}`;
 }

@@ -20,7 +20,7 @@ export interface CursorScope {
   readonly direction: Direction;
 }
 
-const TOKEN_LENGTH_MAX = 128;
+const MAX_TOKEN_LENGTH = 128;
 /**
  * A decoded cursor consists of the format version, direction, timestamp, line count and query hash.
  */
@@ -34,8 +34,8 @@ export function printCursor({ time, count }: Position, { query, direction }: Cur
 
 /** Throws BadRequest if the token is malformed or belongs to another query. */
 export function parseCursor(token: string, { query, direction }: CursorScope): Position {
-  if (token.length > TOKEN_LENGTH_MAX) {
-    throw new BadRequest(`cursor has ${token.length} characters, want at most ${TOKEN_LENGTH_MAX}`);
+  if (token.length > MAX_TOKEN_LENGTH) {
+    throw new BadRequest(`cursor has ${token.length} characters, want at most ${MAX_TOKEN_LENGTH}`);
   }
   const [, directionCode, time, count, hash] = CURSOR_PATTERN.exec(decodeBase64Url(token)) ?? [];
   if (directionCode === undefined)

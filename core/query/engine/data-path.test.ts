@@ -1,6 +1,7 @@
 /**
- * Integration tests of push, flush, crash recovery and query in one process, on a simulated disk
- * and object store.
+ * Integration tests of push, flush, crash recovery and query. A `Machine` is one server process on
+ * a simulated disk and object store, and `crash` kills and restarts it. Pushed lines are written as
+ * `[time in seconds, text]`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -20,6 +20,10 @@ import {
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
 const SEED = 20261123;
+/**
+ * Random ways to store the lines. `flushed` is the share in object storage, in tenths. `twice`
+ * pushes those lines again so that they are also in memory, and `skips` builds index segments.
+ */
 const layouts: fc.Arbitrary<StorageLayout> = fc.record({
   blockSize: fc.integer({ min: 40, max: 600 }),
   targetSize: fc.integer({ min: 60, max: 1500 }),

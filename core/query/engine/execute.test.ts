@@ -22,12 +22,17 @@ import { evaluate } from "./testing/evaluate.ts";
 import { isClose } from "./testing/float-equality.ts";
 
 const SEED = 3076;
-const BASE = 1_700_002_800n * NS_PER_SECOND;
-const CLOCK: Clock = { now: () => BASE, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
+const START_TIME = 1_700_002_800n * NS_PER_SECOND;
+const CLOCK: Clock = {
+  now: () => START_TIME,
+  nowMs: () => 0,
+  ticksMs: () => 0,
+  sleep: async () => {},
+};
 
 const PARAMS: QueryParams = {
-  start: BASE,
-  end: BASE + 100n * NS_PER_SECOND,
+  start: START_TIME,
+  end: START_TIME + 100n * NS_PER_SECOND,
   step: 10n * NS_PER_SECOND,
   interval: 0n,
   limit: 1000,
@@ -76,7 +81,7 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
   .map((rows) =>
     rows.map(({ stream, seconds, value, level }, index) => ({
       labels: createLabels({ app: "x", stream }),
-      time: BASE + BigInt(seconds) * NS_PER_SECOND,
+      time: START_TIME + BigInt(seconds) * NS_PER_SECOND,
       line: `n=${index} v=${value} level=${level}`,
       metadata: index % 3 === 0 ? createLabels({ trace: `t${index % 2}` }) : [],
     })),
@@ -220,7 +225,7 @@ function generateEntries(
 ): TestEntry[] {
   return Array.from({ length: count }, (_, index) => ({
     labels: createLabels({ app: "x", ...getLabels(index) }),
-    time: BASE + BigInt(index) * 10_000_000n,
+    time: START_TIME + BigInt(index) * 10_000_000n,
     line: `v=${index} text`,
     metadata: [],
   }));

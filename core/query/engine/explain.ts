@@ -29,7 +29,7 @@ import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/
  * The longest pipeline that can be analyzed. Every prefix of the pipeline is run, so the cost is
  * quadratic.
  */
-const STAGES_MAX = 100;
+const MAX_ANALYZED_STAGES = 100;
 
 /** A scan with its pipelines as the user wrote them, before optimization. */
 interface OriginalScan extends Pick<ScanRequest, "matchers" | "from" | "through"> {
@@ -110,14 +110,14 @@ class MeasuringScanner implements Scanner {
     const { sequences } = scanner;
     if (sequences === undefined) return;
     this.sequences = (request, context) => {
-      const { stats, finish } = this.#begin(context);
+      const { stats, finish } = this.#startMeasuring(context);
       this.finishSequences = finish;
       return sequences(request, { ...context, stats });
     };
   }
 
   async *scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock> {
-    const { stats, finish } = this.#begin(context);
+    const { stats, finish } = this.#startMeasuring(context);
     const streams = new Set<StreamId>();
     try {
       for await (const next of this.#scanner.scan(request, { ...context, stats })) {
@@ -137,12 +137,12 @@ class MeasuringScanner implements Scanner {
   }
 
   async aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) {
-    const { stats, finish } = this.#begin(context);
+    const { stats, finish } = this.#startMeasuring(context);
     await this.#scanner.aggregate(plan, leaves, { ...context, stats });
     finish();
   }
 
-  #begin({ clock, stats: total }: ScanContext) {
+  #startMeasuring({ clock, stats: total }: ScanContext) {
     const stats = newScanStats();
     const startMs = clock.ticksMs();
     const finish = () => {
@@ -167,10 +167,10 @@ function listOriginalScans(plan: Plan): OriginalScan[] {
           pipelines: scan.reads.map((read) => ({ ...read, log: read.aggregation.range.log })),
         }));
   for (const { log } of scans.flatMap(({ pipelines }) => pipelines)) {
-    if (log.stages.length <= STAGES_MAX) continue;
+    if (log.stages.length <= MAX_ANALYZED_STAGES) continue;
     throw new LimitExceeded(
       "explain_stages",
-      `too many stages to measure each of them (explain_stages: ${log.stages.length}, limit: ${STAGES_MAX})`,
+      `too many stages to measure each of them (explain_stages: ${log.stages.length}, limit: ${MAX_ANALYZED_STAGES})`,
     );
   }
   return scans;
@@ -189,11 +189,11 @@ async function countStages(
   const pacer = new Pacer(context.clock, context.signal);
   const counters = pipelines.map(({ log, ...range }) => {
     const { stages } = partialPipeline(log);
-    const prefix = (at: number) => ({ ...log, stages: stages.slice(0, at + 1) });
+    const prefix = (stageIndex: number) => ({ ...log, stages: stages.slice(0, stageIndex + 1) });
     return {
       from: range.from > from ? range.from : from,
       through: range.through < through ? range.through : through,
-      prefixes: stages.map((_, at) => new LinePipeline(prefix(at), context)),
+      prefixes: stages.map((_, stageIndex) => new LinePipeline(prefix(stageIndex), context)),
       stages: stages.map((stage) => ({ stage: printStage(stage), lines: 0 })),
     };
   });
@@ -204,9 +204,9 @@ async function countStages(
     lines += end - first;
     for (const counter of counters) {
       const rows = rowsWithin(input.block, counter.from, counter.through);
-      for (const [at, prefix] of counter.prefixes.entries()) {
+      for (const [stageIndex, prefix] of counter.prefixes.entries()) {
         const { count } = await prefix.run(input, rows);
-        counter.stages[at]!.lines += count;
+        counter.stages[stageIndex]!.lines += count;
         await pacer.step();
         if (count === 0) break;
       }

@@ -1,6 +1,8 @@
 /**
  * Tests that queries over `json` and `logfmt` fields return the same results from the index's
- * columns as from parsing the lines.
+ * columns as from parsing the lines. Each test compares two queriers: `MEMORY` keeps the lines
+ * unindexed, and the layout `flushed: 10, skips: true` flushes all of them and builds index
+ * segments.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,10 +37,10 @@ const fields = fc.record(
 
 type LineFormatter = (input: Record<string, unknown>) => string;
 
-const json: LineFormatter = (input) => JSON.stringify(input);
+const formatJson: LineFormatter = (input) => JSON.stringify(input);
 
 /** Formats a logfmt line, quoting values only where necessary. */
-const logfmt: LineFormatter = (input) =>
+const formatLogfmt: LineFormatter = (input) =>
   Object.entries(input)
     .map(([key, value]) => {
       const text = typeof value === "string" ? value : JSON.stringify(value);
@@ -46,7 +48,7 @@ const logfmt: LineFormatter = (input) =>
     })
     .join(" ");
 
-function arbitraryEntries(print: LineFormatter): fc.Arbitrary<TestEntry[]> {
+function arbitraryEntries(formatLine: LineFormatter): fc.Arbitrary<TestEntry[]> {
   const row = fc.record({
     given: fields,
     ms: fc.nat(60_000),
@@ -56,7 +58,7 @@ function arbitraryEntries(print: LineFormatter): fc.Arbitrary<TestEntry[]> {
   });
   return fc.array(row, { minLength: 5, maxLength: 60 }).map((rows) =>
     rows.map(({ given: input, ms, cut, level }, index) => {
-      const line = print({ n: index, ...input });
+      const line = formatLine({ n: index, ...input });
       return {
         labels: createLabels({ app: "x" }),
         time: EPOCH + BigInt(ms) * 1_000_000n + BigInt(index),
@@ -89,14 +91,14 @@ function runOrGetError(querier: Querier, query: string): Promise<QueryResult | s
   return runRangeQuery(querier, query).catch((error: Error) => error.message);
 }
 
-for (const [parser, print] of [
-  ["json", json],
-  ["logfmt", logfmt],
+for (const [parser, formatLine] of [
+  ["json", formatJson],
+  ["logfmt", formatLogfmt],
 ] as const) {
   test(`${parser}: field columns give the same results as the text`, () =>
     fc.assert(
       fc.asyncProperty(
-        arbitraryEntries(print),
+        arbitraryEntries(formatLine),
         fc.constantFrom(...buildQueries(parser)),
         fc.integer({ min: 100, max: 3000 }),
         async (input, query, blockSize) => {
@@ -112,9 +114,9 @@ for (const [parser, print] of [
 }
 
 test("the first field in the line wins when two map to the same label", async () => {
-  for (const [parser, print] of [
-    ["json", json],
-    ["logfmt", logfmt],
+  for (const [parser, formatLine] of [
+    ["json", formatJson],
+    ["logfmt", formatLogfmt],
   ] as const) {
     const input = [
       { app: "r", k: 1 },
@@ -125,7 +127,7 @@ test("the first field in the line wins when two map to the same label", async ()
       labels: createLabels({ app: "x" }),
       metadata: createLabels({ level: "info" }),
       time: EPOCH + BigInt(index + 1),
-      line: print(record),
+      line: formatLine(record),
     }));
     const cut = { ...MEMORY, flushed: 10, skips: true };
     const want = await createLayoutQuerier(input, MEMORY);
@@ -145,7 +147,7 @@ test("streams that share evaluation state keep the queried labels, and error row
     labels: createLabels({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
     metadata: [],
     time: EPOCH + BigInt(index + 1),
-    line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),
+    line: index === 11 ? '{"cut' : formatJson({ n: index % 2, took: index, ok: true }),
   }));
   const cut = { ...MEMORY, flushed: 10, skips: true };
   const want = await createLayoutQuerier(input, MEMORY);

@@ -15,30 +15,37 @@ import {
 } from "../../server/routes/testing/storage-layouts.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
-const STREAMS = 8;
-const ROWS = 400;
-const STORED = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
+const STREAM_COUNT = 8;
+const LINES_PER_STREAM = 400;
+/** A storage layout in which all lines are flushed and have index segments. */
+const INDEXED_LAYOUT = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
 
 /** The last stream has `trace_id` as a label too. */
-const LINES: TestEntry[] = Array.from({ length: STREAMS * ROWS }, (_, number) => {
-  const stream = number % STREAMS;
-  return {
-    labels: createLabels({
-      app: "x",
-      pod: `${stream}`,
-      ...(stream === STREAMS - 1 && { trace_id: "own" }),
-    }),
-    time: EPOCH + SECOND + BigInt(number) * 1_000_000n,
-    line: `n=${number} parsed=p${number}`,
-    metadata: createLabels({
-      trace_id: `t${number}`,
-      span_id: `s${number}`,
-      even: `${number % 2 === 0}`,
-    }),
-  };
-});
+const LINES: TestEntry[] = Array.from(
+  { length: STREAM_COUNT * LINES_PER_STREAM },
+  (_, lineIndex) => {
+    const stream = lineIndex % STREAM_COUNT;
+    return {
+      labels: createLabels({
+        app: "x",
+        pod: `${stream}`,
+        ...(stream === STREAM_COUNT - 1 && { trace_id: "own" }),
+      }),
+      time: EPOCH + SECOND + BigInt(lineIndex) * 1_000_000n,
+      line: `n=${lineIndex} parsed=p${lineIndex}`,
+      metadata: createLabels({
+        trace_id: `t${lineIndex}`,
+        span_id: `s${lineIndex}`,
+        even: `${lineIndex % 2 === 0}`,
+      }),
+    };
+  },
+);
 
-const LAST_STREAM_LINES = Array.from({ length: ROWS }, (_, row) => STREAMS * row + STREAMS - 1);
+const LAST_STREAM_LINES = Array.from(
+  { length: LINES_PER_STREAM },
+  (_, row) => STREAM_COUNT * row + STREAM_COUNT - 1,
+);
 
 /** Each case is a pipeline and the indexes of the lines that it must return. */
 const CASES: readonly [string, readonly number[]][] = [
@@ -60,25 +67,29 @@ const CASES: readonly [string, readonly number[]][] = [
 
 for (const [name, layout, taskBytes] of [
   ["in memory", MEMORY, undefined],
-  ["in memory in small tasks", { ...STORED, flushed: 0 }, 1 << 14],
-  ["stored", STORED, 1 << 14],
+  ["in memory in small tasks", { ...INDEXED_LAYOUT, flushed: 0 }, 1 << 14],
+  ["stored", INDEXED_LAYOUT, 1 << 14],
 ] as const) {
   test(`${name}: log and metric queries with a metadata filter select the expected lines`, async () => {
     const querier = await createLayoutQuerier(LINES, layout, taskBytes);
-    for (const [stages, numbers] of CASES) {
+    for (const [stages, expectedIndexes] of CASES) {
       const lines = await runRangeQuery(querier, `{app="x"} ${stages}`);
       assert.ok(lines.kind === "streams");
       const found = lines.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
-      assert.deepEqual(found.sort(), numbers.map((number) => LINES[number]!.line).sort(), stages);
+      assert.deepEqual(
+        found.sort(),
+        expectedIndexes.map((lineIndex) => LINES[lineIndex]!.line).sort(),
+        stages,
+      );
       const counts = await runRangeQuery(querier, `sum(count_over_time({app="x"} ${stages} [1h]))`);
       assert.ok(counts.kind === "matrix");
-      assert.equal(counts.series[0]?.values.at(-1) ?? 0, numbers.length, stages);
+      assert.equal(counts.series[0]?.values.at(-1) ?? 0, expectedIndexes.length, stages);
     }
   });
 }
 
 test("chunks that lack the trace ID are not fetched", async () => {
-  const querier = await createLayoutQuerier(LINES, STORED, 1 << 14);
+  const querier = await createLayoutQuerier(LINES, INDEXED_LAYOUT, 1 << 14);
   const selected = '{app="x", pod!="7"} | trace_id="t42"';
   for (const query of [selected, `sum(count_over_time(${selected} [1m]))`]) {
     const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };
@@ -88,6 +99,6 @@ test("chunks that lack the trace ID are not fetched", async () => {
       .run(new AbortController().signal);
     const fetched = query === selected ? 1 : 0;
     const { chunksRef, chunksDownloaded } = stats.scan;
-    assert.deepEqual([chunksRef, chunksDownloaded], [STREAMS - 1, fetched], query);
+    assert.deepEqual([chunksRef, chunksDownloaded], [STREAM_COUNT - 1, fetched], query);
   }
 });

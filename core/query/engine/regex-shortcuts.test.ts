@@ -82,7 +82,7 @@ function randomPattern(random: Random, depth: number): string {
   }
 }
 
-function patterns(count: number): string[] {
+function generatePatterns(count: number): string[] {
   const random = new Random(SEED);
   const generate = () => random.pick(["", "", "(?i)"]) + randomPattern(random, random.int(1, 4));
   return [...new Set([...KNOWN_PATTERNS, ...Array.from({ length: count }, generate)])];
@@ -97,22 +97,28 @@ function randomTexts(random: Random): string[] {
 const TEXTS = ["", "err disk", "errordisk", ...WORDS, ...randomTexts(new Random(SEED))];
 const ROWS = [...TEXTS.keys()];
 /** Parsers replace U+FFFD with a space. */
-const PARSED = TEXTS.map((text) => text.replaceAll("\ufffd", " "));
-/** In every other line, U+FFFD is an invalid byte, which RE2 reads as that character. */
+const PARSED_TEXTS = TEXTS.map((text) => text.replaceAll("\ufffd", " "));
+/**
+ * The texts as log entries. In odd rows, U+FFFD is replaced by the invalid byte 0xff, which RE2
+ * also reads as U+FFFD.
+ */
 const LINES = toEntries(
   TEXTS.map((text, row) =>
     row % 2 === 0 ? text : utf8(text.replaceAll("\ufffd", "\0")).map((byte) => byte || 0xff),
   ),
 );
-const RECORDS = toEntries(TEXTS.map((field) => JSON.stringify({ field }))).map((entry, row) => ({
-  ...entry,
-  metadata: [["meta", TEXTS[row]!] as const],
-}));
+const JSON_ENTRIES = toEntries(TEXTS.map((field) => JSON.stringify({ field }))).map(
+  (entry, row) => ({
+    ...entry,
+    metadata: [["meta", TEXTS[row]!] as const],
+  }),
+);
 
 const quote = JSON.stringify;
 const anchored = (pattern: string) => `^(?:${pattern})$`;
 const parseStages = (pipeline: string) => parseLogQuery(`{app="x"} ${pipeline}`).stages;
 
+/** Returns the indexes of the texts in which re2js finds the pattern. */
 function expectedRows(pattern: string, texts = TEXTS): number[] {
   const oracle = RE2JS.compile(pattern);
   return [...texts.keys()].filter((row) => oracle.matcher(texts[row]!).find());
@@ -134,7 +140,7 @@ function findMatchingRows(pipeline: string, block: Block): number[] {
 test("line filters, their required literals and their index predicates agree with re2js", async () => {
   const block = blockOf(LINES, "err\u017f");
   const { group } = await indexChunks([LINES]);
-  for (const pattern of patterns(400)) {
+  for (const pattern of generatePatterns(400)) {
     const matching = expectedRows(pattern);
     for (const [filter, expected] of [
       [`|~ ${quote(pattern)}`, matching],
@@ -160,9 +166,9 @@ test("line filters, their required literals and their index predicates agree wit
 });
 
 test("selectors, label filters and their index predicates agree with re2js on whole values", async () => {
-  const block = blockOf(RECORDS);
-  const { group } = await indexChunks([RECORDS]);
-  for (const pattern of patterns(300)) {
+  const block = blockOf(JSON_ENTRIES);
+  const { group } = await indexChunks([JSON_ENTRIES]);
+  for (const pattern of generatePatterns(300)) {
     const matching = expectedRows(anchored(pattern));
     const selector = compileMatcher({ name: "app", op: "=~", value: pattern });
     const selected = ROWS.filter((row) => selector.test(TEXTS[row]!));
@@ -170,7 +176,7 @@ test("selectors, label filters and their index predicates agree with re2js on wh
     for (const [filter, expected] of [
       [`| meta=~${quote(pattern)}`, matching],
       [`| meta!~${quote(pattern)}`, complementRows(matching)],
-      [`| json | field=~${quote(pattern)}`, expectedRows(anchored(pattern), PARSED)],
+      [`| json | field=~${quote(pattern)}`, expectedRows(anchored(pattern), PARSED_TEXTS)],
     ] as const) {
       assert.deepEqual(findMatchingRows(filter, block), expected, filter);
       const predicate = and(labelPredicates(parseStages(filter)).map((it) => it.predicate));
@@ -187,15 +193,15 @@ test("the prefilter of files keeps every line that re2js matches", () => {
   const latin1 = (text: Uint8Array) => String.fromCharCode(...text);
   const search = { ...portableSearch, latin1 };
   let filtered = 0;
-  for (const pattern of ["x-err\ne|-e+", ...patterns(400)]) {
+  for (const pattern of ["x-err\ne|-e+", ...generatePatterns(400)]) {
     const bounds = new LineBounds();
     const { searches } = planLogScan(parseLogQuery(`{app="x"} |~ ${quote(pattern)}`));
     const prefilter = compilePrefilter(searches, search);
     if (prefilter === undefined) continue;
     prefilter(bytes, bounds);
     filtered++;
-    const candidates = Array.from({ length: bounds.count }, (_, at) =>
-      fromUtf8(bytes, bounds.starts[at], bounds.ends[at]),
+    const candidates = Array.from({ length: bounds.count }, (_, index) =>
+      fromUtf8(bytes, bounds.starts[index], bounds.ends[index]),
     );
     for (const row of expectedRows(pattern, lines))
       assert.ok(candidates.includes(lines[row]!), `${quote(pattern)} on ${quote(lines[row])}`);
@@ -215,8 +221,8 @@ test("the file prefilter accepts very long lines without searching them, and sti
     bytes,
     bounds,
   );
-  const candidates = Array.from({ length: bounds.count }, (_, at) =>
-    fromUtf8(bytes, bounds.starts[at], bounds.ends[at]),
+  const candidates = Array.from({ length: bounds.count }, (_, index) =>
+    fromUtf8(bytes, bounds.starts[index], bounds.ends[index]),
   );
   assert.deepEqual(candidates, [long, "ab!", long, long, "ac!", long]);
 });
@@ -233,7 +239,7 @@ for (const [name, layout] of [
       metadata: createLabels({ meta: line }),
     }));
     const querier = await createLayoutQuerier(entries, layout);
-    for (const pattern of patterns(30)) {
+    for (const pattern of generatePatterns(30)) {
       // LogQL ignores an empty operand of `or`.
       const either = pattern === "" ? "405" : `405|${pattern}`;
       for (const [filter, expected] of [

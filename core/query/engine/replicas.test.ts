@@ -19,7 +19,7 @@ import { blockOf, type TestEntry } from "./scan/memory-scanner.ts";
 import { SourceScanner } from "./scan/scanner.ts";
 
 const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
-const BLOCK_ROWS_MAX = 20;
+const MAX_BLOCK_ROWS = 20;
 
 /** Generates entries of which adjacent ones may differ in only one byte of the line or metadata. */
 function generateEntries(random: Random): TestEntry[] {
@@ -35,7 +35,7 @@ function generateEntries(random: Random): TestEntry[] {
 function createReplica(entries: TestEntry[], random: Random): Span {
   const bounds = { minTime: entries[0]!.time, maxTime: entries.at(-1)!.time };
   const blocks: Block[] = [];
-  while (entries.length > 0) blocks.push(blockOf(entries.splice(0, random.int(1, BLOCK_ROWS_MAX))));
+  while (entries.length > 0) blocks.push(blockOf(entries.splice(0, random.int(1, MAX_BLOCK_ROWS))));
   return { kind: "memory", ...bounds, bytes: 0, open: async () => blocks.map(toBlockHandle) };
 }
 
@@ -80,7 +80,7 @@ for (const direction of ["forward", "backward"] as const) {
       // The order of equal timestamps is known only if the first replica has both lines.
       assert.deepEqual(hasGaps ? found.sort() : found, hasGaps ? expected.sort() : expected);
       assert.ok(
-        blocks.every(({ rows }) => rows <= 3 * BLOCK_ROWS_MAX),
+        blocks.every(({ rows }) => rows <= 3 * MAX_BLOCK_ROWS),
         `seed ${seed}`,
       );
     }

@@ -37,8 +37,8 @@ function generateEntries(getNames: (row: number) => readonly string[], otherName
     ];
     const pairs =
       row === 0
-        ? Array.from({ length: otherNames }, (_, at) => [`other${at}`, "x"])
-        : getNames(row).map((name, at) => [name, values[at]!]);
+        ? Array.from({ length: otherNames }, (_, index) => [`other${index}`, "x"])
+        : getNames(row).map((name, index) => [name, values[index]!]);
     return {
       labels: createLabels({ app: "x", k8s_pod: "outer" }),
       time: EPOCH + SECOND + BigInt(row) * 1_000_000n,
@@ -63,17 +63,18 @@ const QUERIES = [
   'sum(sum_over_time({app="x"} | unwrap key_2xx_bytes [1h]))',
 ];
 
-const INDEXED = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
+/** A storage layout in which all lines are flushed and have index segments. */
+const INDEXED_LAYOUT = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
 const stored = () => NAMES.stored;
 const normalized = () => NAMES.normalized;
 const mixed = (row: number) => (row % 2 ? NAMES.stored : NAMES.normalized);
 
 for (const [title, layout, getNames, otherNames] of [
   ["in memory", MEMORY, stored, 0],
-  ["in a segment", INDEXED, stored, 0],
-  ["in a segment with both spellings", INDEXED, mixed, 0],
-  ["in a segment with more names than columns", INDEXED, mixed, 600],
-  ["in a segment with columns for one spelling only", INDEXED, mixed, 506],
+  ["in a segment", INDEXED_LAYOUT, stored, 0],
+  ["in a segment with both spellings", INDEXED_LAYOUT, mixed, 0],
+  ["in a segment with more names than columns", INDEXED_LAYOUT, mixed, 600],
+  ["in a segment with columns for one spelling only", INDEXED_LAYOUT, mixed, 506],
 ] as const) {
   test(`stored metadata names are normalized ${title}`, async () => {
     const querier = await createLayoutQuerier(generateEntries(getNames, otherNames), layout);

@@ -14,24 +14,27 @@ import { checkTenant } from "../../model/tenant.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { type TailSubscription, tail } from "./tail.ts";
 
-const A = createLabels({ app: "a" });
-const B = createLabels({ app: "b" });
+const STREAM_A = createLabels({ app: "a" });
+const STREAM_B = createLabels({ app: "b" });
 
 /** Builds a stream of a backward query's result. */
-const createHistory = (labels: typeof A, ...lines: [bigint, string][]): ResultStream => ({
+const createHistory = (labels: typeof STREAM_A, ...lines: [bigint, string][]): ResultStream => ({
   labels,
   entries: lines.map(([time, line]) => ({ time, line })),
 });
 
-const live = (labels: typeof A, time: bigint, line: string) => ({
+const createLiveLine = (labels: typeof STREAM_A, time: bigint, line: string) => ({
   stream: { labels, fingerprint: fingerprint(labels) },
   block: rowsToBlock([[time, line]]),
 });
 
-/** Returns the output of a tail with this history and one batch of live lines. */
+/**
+ * Runs a tail with this history and one batch of live lines. Returns each output line as "<app
+ * label> <text>".
+ */
 async function runTail(
   streams: ResultStream[],
-  rows: ReturnType<typeof live>[],
+  rows: ReturnType<typeof createLiveLine>[],
 ): Promise<string[]> {
   const stop = new AbortController();
   let rounds = 0;
@@ -61,13 +64,13 @@ async function runTail(
 test("history is oldest first, with equal timestamps in arrival order", async () => {
   // A backward result has a stream's equal timestamps in reverse arrival order.
   const backwardResult = [
-    createHistory(A, [3n, "last"], [2n, "two"], [2n, "one"]),
-    createHistory(B, [1n, "first"]),
+    createHistory(STREAM_A, [3n, "last"], [2n, "two"], [2n, "one"]),
+    createHistory(STREAM_B, [1n, "first"]),
   ];
   assert.deepEqual(await runTail(backwardResult, []), ["b first", "a one", "a two", "a last"]);
 });
 
 test("a live line is deduplicated against the history of its own stream only", async () => {
-  const rows = [live(A, 2n, "x"), live(B, 2n, "x")];
-  assert.deepEqual(await runTail([createHistory(A, [2n, "x"])], rows), ["a x", "b x"]);
+  const rows = [createLiveLine(STREAM_A, 2n, "x"), createLiveLine(STREAM_B, 2n, "x")];
+  assert.deepEqual(await runTail([createHistory(STREAM_A, [2n, "x"])], rows), ["a x", "b x"]);
 });

@@ -1,7 +1,9 @@
 /**
- * Each delete request gives a tenant a new cache generation, which is part of the cache keys.
- * Frontends and queriers learn of it at different times, so a querier reports its generation, and a
- * response from another generation is not cached.
+ * Keeps the results cache from serving deleted log lines. Each delete request gives its tenant a
+ * new generation number, which is part of every cache key and so invalidates older entries.
+ * Frontends and queriers learn the new number at different times. A querier therefore reports its
+ * number in a response header, and the frontend does not cache a response whose number differs from
+ * its own.
  */
 import { literalTenant, type Tenant } from "../../model/tenant.ts";
 import type { Fetch, HttpResponseMessage } from "./http-messages.ts";

@@ -41,19 +41,19 @@ function encodeEntry(hash: bigint): number {
 /** Computes MetroHash64 with the seed that Loki's sketches use. */
 function metroHash(bytes: Uint8Array): bigint {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const word = (at: number) => view.getBigUint64(at, true);
-  let at = 0;
+  const word = (offset: number) => view.getBigUint64(offset, true);
+  let offset = 0;
   let hash = u64((SEED + K2) * K0);
   if (bytes.length >= 32) {
     let v0 = hash;
     let v1 = hash;
     let v2 = hash;
     let v3 = hash;
-    for (; at + 32 <= bytes.length; at += 32) {
-      v0 = u64(rotateRight(u64(v0 + word(at) * K0), 29n) + v2);
-      v1 = u64(rotateRight(u64(v1 + word(at + 8) * K1), 29n) + v3);
-      v2 = u64(rotateRight(u64(v2 + word(at + 16) * K2), 29n) + v0);
-      v3 = u64(rotateRight(u64(v3 + word(at + 24) * K3), 29n) + v1);
+    for (; offset + 32 <= bytes.length; offset += 32) {
+      v0 = u64(rotateRight(u64(v0 + word(offset) * K0), 29n) + v2);
+      v1 = u64(rotateRight(u64(v1 + word(offset + 8) * K1), 29n) + v3);
+      v2 = u64(rotateRight(u64(v2 + word(offset + 16) * K2), 29n) + v0);
+      v3 = u64(rotateRight(u64(v3 + word(offset + 24) * K3), 29n) + v1);
     }
     v2 ^= u64(rotateRight(u64((v0 + v3) * K0 + v1), 37n) * K1);
     v3 ^= u64(rotateRight(u64((v1 + v2) * K1 + v0), 37n) * K0);
@@ -61,17 +61,17 @@ function metroHash(bytes: Uint8Array): bigint {
     v1 ^= u64(rotateRight(u64((v1 + v3) * K1 + v2), 37n) * K0);
     hash = u64(hash + (v0 ^ v1));
   }
-  if (at + 16 <= bytes.length) {
-    let v0 = u64(rotateRight(u64(hash + word(at) * K2), 29n) * K3);
-    let v1 = u64(rotateRight(u64(hash + word(at + 8) * K2), 29n) * K3);
+  if (offset + 16 <= bytes.length) {
+    let v0 = u64(rotateRight(u64(hash + word(offset) * K2), 29n) * K3);
+    let v1 = u64(rotateRight(u64(hash + word(offset + 8) * K2), 29n) * K3);
     v0 ^= u64(rotateRight(u64(v0 * K0), 21n) + v1);
     v1 ^= u64(rotateRight(u64(v1 * K3), 21n) + v0);
     hash = u64(hash + v1);
-    at += 16;
+    offset += 16;
   }
   for (const [index, size] of [8, 4, 2, 1].entries()) {
-    if (at + size > bytes.length) continue;
-    const tail = bytes.subarray(at, (at += size));
+    if (offset + size > bytes.length) continue;
+    const tail = bytes.subarray(offset, (offset += size));
     hash = u64(hash + tail.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n) * K3);
     hash ^= u64(rotateRight(hash, TAIL_ROTATIONS[index]!) * K1);
   }

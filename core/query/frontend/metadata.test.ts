@@ -1,4 +1,7 @@
-/** Tests that the frontend's metadata caches save requests and change no result. */
+/**
+ * Tests that the query frontend's caches for labels, series, statistics and volumes save requests
+ * without changing results. `asked` lists the URLs that the frontend has sent to its querier.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -18,8 +21,13 @@ import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { TimeRange } from "./results-cache.ts";
 
-const OLD = { start: START, end: START + msToNs(1_200_000) };
+/** A time range that is old enough to be cached. */
+const CACHEABLE_RANGE = { start: START, end: START + msToNs(1_200_000) };
 
+/**
+ * `getGeneration` returns the frontend's cache generation, which changes when lines are deleted.
+ * The querier's generation never changes.
+ */
 function createCachingFrontend(getGeneration = () => "") {
   const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
   const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
@@ -62,7 +70,7 @@ test("cached and uncached results are equal for random ranges", async () => {
 test("old ranges are requested once, and recent ones every time", async () => {
   const { frontend, asked } = createCachingFrontend();
   for (const [time, expectedRequests] of [
-    [OLD, 0],
+    [CACHEABLE_RANGE, 0],
     [{ start: START, end: END }, 5],
   ] as const) {
     const first = await queryAll(frontend, time);
@@ -75,10 +83,10 @@ test("old ranges are requested once, and recent ones every time", async () => {
 test("a new generation invalidates the cache, and responses of a stale querier are not cached", async () => {
   let generation = "";
   const { frontend, asked } = createCachingFrontend(() => generation);
-  await queryAll(frontend, OLD);
-  const once = asked.length;
+  await queryAll(frontend, CACHEABLE_RANGE);
+  const uncachedRequestCount = asked.length;
   generation = "7";
-  await queryAll(frontend, OLD);
-  await queryAll(frontend, OLD);
-  assert.equal(asked.length, 3 * once);
+  await queryAll(frontend, CACHEABLE_RANGE);
+  await queryAll(frontend, CACHEABLE_RANGE);
+  assert.equal(asked.length, 3 * uncachedRequestCount);
 });

@@ -32,15 +32,15 @@ import {
 import type { CacheOptions, TimeRange } from "./results-cache.ts";
 import { splitRange } from "./time-splits.ts";
 
-type Kind = "labels" | "series" | "stats" | "volume";
+type CacheKind = "labels" | "series" | "stats" | "volume";
 
 export interface MetadataOptions extends CacheOptions {
   readonly api: QuerierApi;
   readonly limits: LimitsProvider;
-  readonly indexCaches?: Readonly<Partial<Record<Kind, Cache | undefined>>>;
+  readonly indexCaches?: Readonly<Partial<Record<CacheKind, Cache | undefined>>>;
 }
 
-type Endpoint = readonly [kind: Kind, path: string, params: Params];
+type Endpoint = readonly [kind: CacheKind, path: string, params: Params];
 type Range = TimeRange & { readonly warn?: Warn | undefined };
 
 /** The volume response of Loki's queriers. */
@@ -51,7 +51,7 @@ interface NamedVolumes {
 /**
  * A range with more splits than this is sent as one request, to avoid filling the tenant's queue.
  */
-const SPLITS_MAX = 32n;
+const MAX_SPLITS = 32n;
 /** Keeps these cache keys apart from those of Loki's frontends, which may share the memcached. */
 const CACHE_KEY_PREFIX = "lokits-answer:2:";
 
@@ -135,7 +135,7 @@ export function metadataService(
     if (window === undefined) return [];
     const { start, end } = window;
     const size = msToNs(scope.limits.splitMetadataQueriesByIntervalMs);
-    const splits = splitRange({ start, end }, 1n, end - start < SPLITS_MAX * size ? size : 0n);
+    const splits = splitRange({ start, end }, 1n, end - start < MAX_SPLITS * size ? size : 0n);
     const firstUncacheable = splits.findIndex((split) => !cacheFor(endpoint, split, context));
     if (firstUncacheable >= 0)
       splits.splice(firstUncacheable, Infinity, { start: splits[firstUncacheable]!.start, end });

@@ -23,6 +23,9 @@ import { resultSeries } from "./merge.ts";
 import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response.ts";
 import { API, ENCODING_FLAGS, type Params, queryString } from "./querier-api.ts";
 
+/**
+ * A protobuf request, called "typed" in this file. The field that is set determines the endpoint.
+ */
 type TypedRequest = MessageOf<typeof TYPED_REQUEST>;
 type TypedResponse = MessageInit<typeof TYPED_RESPONSE>;
 type Headers = readonly { readonly name: string; readonly values: readonly string[] }[];

@@ -1,4 +1,7 @@
-/** A client of the queriers' HTTP API, with retries. */
+/**
+ * The client with which a query frontend calls the queriers' HTTP API. It encodes requests as URL
+ * parameters, parses the JSON responses, and retries when a querier is unavailable.
+ */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -35,11 +38,11 @@ interface JsonPattern {
 
 export class QuerierApi implements PatternSource {
   readonly #queriers: Queriers;
-  readonly #triesMax: number;
+  readonly #maxTries: number;
 
   constructor({ queriers, triesMax }: { queriers: Queriers; triesMax: number }) {
     this.#queriers = queriers;
-    this.#triesMax = triesMax;
+    this.#maxTries = triesMax;
   }
 
   async query(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
@@ -102,7 +105,7 @@ export class QuerierApi implements PatternSource {
         context.generation?.observe(response);
         return JSON.parse(fromUtf8(response.body));
       } catch (error) {
-        if (!(error instanceof Unavailable) || tries >= this.#triesMax) throw error;
+        if (!(error instanceof Unavailable) || tries >= this.#maxTries) throw error;
       }
     }
   }

@@ -23,21 +23,28 @@ export function createQueueFullError(limit: string): LimitExceeded {
   return new LimitExceeded(limit, "too many outstanding requests", options);
 }
 
+/**
+ * Identifies the user or application (actor) behind a request, so that actors share their tenant's
+ * queue fairly.
+ */
 export const ACTOR_HEADER = "X-Loki-Actor-Path";
 /**
  * The maximum number of levels in an actor path, which matches the default of Loki's schedulers.
  */
-const LEVELS_MAX = 3;
+const MAX_ACTOR_LEVELS = 3;
 
 /**
  * Returns the request's path in its tenant's queue hierarchy, from a header such as `users|joe`.
  */
 export function parseQueuePath({ headers = [] }: HttpRequestDraft): string[] {
   const actor = headers.find((header) => header?.key === ACTOR_HEADER)?.values?.[0];
-  return actor?.split("|", LEVELS_MAX) ?? [];
+  return actor?.split("|", MAX_ACTOR_LEVELS) ?? [];
 }
 
-/** Queriers behind a load balancer, such as `http://querier:3100`. A frontend sends only GETs. */
+/**
+ * Creates a transport to queriers behind a load balancer, with a `base` URL such as
+ * `http://querier:3100`. It supports only GET, the only method that a frontend uses.
+ */
 export function httpQueriers(
   base: string,
   credentials: () => Record<string, string>,

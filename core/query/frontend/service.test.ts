@@ -1,4 +1,9 @@
-/** Tests that a frontend returns the same results as its querier, with and without time splits. */
+/**
+ * Tests that a query frontend returns the same results as the querier behind it, with and without
+ * splitting queries by time. The first argument of `createTestFrontend` is the split interval in
+ * milliseconds (0 disables splitting), and `asked` lists the URLs that the frontend has sent to the
+ * querier.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

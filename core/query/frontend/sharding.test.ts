@@ -1,4 +1,8 @@
-/** Compares sharded and unsharded execution of random queries. */
+/**
+ * Tests that a frontend that shards queries by stream returns the same results as a single querier.
+ * A small `shardBytes` forces many shards, and `asked` lists the URLs that the frontend has sent to
+ * the querier.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -12,7 +16,7 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { Random } from "../../sim/random.ts";
 
-const SEEDS = rounds(30);
+const SEED_COUNT = rounds(30);
 const SELECTORS = ['{cluster="myeks"}', '{namespace="shop"}', '{app=~"auth|checkout|gateway"}'];
 const STAGES = [
   ...["", '|= "a"', '!= "info"', "| logfmt", "| json", '| logfmt | level="info"'],
@@ -68,7 +72,7 @@ test("sharded queries return the same results as unsharded ones", async () => {
   );
   const splitting = createTestFrontend(10 * 60_000, { ...limits, shardBytes: 5_000 });
   let shards = 0;
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = 1; seed <= SEED_COUNT; seed++) {
     const random = new Random(seed);
     const isLog = random.chance(0.4);
     const query = isLog
@@ -88,7 +92,7 @@ test("sharded queries return the same results as unsharded ones", async () => {
     shards += asked.filter((url) => url.includes("shards=")).length;
     asked.length = 0;
   }
-  assert.ok(shards > SEEDS, `${shards} questions were about shards`);
+  assert.ok(shards > SEED_COUNT, `${shards} questions were about shards`);
 });
 
 test("groups that differ only in an empty label stay apart when sharding is on", async () => {

@@ -41,8 +41,12 @@ export interface FrontendQuery extends ValidatedQuery {
 }
 
 /** More shards than this would only wait in the queue. */
-const SHARDS_MAX = 256;
+const MAX_SHARDS = 256;
 
+/**
+ * Runs a request across shards, or as a single request if it is small or cannot be sharded. A leaf
+ * is one range aggregation of a metric plan.
+ */
 export async function runSharded(
   query: FrontendQuery,
   request: QueryRequest,
@@ -56,10 +60,10 @@ export async function runSharded(
   const count = await shardCount(query, plan, context.signal);
   if (count < 2) return await send(request, context);
   const shards = Array.from({ length: count }, (_, index) => [`${index}_of_${count}`]);
-  const scatter = (part: QueryRequest) =>
+  const sendToAllShards = (part: QueryRequest) =>
     Promise.all(shards.map((shards) => send({ ...part, shards }, context)));
   if (plan.kind === "log") {
-    const responses = await scatter(request);
+    const responses = await sendToAllShards(request);
     const result = buildLogResult(plan, await mergeLines(responses, plan));
     return buildMergedResponse(result, responses, { shards: count });
   }
@@ -67,7 +71,7 @@ export async function runSharded(
     // Send the already aligned bounds, so that every querier evaluates the same steps.
     const aligned = { ...request, start: plan.steps.first, end: lastStep(plan.steps) };
     const responses = await Promise.all(
-      plan.leaves.map((_, leaf) => scatter({ ...aligned, query: leafQuery(plan, leaf) })),
+      plan.leaves.map((_, leaf) => sendToAllShards({ ...aligned, query: leafQuery(plan, leaf) })),
     );
     const pacer = new Pacer(query.clock, context.signal);
     const budget = new Budget(params.limits.maxQueryMemoryBytes);
@@ -96,19 +100,19 @@ function allowsSharding({ expr, params, clock, isSharding }: FrontendQuery, requ
 }
 
 /**
- * Returns the smallest power of two that keeps the average shard within `shardBytes`, up to
- * SHARDS_MAX.
+ * Returns the smallest power of two that keeps the average shard within `shardBytes`, capped at the
+ * maximum shard count.
  */
 async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal): Promise<number> {
   const { shardBytes } = query.params.limits;
   // Do not shard over a boltdb-shipper index, where Loki's queriers miss streams unless the shard
   // count equals `row_shards`.
-  if (!canSplitPlan(plan, "stream") || readsBolt(plan, query.schema)) return 1;
+  if (!canSplitPlan(plan, "stream") || readsBoltIndex(plan, query.schema)) return 1;
   if (plan.kind !== "log" && losesEmptyLabels(plan)) return 1;
   // If the whole query fits in one shard, skip the estimate for this time split.
   if ((await query.totalBytes()) <= shardBytes) return 1;
   const bytes = await query.estimate(plan, signal);
-  return Math.min(SHARDS_MAX, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
+  return Math.min(MAX_SHARDS, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
 }
 
 /**
@@ -122,7 +126,7 @@ function losesEmptyLabels({ leaves, scans }: MetricPlan): boolean {
     .some((read) => read.leaves.some((leaf) => shardCombiner(leaves[leaf]!.op) === ADD));
 }
 
-export function readsBolt(plan: Plan, schema: Schema): boolean {
+export function readsBoltIndex(plan: Plan, schema: Schema): boolean {
   return listScans(plan).some(({ from, through }) =>
     touchesBolt(schema, nsToMs(from), nsToMs(through)),
   );
@@ -156,12 +160,14 @@ async function* combineShards(
     getOrInsert(byLabels, printLabels(series.labels), () => []).push(series);
     await pacer.step();
   }
-  const stepAt = new Map(Array.from({ length: steps.count }, (_, i) => [stepTimeMs(steps, i), i]));
+  const stepIndexByTime = new Map(
+    Array.from({ length: steps.count }, (_, i) => [stepTimeMs(steps, i), i]),
+  );
   const combined = async ([key, parts]: [string, MatrixSeries[]]) => {
     const points = new Map<number, number>();
     for (const { times, values } of parts) {
       values.forEach((value, index) => {
-        const step = stepAt.get(times[index]!);
+        const step = stepIndexByTime.get(times[index]!);
         assert(step !== undefined, "a querier returned a sample between the requested steps");
         points.set(step, points.has(step) ? combine(points.get(step)!, value) : value);
       });

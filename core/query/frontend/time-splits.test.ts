@@ -20,14 +20,15 @@ import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 
 const MINUTE = 60_000_000_000n;
-const SPLITS = 16;
+/** The number of two-minute splits in the default query range. */
+const SPLIT_COUNT = 16;
 const COUNT_QUERY = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m]))';
 
 /**
  * Returns a function that runs a query, checks its result against the querier's, and returns the
  * number of range requests sent.
  */
-function requestCounter(overrides: TestFrontendOptions = {}) {
+function createRequestCounter(overrides: TestFrontendOptions = {}) {
   const { frontend, querier, asked } = createTestFrontend(120_000, {
     shardBytes: 1 << 30,
     ...overrides,
@@ -44,18 +45,18 @@ function requestCounter(overrides: TestFrontendOptions = {}) {
   };
 }
 
-function withCache() {
+function createCachingRequestCounter() {
   const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
-  return requestCounter({ results: cache });
+  return createRequestCounter({ results: cache });
 }
 
-function minutes(from: bigint, to: bigint) {
+function minuteRange(from: bigint, to: bigint) {
   return { start: START + from * MINUTE, end: START + to * MINUTE };
 }
 
 test("the number of requests grows with the size of the data", async () => {
   for (const query of [COUNT_QUERY, '{app="auth"}', '{app="auth"} |= "token"'])
-    assert.equal(await requestCounter()(query), 1);
+    assert.equal(await createRequestCounter()(query), 1);
   const matchers = [{ name: "app", op: "=", value: "auth" }] as const;
   const { bytes } = await createTestFrontend(0).querier.indexStats(
     TENANTS,
@@ -63,36 +64,38 @@ test("the number of requests grows with the size of the data", async () => {
     signal,
   );
   assert.equal(
-    await requestCounter({ shardBytes: 0.55 * bytes, parts: { isSharding: false } })(COUNT_QUERY),
+    await createRequestCounter({ shardBytes: 0.55 * bytes, parts: { isSharding: false } })(
+      COUNT_QUERY,
+    ),
     4,
   );
   assert.equal(
-    await requestCounter({ parts: { schema: [{ ...SIM_SCHEMA[0]!, store: "boltdb-shipper" }] } })(
-      COUNT_QUERY,
-    ),
-    SPLITS,
+    await createRequestCounter({
+      parts: { schema: [{ ...SIM_SCHEMA[0]!, store: "boltdb-shipper" }] },
+    })(COUNT_QUERY),
+    SPLIT_COUNT,
   );
 });
 
 test("a shared request fills the cache entry of each split, and only gaps are requested", async () => {
-  const countRequests = withCache();
-  assert.equal(await countRequests(COUNT_QUERY, minutes(5n, 12n)), 1);
-  assert.equal(await countRequests(COUNT_QUERY, minutes(7n, 10n)), 0);
-  assert.equal(await countRequests(COUNT_QUERY, minutes(0n, 18n)), 2);
-  assert.equal(await countRequests(COUNT_QUERY, minutes(1n, 17n)), 0);
+  const countRequests = createCachingRequestCounter();
+  assert.equal(await countRequests(COUNT_QUERY, minuteRange(5n, 12n)), 1);
+  assert.equal(await countRequests(COUNT_QUERY, minuteRange(7n, 10n)), 0);
+  assert.equal(await countRequests(COUNT_QUERY, minuteRange(0n, 18n)), 2);
+  assert.equal(await countRequests(COUNT_QUERY, minuteRange(1n, 17n)), 0);
 });
 
 test("empty splits are cached, unless the query reached its limit before reading them", async () => {
-  const countRequests = withCache();
-  await countRequests('{app="auth"} |= "absent"', minutes(0n, 18n));
-  assert.equal(await countRequests('{app="auth"} |= "absent"', minutes(3n, 9n)), 0);
-  await countRequests('{app="auth"}', { ...minutes(0n, 18n), limit: 1 });
-  assert.equal(await countRequests('{app="auth"}', minutes(0n, 10n)), 1);
+  const countRequests = createCachingRequestCounter();
+  await countRequests('{app="auth"} |= "absent"', minuteRange(0n, 18n));
+  assert.equal(await countRequests('{app="auth"} |= "absent"', minuteRange(3n, 9n)), 0);
+  await countRequests('{app="auth"}', { ...minuteRange(0n, 18n), limit: 1 });
+  assert.equal(await countRequests('{app="auth"}', minuteRange(0n, 10n)), 1);
 });
 
 test("a rejected request is retried split by split", async () => {
   let rangeRequests = 0;
-  const countRequests = requestCounter({
+  const countRequests = createRequestCounter({
     through: (queriers) => ({
       ask: async (tenant, request, signal) =>
         request.url?.includes("/query_range") && rangeRequests++ === 0
@@ -100,7 +103,7 @@ test("a rejected request is retried split by split", async () => {
           : await queriers.ask(tenant, request, signal),
     }),
   });
-  assert.equal(await countRequests(COUNT_QUERY), SPLITS);
+  assert.equal(await countRequests(COUNT_QUERY), SPLIT_COUNT);
 });
 
 test("results that were cached under the first key version are not served", async () => {
@@ -108,5 +111,5 @@ test("results that were cached under the first key version are not served", asyn
   const results = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
   results.get = async (keys) =>
     keys.map((key) => (key.startsWith("lokits-results:1:") ? empty : undefined));
-  assert.equal(await requestCounter({ results })(COUNT_QUERY, minutes(5n, 12n)), 1);
+  assert.equal(await createRequestCounter({ results })(COUNT_QUERY, minuteRange(5n, 12n)), 1);
 });

@@ -1,7 +1,11 @@
 /**
- * Splits a range query at multiples of `split_queries_by_interval`. Splits come from the cache or from
- * queriers; adjacent ones with little data share a request, because each request has a fixed cost.
- * A log query is treated as having a step of one nanosecond.
+ * Runs a range query in the frontend by dividing it into time ranges (splits) at multiples of
+ * `split_queries_by_interval`. Splits are first looked up in the results cache. The uncached ranges
+ * (gaps) are sent to queriers, and the results are merged. Adjacent gaps with little data share a
+ * request, because each request has a fixed cost.
+ *
+ * Ranges include both ends, and consecutive ranges are one step apart. A log query is treated as
+ * having a step of one nanosecond.
  */
 
 import { mapWithLookahead } from "../../lib/concurrency/lookahead.ts";
@@ -30,7 +34,7 @@ import type { RequestContext } from "./querier-api.ts";
 import type { CacheOptions, TimeRange } from "./results-cache.ts";
 import { coalesce, lookUpSplits } from "./results-cache.ts";
 import type { FrontendQuery } from "./sharding.ts";
-import { readsBolt, runSharded } from "./sharding.ts";
+import { readsBoltIndex, runSharded } from "./sharding.ts";
 
 type Request = RangeRequest & QueryRequest;
 
@@ -45,7 +49,7 @@ export async function runSplits(
   const plan = makePlan(query.expr, params);
   const isLog = plan.kind === "log";
   const step = isLog ? 1n : plan.steps.step;
-  const run = ({ start, end }: TimeRange, context: RequestContext) =>
+  const runRange = ({ start, end }: TimeRange, context: RequestContext) =>
     runSharded(query, { ...request, start, end: isLog ? end + 1n : end }, context);
   const mergeLogs = async (plan: LogPlan, responses: readonly QueryOutput[]) => {
     // Sort again, because a querier groups its response by stream, which loses the order of a
@@ -65,7 +69,7 @@ export async function runSplits(
     ? await lookUpSplits({ request, splits, step, isLog, limits }, context, caching)
     : undefined;
   if (splits.length === 1 && !cached) {
-    const response = await run(fullRange, context);
+    const response = await runRange(fullRange, context);
     return isLog ? { ...response, result: await mergeLogs(plan, [response]) } : response;
   }
 
@@ -89,13 +93,17 @@ export async function runSplits(
   const runGroup = async (group: readonly TimeRange[]): Promise<SplitResponse[]> => {
     const range = { start: group[0]!.start, end: group.at(-1)!.end };
     try {
-      const response = await run(range, { ...context, signal, generation: cached?.generation });
+      const response = await runRange(range, {
+        ...context,
+        signal,
+        generation: cached?.generation,
+      });
       cached?.store(range, response);
       return [{ ...response, start: range.start, series: resultSeries(response.result) }];
     } catch (error) {
       // Retry split by split: the combined request may have exceeded a limit that was sized for a
       // single split.
-      if (group.length === 1 || !isRejection(error)) throw error;
+      if (group.length === 1 || !maySucceedIfSmaller(error)) throw error;
       return await runAll(group, 1);
     }
   };
@@ -152,11 +160,12 @@ async function fractionPerRequest(query: FrontendQuery, plan: Plan): Promise<num
   // Aim for half a shard, so that even an above-average request rarely needs sharding.
   const targetBytes = query.params.limits.shardBytes / 2;
   // `interval` sampling starts anew in each split, and a boltdb-shipper index has no chunk sizes.
-  if (targetBytes <= 0 || query.params.interval > 0n || readsBolt(plan, query.schema)) return 0;
+  if (targetBytes <= 0 || query.params.interval > 0n || readsBoltIndex(plan, query.schema))
+    return 0;
   try {
     return Math.min(1, targetBytes / (await query.totalBytes()));
   } catch (error) {
-    if (isRejection(error)) return 0;
+    if (maySucceedIfSmaller(error)) return 0;
     throw error;
   }
 }
@@ -165,6 +174,6 @@ async function fractionPerRequest(query: FrontendQuery, plan: Plan): Promise<num
  * Whether smaller requests might succeed after this error. A full queue (429) does not qualify,
  * since more requests would make it worse.
  */
-function isRejection(error: unknown): boolean {
+function maySucceedIfSmaller(error: unknown): boolean {
   return error instanceof BadRequest ? error.status !== 429 : error instanceof Unavailable;
 }

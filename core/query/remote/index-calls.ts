@@ -24,7 +24,7 @@ import type { StreamCache } from "./stream-cache.ts";
 type SizeMethods = Pick<typeof QUERIER, "volume" | "stats">;
 
 /** A result limit high enough to be effectively unlimited. */
-const STREAMS_MAX = 1_000_000;
+const MAX_STREAMS = 1_000_000;
 
 /**
  * Prints a selector with `__name__="logs"` added. Loki's legacy index gives every stream that
@@ -62,7 +62,7 @@ export function volumesCall(
   const request = indexRequest(select);
   const wildcardMatchers = names.map((name) => ({ name, op: "=~", value: ".*" }) as const);
   const matchers = printMatchers([...select.matchers, ...wildcardMatchers]);
-  const byStream = { ...request, matchers, limit: STREAMS_MAX, aggregateBy: "series" };
+  const byStream = { ...request, matchers, limit: MAX_STREAMS, aggregateBy: "series" };
   return async (peer, options) => {
     const [{ volumes }, total] = await Promise.all([
       callUnary(peer, methods.volume, byStream, options),

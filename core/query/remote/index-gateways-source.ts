@@ -42,7 +42,10 @@ export class IndexGatewaysSource implements LogSource {
    * only once.
    */
   #retryAtMs: number | undefined;
-  /** Whether the last gateway understood our extension of GetChunkRef. */
+  /**
+   * Whether the last gateway supported lokits' extension to GetChunkRef, which adds stream labels
+   * and sizes. Loki's gateways do not, so they need extra calls.
+   */
   #hasExtension = false;
 
   constructor(options: IndexGatewaysOptions) {

@@ -45,7 +45,11 @@ function createMetadata({ length }: string) {
   return pairs.slice(0, length % 3);
 }
 
-/** Pushes the corpus, cycling through the replica sets in `copies`. */
+/**
+ * Returns two queriers over the same lines: `cluster` reads three remote ingesters, and `process`
+ * reads one local ingester. Each element of `copies` lists the ingesters that receive a line, and
+ * successive lines cycle through the elements.
+ */
 async function setup(copies: readonly (readonly number[])[], options: SetupOptions = {}) {
   const lines = recordedCorpus().map((entry, at) =>
     at % 29 === 5 ? { ...entry, line: "" } : entry,
@@ -144,7 +148,7 @@ for (const variant of VARIANTS) {
   });
 }
 
-const ALL = {
+const SELECT_ALL = {
   tenant: SINGLE_TENANT,
   matchers: [{ name: "cluster", op: "=", value: "myeks" } as const],
   from: START,
@@ -153,7 +157,7 @@ const ALL = {
 
 test("byStream puts each stream into one slice, which can be opened repeatedly", async () => {
   const { ingesters } = await setup(REPLICA_SETS, { sliceBytes: 75_000 });
-  const found = await ingesters.source.streams({ ...ALL, byStream: true });
+  const found = await ingesters.source.streams({ ...SELECT_ALL, byStream: true });
   const spans = found.flatMap((stream) => stream.spans);
   assert.equal(spans.length, found.length);
   assert.ok(spans.every((span) => span.kind === "remote"));
@@ -166,7 +170,7 @@ test("byStream puts each stream into one slice, which can be opened repeatedly",
 test("a slice fetched after ingesters may have released it adds a warning", async () => {
   const { ingesters } = await setup(REPLICA_SETS, { sliceBytes: 10_000 });
   const stats = newScanStats();
-  const [{ spans } = assert.fail()] = await ingesters.source.streams({ ...ALL, stats });
+  const [{ spans } = assert.fail()] = await ingesters.source.streams({ ...SELECT_ALL, stats });
   await spans[0]!.open();
   assert.equal(stats.warnings.length, 0);
   await ingesters.clock.advance(121_000);
@@ -225,7 +229,7 @@ test("a failed ingester is retried while another hangs", async () => {
 test("old ranges skip the ingesters unless they still hold old lines", async () => {
   const { ingesters } = await setup([[0, 1, 2]], { withinMs: 3_600_000 });
   const { clock, source } = ingesters;
-  const isFound = async () => (await source.series(ALL)).length > 0;
+  const isFound = async () => (await source.series(SELECT_ALL)).length > 0;
   assert.ok(await isFound());
   await clock.advance(2 * 3_600_000);
   assert.ok(await isFound(), "old lines that are still in memory are found");
@@ -261,6 +265,6 @@ test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, wh
 test("a volume over several days counts each line once", async () => {
   const { source } = (await setup([[0, 1, 2]])).ingesters;
   const bytes = async (from: bigint) =>
-    (await source.volume({ ...ALL, from })).map((item) => item.bytes);
+    (await source.volume({ ...SELECT_ALL, from })).map((item) => item.bytes);
   assert.deepEqual(await bytes(START - msToNs(2 * DAY_MS)), await bytes(START - msToNs(60_000)));
 });

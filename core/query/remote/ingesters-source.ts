@@ -3,7 +3,7 @@
  * call waits for a quorum of ingesters and merges their responses.
  */
 
-import { asTenant, MERGING, OUR_QUERIER } from "../../cluster/rpc/call-metadata.ts";
+import { asTenant, LOKITS_QUERIER_KEY, MERGING } from "../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import { Quorum } from "../../cluster/rpc/quorum.ts";
@@ -42,13 +42,13 @@ const CONCURRENT_SLICES = 3;
  * probe. Newly pushed lines with old timestamps can be invisible for this long.
  */
 const PROBE_TTL_MS = 1000;
-const PROBES_MAX = 1000;
+const MAX_CACHED_PROBES = 1000;
 
 export class IngestersSource implements LogSource {
   readonly #options: IngestersOptions;
   readonly #streamCache = new StreamCache();
   readonly #permits = new Semaphore(CONCURRENT_SLICES);
-  readonly #probes = new Memo<Promise<boolean>>(PROBES_MAX);
+  readonly #probes = new Memo<Promise<boolean>>(MAX_CACHED_PROBES);
 
   constructor(options: IngestersOptions) {
     this.#options = options;
@@ -125,7 +125,7 @@ export class IngestersSource implements LogSource {
   }
 
   #quorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
-    const call = asTenant(tenant, { signal, metadata: { [OUR_QUERIER]: MERGING } });
+    const call = asTenant(tenant, { signal, metadata: { [LOKITS_QUERIER_KEY]: MERGING } });
     return new Quorum(() => this.#options.ring.allReplicas("read"), this.#options, call);
   }
 }

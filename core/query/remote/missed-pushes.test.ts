@@ -25,6 +25,7 @@ const ENTRIES: TestEntry[] = Array.from({ length: 150 }, (_, index) => ({
   metadata: [],
 }));
 
+/** Each variant has the cluster's options and the entry counts after which the replicas flush. */
 const VARIANTS = {
   "aggregated on the ingesters": [{}, []],
   "fetched from the ingesters": [{ asLoki: true }, []],

@@ -1,11 +1,11 @@
 /**
- * Reads a query's lines from remote ingesters in bounded memory. The strategy depends on the
- * estimated size:
+ * Reads a query's lines from remote ingesters in bounded memory. The result lists each stream's
+ * spans: time ranges whose lines are obtained with `open()`. The strategy depends on the estimated
+ * size.
  *
- * 1. A small amount is fetched in one request.
- * 2. A metric query opens snapshots if it can, so that the lines stay on the ingesters
- * (snapshot.ts).
- * 3. Otherwise the read is divided into slices, which are fetched on demand (slice-planner.ts).
+ * A small amount is fetched in one request. For more, a metric query opens snapshots if it can,
+ * which keep the lines on the ingesters to be aggregated there. Otherwise the read is divided by
+ * time or label value into slices of about `sliceBytes`, which are fetched on demand.
  */
 
 import { singleMessage } from "../../cluster/rpc/call.ts";
@@ -54,7 +54,7 @@ const LATE_FETCH_WARNING =
 const GUESSED_STREAM_BYTES = 16 << 10;
 const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
-interface Read extends SnapshotRequest {
+interface IngesterRead extends SnapshotRequest {
   /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
   readonly schema: Schema;
@@ -63,9 +63,9 @@ interface Read extends SnapshotRequest {
 }
 
 /** The fetched lines of each stream, keyed by its printed labels. */
-type Fetched = Map<string, StreamBlock>;
+type LinesByStream = Map<string, StreamBlock>;
 
-export async function readStreams(read: Read): Promise<StreamSpans[]> {
+export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   const { select, sliceBytes, permits, release, clock } = read;
   const deadlineMs = clock.ticksMs() + RETAINED_MS;
   const fetchAll = async (bytesMax?: number) =>
@@ -98,7 +98,11 @@ function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
 /**
  * Returns one lazy span per stream and slice. Opening any span of a slice fetches the whole slice.
  */
-async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promise<StreamSpans[]> {
+async function slicedSpans(
+  read: IngesterRead,
+  bytes: number,
+  deadlineMs: number,
+): Promise<StreamSpans[]> {
   const { select, quorum, known: streamCache, permits, clock } = read;
   const { matchers, from, through, wants = () => true, byStream = false, stats } = select;
   const streams = distinctStreams(await listSeries(quorum, select, streamCache)).filter(wants);
@@ -124,13 +128,13 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
       bytes,
       slice: sliceIndex,
     };
-    let sliceFetch: Promise<Fetched> | undefined;
+    let sliceFetch: Promise<LinesByStream> | undefined;
     for (const stream of slice.streams) {
-      let opens = 0;
+      let openCount = 0;
       // Spans live until the query ends, so they must not retain their lines. Opening a span a
       // second time fetches the slice again.
       const open = async () => {
-        const fetched = await (opens++ === 0 ? (sliceFetch ??= fetch(slice)) : fetch(slice));
+        const fetched = await (openCount++ === 0 ? (sliceFetch ??= fetch(slice)) : fetch(slice));
         const key = printLabels(stream.labels);
         const block = fetched.get(key)?.block;
         fetched.delete(key);
@@ -156,7 +160,7 @@ export async function listSeries(quorum: Quorum, bounds: SliceBounds, streamCach
  * Estimates the bytes within the bounds over all replicas. Returns undefined if there are no lines.
  */
 async function estimateBytes(
-  { quorum, schema, select, known: streamCache }: Read,
+  { quorum, schema, select, known: streamCache }: IngesterRead,
   bounds: SliceBounds,
 ) {
   // Widen the range by 1 ms, so that a line exactly on a bound is not missed.
@@ -181,7 +185,11 @@ async function estimateBytes(
 }
 
 /** Throws TOO_MANY_LINES when an ingester sends more than `bytesMax`. */
-async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity): Promise<Fetched> {
+async function fetchLines(
+  read: IngesterRead,
+  bounds: SliceBounds,
+  bytesMax = Infinity,
+): Promise<LinesByStream> {
   const { select, release, quorum, known: streamCache } = read;
   const log = release === undefined ? undefined : select.encodedPipeline?.();
   const request = QUERIER.query.request.encode({
@@ -213,7 +221,7 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
     }
     return [...blocks];
   });
-  const fetched: Fetched = new Map();
+  const fetched: LinesByStream = new Map();
   for (const [stream, blocks] of replicas.flat()) {
     const key = printLabels(stream.labels);
     const block = sortedByTime(mergeBlocks(blocks).block);

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  RECORDED,
+  RECORDED_VERSIONS,
   type RecordedMessage,
   recordedCalls,
   recordedCorpus,
@@ -49,7 +49,7 @@ interface Exchange {
 /** Matches queries for lines that other recording steps pushed or deleted. */
 const OUTSIDE_CORPUS = /late|live|gone|cron|bytes_over_time|token/;
 
-function loadExchanges(version: (typeof RECORDED)[number]): Exchange[] {
+function loadExchanges(version: (typeof RECORDED_VERSIONS)[number]): Exchange[] {
   const calls = recordedCalls(version);
   const results = new Map<bigint, HttpResponseMessage>();
   for (const { path, from, messages } of calls) {
@@ -143,7 +143,7 @@ function sortKeys(value: unknown): unknown {
 /** Recorded label responses also include labels from other steps. */
 const LABELS = /^\/loki\/api\/v1\/label/;
 
-for (const version of RECORDED) {
+for (const version of RECORDED_VERSIONS) {
   test(`a querier matches the recorded responses to a Loki ${version} frontend`, async () => {
     const send = await startQuerier();
     const all = loadExchanges(version);

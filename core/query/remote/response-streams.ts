@@ -18,7 +18,10 @@ const EXTRACTED = "_extracted";
  */
 export const AS_PUSHED = " ";
 
-/** Response streams have the wire format of a push. Rows are views of the message. */
+/**
+ * Decodes a response, whose streams have the same wire format as a push request. The returned
+ * blocks point into `message` without copying it.
+ */
 export function decodeResponseStreams(
   message: Uint8Array,
   streamCache: StreamCache,
@@ -28,20 +31,27 @@ export function decodeResponseStreams(
       return { stream: streamCache.fromText(labelText.trimEnd()), block };
     // All rows of a response stream have the same metadata, so the first row's names are enough.
     const metadataNames = new Set(
-      pairsToStrings(getRowPairs(block.metadata, 0)).filter((_, at) => at % 2 === 0),
+      pairsToStrings(getRowPairs(block.metadata, 0)).filter((_, index) => index % 2 === 0),
     );
     const labels = parseLabels(labelText).filter(([name]) => !metadataNames.has(name));
     const renamed = labels
       .map(([name]) => name)
       .filter((name) => metadataNames.has(name + EXTRACTED));
-    return { stream: streamCache.fromLabels(labels), block: renamed.reduce(withPushedName, block) };
+    return {
+      stream: streamCache.fromLabels(labels),
+      block: renamed.reduce(restoreMetadataName, block),
+    };
   });
 }
 
-function withPushedName(block: Block, name: string): Block {
+/**
+ * Renames the metadata key `<name>_extracted` back to `name`. `pairs` alternates names and values,
+ * as indexes into `symbols`.
+ */
+function restoreMetadataName(block: Block, name: string): Block {
   const { symbols, firsts, pairs } = block.metadata!;
-  const renamedPairs = pairs.map((symbol, at) =>
-    at % 2 === 0 && symbols[symbol] === name + EXTRACTED ? symbols.length : symbol,
+  const renamedPairs = pairs.map((symbol, index) =>
+    index % 2 === 0 && symbols[symbol] === name + EXTRACTED ? symbols.length : symbol,
   );
   return { ...block, metadata: { symbols: [...symbols, name], firsts, pairs: renamedPairs } };
 }

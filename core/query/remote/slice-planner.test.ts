@@ -11,16 +11,17 @@ const streams = ["a.b", "a|b", '"', "\\", "(", "axb", "a", undefined].map((pod, 
   fingerprint: BigInt(index),
 }));
 
-const selected = ({ matchers }: SliceBounds) =>
+const selectStreams = ({ matchers }: SliceBounds) =>
   streams.filter(({ labels }) => matchesAll(matchers.map(compileMatcher), labels));
 
 /** Estimates one byte per stream per second. */
 const estimateBytes = async (bounds: SliceBounds) =>
-  selected(bounds).length * Number((bounds.through - bounds.from) / SECOND);
+  selectStreams(bounds).length * Number((bounds.through - bounds.from) / SECOND);
 
-for (const charsMax of [1000, 40, 0]) {
-  test(`slices cover each stream's range once, with selectors of at most ${charsMax} characters`, async () => {
-    const fits = ({ matchers }: SliceBounds) => printMatchers(matchers).length - 2 <= charsMax;
+for (const maxSelectorLength of [1000, 40, 0]) {
+  test(`slices cover each stream's range once, with selectors of at most ${maxSelectorLength} characters`, async () => {
+    const fits = ({ matchers }: SliceBounds) =>
+      printMatchers(matchers).length - 2 <= maxSelectorLength;
     const whole = { matchers: [], from: 0n, through: 64n * SECOND, streams, bytes: 8 * 64 };
     const slices = await planSlices(whole, { bytesMax: 64, byStream: true, fits, estimateBytes });
     assert.deepEqual(
@@ -28,10 +29,10 @@ for (const charsMax of [1000, 40, 0]) {
       Array(8).fill(64),
     );
     assert.ok(slices.every(fits));
-    for (const slice of slices) assert.deepEqual(slice.streams, selected(slice));
+    for (const slice of slices) assert.deepEqual(slice.streams, selectStreams(slice));
     assert.equal(
       slices.every((slice) => slice.streams.length === 1),
-      charsMax === 1000,
+      maxSelectorLength === 1000,
     );
   });
 }

@@ -12,8 +12,8 @@ import type { StreamId } from "../../model/block.ts";
 import type { Select } from "../../ports/log-source.ts";
 
 /** With more slices than this, the request overhead outweighs the benefit. */
-const SLICES_MAX = 1024;
-const SLICE_NS_MIN = 1_000_000_000n;
+const MAX_SLICES = 1024;
+const MIN_SLICE_NS = 1_000_000_000n;
 /**
  * Ingesters rarely hold more than two hours of lines. The empty start of a longer range is trimmed,
  * because stored chunks that overlap a slice must be read line by line.
@@ -23,7 +23,7 @@ const RECENT_NS = 2n * 3600n * 1_000_000_000n;
  * A label is used for splitting only if it has few values, all of them short printable ASCII that
  * every ingester version parses the same way.
  */
-const VALUES_MAX = 256;
+const MAX_LABEL_VALUES = 256;
 const SAFE_VALUE = /^[ -~]{0,128}$/;
 
 export type SliceBounds = Pick<Select, "matchers" | "from" | "through">;
@@ -52,11 +52,11 @@ export async function planSlices(whole: Slice, options: SliceOptions): Promise<S
     if ((await options.estimateBytes(early!)) !== undefined) break;
     slice = late!;
   }
-  return await bisect(slice, options, SLICES_MAX);
+  return await bisect(slice, options, MAX_SLICES);
 }
 
-async function bisect(slice: Slice, options: SliceOptions, slicesMax: number): Promise<Slice[]> {
-  if (slice.bytes <= options.bytesMax || slicesMax < 2) return [slice];
+async function bisect(slice: Slice, options: SliceOptions, maxSlices: number): Promise<Slice[]> {
+  if (slice.bytes <= options.bytesMax || maxSlices < 2) return [slice];
   const halves = (options.byStream && splitByLabel(slice, options)) || splitByTime(slice);
   if (halves.length === 0) return [slice];
   const estimates = halves.map(async (half) => {
@@ -64,13 +64,13 @@ async function bisect(slice: Slice, options: SliceOptions, slicesMax: number): P
     return bytes === undefined ? [] : [{ ...half, bytes }];
   });
   const nonEmpty = (await Promise.all(estimates)).flat();
-  const slices = nonEmpty.map((half) => bisect(half, options, slicesMax / nonEmpty.length));
+  const slices = nonEmpty.map((half) => bisect(half, options, maxSlices / nonEmpty.length));
   return (await Promise.all(slices)).flat();
 }
 
 function splitByTime(slice: Slice): Slice[] {
   const halfLength = (slice.through - slice.from) / 2n;
-  if (halfLength < SLICE_NS_MIN) return [];
+  if (halfLength < MIN_SLICE_NS) return [];
   return [
     { ...slice, through: slice.from + halfLength },
     { ...slice, from: slice.from + halfLength },
@@ -100,7 +100,7 @@ function findLabelWithMostValues(streams: readonly StreamId[]): [name: string, v
   for (const [name] of streams[0]?.labels ?? []) {
     if (name.startsWith("__")) continue;
     const values = [...new Set(streams.map(({ labels }) => labelValue(labels, name)))];
-    const isBetter = values.length > best[1].length && values.length <= VALUES_MAX;
+    const isBetter = values.length > best[1].length && values.length <= MAX_LABEL_VALUES;
     if (isBetter && values.every((value) => SAFE_VALUE.test(value))) best = [name, values];
   }
   return best;

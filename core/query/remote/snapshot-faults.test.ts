@@ -1,6 +1,7 @@
 /**
- * Tests that an ingester failing during pushdown changes neither the result nor the error of a
- * metric query.
+ * Tests ingester failures during pushdown, in which ingesters aggregate their own lines for a
+ * metric query instead of sending them. The querier must recover and return the same result or
+ * error as without pushdown.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +27,7 @@ const entries = replicaEntries(new Random(1), 2000);
 const replicas = [{ entries }, { entries }, { entries }];
 const expected = await runRangeQuery(await createLayoutQuerier(entries, MEMORY), QUERY);
 /** The traffic limit for a query that transfers no lines. */
-const PUSHDOWN_TRAFFIC_MAX = 20_000;
+const MAX_PUSHDOWN_TRAFFIC_BYTES = 20_000;
 
 type Fault = (name: string, ingesters: TestIngesters) => unknown;
 
@@ -78,7 +79,7 @@ test("a hung ingester is replaced after two seconds", async () => {
 
 test("a query waits for a slow ingester that sends keepalives", async () => {
   const { tookMs, bytes } = await queryWithFault((_, { clock }) => clock.sleep(9000));
-  assert.ok(tookMs >= 9000 && bytes < PUSHDOWN_TRAFFIC_MAX, `${tookMs} ms, ${bytes} bytes`);
+  assert.ok(tookMs >= 9000 && bytes < MAX_PUSHDOWN_TRAFFIC_BYTES, `${tookMs} ms, ${bytes} bytes`);
 });
 
 test("lines that leave memory during the query are counted", async () => {
@@ -88,7 +89,7 @@ test("lines that leave memory during the query are counted", async () => {
       for (const stream of [...instance.index.values()]) instance.remove(stream);
     }
   });
-  assert.ok(bytes < PUSHDOWN_TRAFFIC_MAX, `${bytes} bytes`);
+  assert.ok(bytes < MAX_PUSHDOWN_TRAFFIC_BYTES, `${bytes} bytes`);
 });
 
 test("lines are fetched from ingesters of Loki or of another release", async () => {
@@ -100,7 +101,7 @@ test("lines are fetched from ingesters of Loki or of another release", async () 
   for (const options of variants) {
     const { faultInjected, bytes, tookMs } = await queryWithFault(() => {}, options);
     assert.ok(
-      !faultInjected && bytes > PUSHDOWN_TRAFFIC_MAX && tookMs < 500,
+      !faultInjected && bytes > MAX_PUSHDOWN_TRAFFIC_BYTES && tookMs < 500,
       `${bytes} bytes, ${tookMs} ms`,
     );
   }

@@ -41,7 +41,7 @@ import { trimBlockText } from "../../storage/chunk/replicas.ts";
 import { decodeDigests } from "../../storage/segment/digests.ts";
 import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
-import { RESULT_BYTES_MAX } from "../engine/plan/message.ts";
+import { MAX_PARTIAL_RESULT_BYTES } from "../engine/plan/message.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
 type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
@@ -61,7 +61,7 @@ export interface SnapshotRequest {
  * An ingester is considered lost after this many missed keepalives. They are counted rather than
  * timed, so that a stall of this process counts only once.
  */
-const MISSED_KEEPALIVES_MAX = 5;
+const MAX_MISSED_KEEPALIVES = 5;
 const WINDOWS_PER_MESSAGE = 8000;
 
 /**
@@ -101,6 +101,11 @@ function isSameSpan(a: SpanMessage, b: SpanMessage): boolean {
   return a.minTime === b.minTime && a.maxTime === b.maxTime && bytesEqual(a.digests, b.digests);
 }
 
+/**
+ * One ingester's snapshot. Each exchange sends request messages and then reads response messages,
+ * and both sides mark their final message with `isLast`. Streams are identified by their index in
+ * the opening response.
+ */
 class Snapshot implements RemoteReader {
   readonly #requests = new AsyncQueue<Request>();
   readonly #responses: AsyncGenerator<Response>;
@@ -154,17 +159,22 @@ class Snapshot implements RemoteReader {
     }
   }
 
+  /**
+   * Has the ingester run `work`, an encoded plan fragment, over the windows. Returns the encoded
+   * partial result.
+   */
   async collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array> {
     const out = new ByteWriter();
     const receive = ({ result }: Response) => {
-      if (out.view().length + result.length > RESULT_BYTES_MAX)
-        throw new Corrupt(`a partial result has more than ${RESULT_BYTES_MAX} bytes`);
+      if (out.view().length + result.length > MAX_PARTIAL_RESULT_BYTES)
+        throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);
       out.raw(result);
     };
     await this.#runWithKeepalives(() => this.#exchange({ work, windows }, receive));
     return out.view();
   }
 
+  /** Returns a span that fetches the window's lines when it is opened. */
   windowSpan(window: StreamWindow, bytes: number): RemoteSpan {
     const open = async () => {
       this.#batch ??= { windows: [], blocks: this.#fetchBatch() };
@@ -208,7 +218,7 @@ class Snapshot implements RemoteReader {
       try {
         const done = exchange().then(() => true);
         while (!(await waitAtMost({ clock: this.#clock, ms: KEEPALIVE_INTERVAL_MS }, done))) {
-          if (++this.#missedKeepalives >= MISSED_KEEPALIVES_MAX)
+          if (++this.#missedKeepalives >= MAX_MISSED_KEEPALIVES)
             throw new Unavailable("the ingester did not respond in time");
         }
       } catch (cause) {
@@ -220,8 +230,8 @@ class Snapshot implements RemoteReader {
   }
 
   async #exchange({ windows = [], ...rest }: Request, receive: (response: Response) => void) {
-    for (let at = 0; at < windows.length; at += WINDOWS_PER_MESSAGE)
-      this.#requests.put({ windows: windows.slice(at, at + WINDOWS_PER_MESSAGE) });
+    for (let offset = 0; offset < windows.length; offset += WINDOWS_PER_MESSAGE)
+      this.#requests.put({ windows: windows.slice(offset, offset + WINDOWS_PER_MESSAGE) });
     this.#requests.put({ ...rest, isLast: true });
     for (;;) {
       this.#missedKeepalives = 0;

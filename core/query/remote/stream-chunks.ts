@@ -29,18 +29,18 @@ export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChun
   );
   const table = new Uint8Array(size);
   const view = toDataView(table);
-  let at = 0;
+  let offset = 0;
   for (const { stream, chunks } of series) {
-    view.setBigUint64(at, stream.fingerprint);
-    view.setUint32(at + 8, chunks.length);
-    at += STREAM_BYTES;
+    view.setBigUint64(offset, stream.fingerprint);
+    view.setUint32(offset + 8, chunks.length);
+    offset += STREAM_BYTES;
     for (const ref of chunks) {
-      view.setFloat64(at, ref.fromMs);
-      view.setFloat64(at + 8, ref.throughMs);
-      view.setUint32(at + 16, ref.checksum);
-      view.setUint32(at + 20, ref.kb);
-      view.setUint32(at + 24, ref.entries);
-      at += CHUNK_BYTES;
+      view.setFloat64(offset, ref.fromMs);
+      view.setFloat64(offset + 8, ref.throughMs);
+      view.setUint32(offset + 16, ref.checksum);
+      view.setUint32(offset + 20, ref.kb);
+      view.setUint32(offset + 24, ref.entries);
+      offset += CHUNK_BYTES;
     }
   }
   return { labels: series.map(({ stream }) => printLabels(stream.labels)), table };
@@ -61,13 +61,17 @@ export function decodeStreamChunks(
     const header = take(STREAM_BYTES);
     const fingerprint = view.getBigUint64(header);
     const chunks: ChunkRef[] = [];
-    for (let at = take(CHUNK_BYTES * view.getUint32(header + 8)); at < end; at += CHUNK_BYTES) {
+    for (
+      let offset = take(CHUNK_BYTES * view.getUint32(header + 8));
+      offset < end;
+      offset += CHUNK_BYTES
+    ) {
       chunks.push({
-        fromMs: view.getFloat64(at),
-        throughMs: view.getFloat64(at + 8),
-        checksum: view.getUint32(at + 16),
-        kb: view.getUint32(at + 20),
-        entries: view.getUint32(at + 24),
+        fromMs: view.getFloat64(offset),
+        throughMs: view.getFloat64(offset + 8),
+        checksum: view.getUint32(offset + 16),
+        kb: view.getUint32(offset + 20),
+        entries: view.getUint32(offset + 24),
       });
     }
     const stream = streamCache.fromText(text);

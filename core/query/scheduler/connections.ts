@@ -31,8 +31,8 @@ interface Client {
   beforeClose?(address: string): Promise<unknown>;
 }
 
-const REOPEN_MS_MIN = 100;
-const REOPEN_MS_MAX = 1000;
+const MIN_REOPEN_DELAY_MS = 100;
+const MAX_REOPEN_DELAY_MS = 1000;
 
 /** Resolves when the signal has aborted and all streams have ended. */
 export async function keepConnected(
@@ -40,18 +40,18 @@ export async function keepConnected(
   { addresses, lookupMs, clock, random, logger }: DiscoveryOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const open = new Map<string, AbortController[]>();
+  const streamsByAddress = new Map<string, AbortController[]>();
   const running = new Set<Promise<unknown>>();
   const keepOpen = async (address: string, closing: AbortSignal) => {
     while (!closing.aborted) {
       await client.connect(address, closing).catch((err) => {
         if (!closing.aborted) logger.log("debug", `${client.peerName} closed`, { address, err });
       });
-      await clock.sleep(random.int(REOPEN_MS_MIN, REOPEN_MS_MAX), closing);
+      await clock.sleep(random.int(MIN_REOPEN_DELAY_MS, MAX_REOPEN_DELAY_MS), closing);
     }
   };
   const resize = (address: string, count: number) => {
-    const streams = getOrInsert(open, address, () => []);
+    const streams = getOrInsert(streamsByAddress, address, () => []);
     for (const stream of streams.splice(count)) stream.abort();
     while (streams.length < count) {
       const stream = new AbortController();
@@ -59,20 +59,26 @@ export async function keepConnected(
       const loop = keepOpen(address, stream.signal).finally(() => running.delete(loop));
       running.add(loop);
     }
-    if (count === 0) open.delete(address);
+    if (count === 0) streamsByAddress.delete(address);
   };
   while (!signal.aborted) {
     try {
       const found = [...new Set(await unlessAborted(signal, addresses()))].sort();
       if (signal.aborted) break;
-      for (const address of open.keys()) if (!found.includes(address)) resize(address, 0);
+      for (const address of streamsByAddress.keys())
+        if (!found.includes(address)) resize(address, 0);
       for (const [i, address] of found.entries()) resize(address, client.streams(i, found.length));
     } catch (err) {
       logger.log("warn", `${client.peerName}s not found`, { err });
     }
-    await clock.sleep(client.isStarved?.() ? Math.min(lookupMs, REOPEN_MS_MAX) : lookupMs, signal);
+    await clock.sleep(
+      client.isStarved?.() ? Math.min(lookupMs, MAX_REOPEN_DELAY_MS) : lookupMs,
+      signal,
+    );
   }
-  await Promise.allSettled(Array.from(open.keys(), (address) => client.beforeClose?.(address)));
-  for (const address of open.keys()) resize(address, 0);
+  await Promise.allSettled(
+    Array.from(streamsByAddress.keys(), (address) => client.beforeClose?.(address)),
+  );
+  for (const address of streamsByAddress.keys()) resize(address, 0);
   await Promise.all(running);
 }

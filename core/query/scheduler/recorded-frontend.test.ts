@@ -1,7 +1,7 @@
 /** Tests the frontend against calls recorded from Loki's queriers and ruler. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
+import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import { FRONTEND, HTTP } from "../../cluster/rpc/methods.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -19,7 +19,7 @@ import { createFrontend } from "../frontend/service.ts";
 
 const parseBody = ({ body }: HttpResponseMessage) => JSON.parse(fromUtf8(body));
 
-for (const version of RECORDED) {
+for (const version of RECORDED_VERSIONS) {
   test(`the frontend returns the results of Loki ${version} queriers unchanged`, async () => {
     const responses = recordedCalls(version)
       .filter(({ path }) => path === FRONTEND.result.path)

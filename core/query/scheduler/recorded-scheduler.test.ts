@@ -1,7 +1,7 @@
 /** Replays recorded frontend messages and compares what the scheduler sends to queriers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
+import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { callBidiStream } from "../../cluster/rpc/call.ts";
 import { SCHEDULER } from "../../cluster/rpc/methods.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
@@ -33,7 +33,7 @@ function withoutTime({ httpRequest, queryRequest, ...rest }: Dispatched): unknow
   };
 }
 
-for (const version of RECORDED) {
+for (const version of RECORDED_VERSIONS) {
   test(`the scheduler forwards the same messages as Loki ${version}`, async () => {
     const clock = new SimClock();
     const net = new SimRpc({ clock });

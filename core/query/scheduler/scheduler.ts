@@ -1,4 +1,9 @@
-/** The query scheduler: frontends enqueue requests, and queriers respond directly to the frontend. */
+/**
+ * The query scheduler, a queue between query frontends and queriers. Frontends enqueue requests
+ * over gRPC streams, and each querier stream takes one request at a time. A querier sends its
+ * response directly to the frontend, and tells the scheduler only that it is ready for the next
+ * request.
+ */
 
 import { callUnary, handleBidiStream } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";

@@ -1,6 +1,8 @@
 /**
- * Evaluates an alerting rule once: turns the query result into alerts, expands their templates and
- * selects the notifications to send.
+ * Evaluates an alerting rule once. Each series of the query result is given the rule's labels, and
+ * is then called a match. The matches move the rule's alerts between pending, firing and resolved.
+ * The evaluator then fetches sample log lines, expands the annotation templates, and returns the
+ * notifications that are due.
  */
 
 import { byName, createLabels, labelsKey } from "../../lib/labels/labels.ts";
@@ -38,9 +40,9 @@ import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
 /**
  * The limit on alerts per evaluation whose sample lines are fetched. Alerts without lines go first.
  */
-const LINE_QUERIES_MAX = 50;
+const MAX_LINE_QUERIES = 50;
 /** The limit on past timestamps that are evaluated to cover a gap. */
-const CATCH_UP_QUERIES_MAX = 10;
+const MAX_CATCH_UP_QUERIES = 10;
 /** Alertmanager expires an alert after this many missed resends. */
 const RESENDS_BEFORE_EXPIRY = 4;
 
@@ -48,6 +50,10 @@ export interface AlertingRule {
   readonly rule: Rule;
   readonly expression: Expression;
   readonly alerts: Alerts;
+  /**
+   * Counts the label and annotation text that the rule produces, and throws if a memory limit is
+   * exceeded.
+   */
   readonly account?: TextAccount | undefined;
 }
 
@@ -85,21 +91,21 @@ export class AlertEvaluator {
     const { group, timeMs, settings } = this.#context;
     const matches = await this.#labelSamples(samples);
     // Work on a copy, so that concurrent readers never see an alert without its annotations.
-    const next = new Map(alerts);
-    if (unseenSinceMs !== undefined) await this.#catchUp(next, matches, unseenSinceMs);
-    updateAlerts(next, matches, { rule, timeMs });
-    for (const [key, alert] of next)
+    const updatedAlerts = new Map(alerts);
+    if (unseenSinceMs !== undefined) await this.#catchUp(updatedAlerts, matches, unseenSinceMs);
+    updateAlerts(updatedAlerts, matches, { rule, timeMs });
+    for (const [key, alert] of updatedAlerts)
       if (!matches.has(key)) this.#alertingRule.account?.charge(alertSize(alert));
-    const count = [...next.values()].filter(isActive).length;
+    const count = [...updatedAlerts.values()].filter(isActive).length;
     if (group.limit > 0 && count > group.limit) {
       alerts.clear();
       throw new BadRequest(`exceeded limit of ${group.limit} with ${count} alerts`);
     }
     const due = new Set(
-      [...next.values()].filter((alert) => needsSending(alert, { timeMs, ...settings })),
+      [...updatedAlerts.values()].filter((alert) => needsSending(alert, { timeMs, ...settings })),
     );
     const matchedAlerts = [...matches].map(([key, { sample }]) => ({
-      alert: next.get(key)!,
+      alert: updatedAlerts.get(key)!,
       sample,
     }));
     const priority = (alert: Alert) =>
@@ -109,7 +115,7 @@ export class AlertEvaluator {
     for (const { alert, sample } of matchedAlerts)
       alert.annotations = await this.#buildAnnotations(alert, sample, link);
     alerts.clear();
-    for (const [key, alert] of next) alerts.set(key, alert);
+    for (const [key, alert] of updatedAlerts) alerts.set(key, alert);
     for (const alert of due) alert.sentAtMs = timeMs;
     return [...due].map((alert) => this.#buildNotification(alert, link));
   }
@@ -132,8 +138,8 @@ export class AlertEvaluator {
   }
 
   /**
-   * Evaluates timestamps in the gap to find how long the condition has held, which restores the
-   * `for` timer.
+   * Restores the `for` timer after a period in which no ruler evaluated the rule. It evaluates some
+   * of the timestamps missed since `sinceMs`, to find how long the condition has held.
    */
   async #catchUp(alerts: Alerts, matches: Matches, sinceMs: number): Promise<void> {
     const { rule, expression } = this.#alertingRule;
@@ -154,7 +160,7 @@ export class AlertEvaluator {
       for (
         let intervalsAgo = missed;
         intervalsAgo > 0;
-        intervalsAgo -= Math.ceil(missed / CATCH_UP_QUERIES_MAX)
+        intervalsAgo -= Math.ceil(missed / MAX_CATCH_UP_QUERIES)
       ) {
         const atMs = timeMs - intervalsAgo * intervalMs;
         const past = await evaluateExpression(group.tenant, expression, atMs - delayMs);
@@ -181,7 +187,7 @@ export class AlertEvaluator {
     const { count } = getSampleLineOptions(this.#alertingRule.rule, settings.sampleLines);
     const untilMs = clock.ticksMs() + intervalMs / 2;
     try {
-      for (const { alert, sample } of count > 0 ? candidates.slice(0, LINE_QUERIES_MAX) : []) {
+      for (const { alert, sample } of count > 0 ? candidates.slice(0, MAX_LINE_QUERIES) : []) {
         alert.lines = await fetchSampleLines(this.#lineQueries(sample), count, (request) =>
           runQuery(group.tenant, request),
         );
@@ -210,18 +216,18 @@ export class AlertEvaluator {
     const { rule } = this.#alertingRule;
     const { settings, group, timeMs } = this.#context;
     const lastHour = { query: rule.expr, start: msToNs(timeMs - 3_600_000), end: msToNs(timeMs) };
-    const page =
+    const webUiUrl =
       settings.pageUrl &&
       pageLink(group.tenant, this.#lineQueries(sample)[0] ?? lastHour, settings);
     const annotations = new Map(
       await this.#expander.expand(rule.annotations, sample, {
         Lines: lines,
-        PageURL: page,
+        PageURL: webUiUrl,
         GrafanaURL: link,
       }),
     );
-    this.#alertingRule.account?.charge(page.length + lines.length);
-    if (page !== "") annotations.set(PAGE_ANNOTATION, page);
+    this.#alertingRule.account?.charge(webUiUrl.length + lines.length);
+    if (webUiUrl !== "") annotations.set(PAGE_ANNOTATION, webUiUrl);
     if (getSampleLineOptions(rule, settings.sampleLines).areAnnotation) {
       if (lines === "") annotations.delete(LINES_ANNOTATION);
       else annotations.set(LINES_ANNOTATION, lines);
@@ -232,7 +238,7 @@ export class AlertEvaluator {
   #buildNotification(alert: Alert, link: string): AlertNotification {
     const { timeMs, intervalMs, settings } = this.#context;
     const { labels, annotations } = alert;
-    const page = annotations.find(([name]) => name === PAGE_ANNOTATION)?.[1];
+    const webUiUrl = annotations.find(([name]) => name === PAGE_ANNOTATION)?.[1];
     return {
       alert,
       labels,
@@ -242,7 +248,7 @@ export class AlertEvaluator {
       endsAtMs:
         alert.resolvedAtMs ??
         timeMs + RESENDS_BEFORE_EXPIRY * Math.max(intervalMs, settings.resendMs),
-      generatorUrl: settings.externalUrl === "" ? (page ?? link) : link,
+      generatorUrl: settings.externalUrl === "" ? (webUiUrl ?? link) : link,
     };
   }
 }

@@ -13,9 +13,15 @@ import type { TextBudget } from "./text-budget.ts";
 export interface EvaluationSettings extends LinkSettings {
   readonly intervalMs: number;
   readonly resendMs: number;
+  /** The longest ruler outage after which saved alerts are still restored. */
   readonly outageToleranceMs: number;
+  /**
+   * After a restart, a new alert is backdated from past data only if its rule's `for` is at least
+   * this long.
+   */
   readonly gracePeriodMs: number;
   readonly externalLabels: Labels;
+  /** The default number of log lines to attach to an alert. */
   readonly sampleLines: number;
 }
 
@@ -64,6 +70,7 @@ export interface AlertNotification {
   readonly onDelivered?: () => void;
 }
 
+/** A sample to be sent by remote write. */
 export interface Point {
   readonly labels: Labels;
   readonly timeMs: number;

@@ -1,6 +1,11 @@
 /**
  * Evaluates a rule group and holds its alerts and series between evaluations. The caller decides
  * when to evaluate; see scheduled-group.ts.
+ *
+ * A rule's "identity" is its name and labels. When the group is edited or restored, each rule
+ * inherits the state of the old rule with the same identity. Fired alerts that no rule inherits are
+ * "abandoned", and the next evaluation reports them as resolved. A series that disappears gets a
+ * stale marker, which tells Prometheus that it has ended.
  */
 
 import { labelsKey } from "../../lib/labels/labels.ts";
@@ -74,17 +79,20 @@ export class GroupState implements EvaluationTiming {
     return this.group.intervalMs > 0 ? this.group.intervalMs : this.#deps.settings.intervalMs;
   }
 
-  /** Must not be called during an evaluation. */
+  /** Switches to a new version of the group. Must not be called during an evaluation. */
   update(group: StoredGroup): void {
-    const before = this.rules.map((state) => ({ identity: getRuleIdentity(state.rule), state }));
+    const unmatchedRules = this.rules.map((state) => ({
+      identity: getRuleIdentity(state.rule),
+      state,
+    }));
     this.group = group;
     const rules = resolveRules(group);
     // Among rules with the same identity, those with an unchanged expression are matched first.
     const unchanged = rules.map((rule) =>
-      takeByIdentity(before, rule, ({ state }) => state.rule.expr === rule.expr),
+      takeByIdentity(unmatchedRules, rule, ({ state }) => state.rule.expr === rule.expr),
     );
-    this.rules = rules.map((rule, at) => ({
-      ...((unchanged[at] ?? takeByIdentity(before, rule))?.state ?? {
+    this.rules = rules.map((rule, index) => ({
+      ...((unchanged[index] ?? takeByIdentity(unmatchedRules, rule))?.state ?? {
         alerts: new Map(),
         account: this.#deps.budget?.open(group.tenant),
         series: [],
@@ -94,9 +102,15 @@ export class GroupState implements EvaluationTiming {
       rule,
       expression: tryParseExpression(rule.expr),
     }));
-    for (const { state } of before) state.account?.close();
-    this.#removedSeries = [...this.#removedSeries, ...before.flatMap(({ state }) => state.series)];
-    this.#abandoned = [...this.#abandoned, ...before.flatMap(({ state }) => listFired(state))];
+    for (const { state } of unmatchedRules) state.account?.close();
+    this.#removedSeries = [
+      ...this.#removedSeries,
+      ...unmatchedRules.flatMap(({ state }) => state.series),
+    ];
+    this.#abandoned = [
+      ...this.#abandoned,
+      ...unmatchedRules.flatMap(({ state }) => listFired(state)),
+    ];
   }
 
   /** Resumes from the state saved by this or another ruler. */
@@ -116,8 +130,8 @@ export class GroupState implements EvaluationTiming {
   }
 
   /**
-   * Returns undefined if there are no alerts. Send times are omitted, so the next owner resends
-   * whatever was in flight.
+   * Returns the state to persist, or undefined if there are no alerts. Send times are omitted, so
+   * the ruler that restores the state resends whatever was in flight.
    */
   snapshot(): SavedGroup | undefined {
     if (this.evaluatedAtMs === undefined || this.rules.every(({ alerts }) => alerts.size === 0))
@@ -150,7 +164,7 @@ export class GroupState implements EvaluationTiming {
       delayMs: group.queryOffsetMs || delayMs,
     };
     const startMs = clock.ticksMs();
-    const before = this.#series();
+    const previousSeries = this.#listSeries();
     const generation = this.#deps.deletes && (await this.#dropDeletedLines());
     const outcomes = await Promise.all(
       this.rules.map((state) => this.#evaluateRule(state, context, signal)),
@@ -175,8 +189,8 @@ export class GroupState implements EvaluationTiming {
         ...outcomes.flatMap((notifications) => notifications ?? []),
       ],
       points: buildPoints(
-        withoutFailed(this.#series()),
-        withoutFailed(before),
+        withoutFailed(this.#listSeries()),
+        withoutFailed(previousSeries),
         timeMs - context.delayMs,
       ),
     };
@@ -187,7 +201,7 @@ export class GroupState implements EvaluationTiming {
     this.#abandoned = [...this.#abandoned, ...this.rules.flatMap(listFired)];
     return {
       notifications: this.#resolveAbandoned(timeMs),
-      points: buildPoints([], this.#series(), timeMs - (this.group.queryOffsetMs || delayMs)),
+      points: buildPoints([], this.#listSeries(), timeMs - (this.group.queryOffsetMs || delayMs)),
     };
   }
 
@@ -222,7 +236,7 @@ export class GroupState implements EvaluationTiming {
     }));
   }
 
-  #series(): Sample[] {
+  #listSeries(): Sample[] {
     return [...this.#removedSeries, ...this.rules.flatMap(({ series }) => series)];
   }
 
@@ -288,6 +302,6 @@ function takeByIdentity<T extends { readonly identity: string }>(
   predicate: (item: T) => boolean = () => true,
 ): T | undefined {
   const identity = getRuleIdentity(rule);
-  const at = list.findIndex((item) => item.identity === identity && predicate(item));
-  return at < 0 ? undefined : list.splice(at, 1)[0];
+  const index = list.findIndex((item) => item.identity === identity && predicate(item));
+  return index < 0 ? undefined : list.splice(index, 1)[0];
 }

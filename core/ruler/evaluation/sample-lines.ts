@@ -16,11 +16,11 @@ import type { Alert } from "./alert-state.ts";
 export const LINES_ANNOTATION = "lokits_sample_lines";
 export const PAGE_ANNOTATION = "lokits_url";
 
-const LINES_DEFAULT = 5;
-const LINES_MAX = 50;
+const DEFAULT_LINE_COUNT = 5;
+const MAX_LINE_COUNT = 50;
 /** Limits in characters. Chat and paging services truncate or reject longer messages. */
-const LINE_MAX = 1000;
-const TEXT_MAX = 4000;
+const MAX_LINE_CHARS = 1000;
+const MAX_TOTAL_CHARS = 4000;
 
 export interface SampleLineOptions {
   readonly count: number;
@@ -28,13 +28,17 @@ export interface SampleLineOptions {
   readonly areAnnotation: boolean;
 }
 
-/** `defaultCount` is `ruler.sample_lines`. A rule overrides it with the value of the annotation. */
+/**
+ * Decides how many log lines to fetch for a rule's alerts. `defaultCount` is the
+ * `ruler.sample_lines` setting. The rule's `lokits_sample_lines` annotation overrides it with a
+ * number, "true" or "false". Lines are always fetched if an annotation template uses `.Lines`.
+ */
 export function getSampleLineOptions(
   { annotations }: Rule,
   defaultCount: number,
 ): SampleLineOptions {
   const annotation = annotations.find(([name]) => name === LINES_ANNOTATION)?.[1];
-  const enabledCount = defaultCount > 0 ? defaultCount : LINES_DEFAULT;
+  const enabledCount = defaultCount > 0 ? defaultCount : DEFAULT_LINE_COUNT;
   const requested =
     annotation === undefined
       ? defaultCount
@@ -45,7 +49,7 @@ export function getSampleLineOptions(
           : 0;
   const isUsed = annotations.some(([, text]) => usesLines(text));
   return {
-    count: Math.min(LINES_MAX, requested > 0 ? requested : isUsed ? enabledCount : 0),
+    count: Math.min(MAX_LINE_COUNT, requested > 0 ? requested : isUsed ? enabledCount : 0),
     areAnnotation: requested > 0 || annotation === "0" || annotation === "false",
   };
 }
@@ -139,7 +143,10 @@ function lineQuery(
   return { query: printExpr({ ...log, stages }), start: end - range, end };
 }
 
-/** Returns the lines newest first, without terminal control characters. */
+/**
+ * Runs the queries in turn until one finds lines. Returns those lines as one string, newest first
+ * and without terminal control characters.
+ */
 export async function fetchSampleLines(
   queries: readonly LineQuery[],
   limit: number,
@@ -159,8 +166,8 @@ export async function fetchSampleLines(
     if (entries.length === 0) continue;
     entries.sort((a, b) => Number(b.time - a.time));
     return truncate(
-      entries.map(({ line }) => sanitize(truncate(line.trimEnd(), LINE_MAX))).join("\n"),
-      TEXT_MAX,
+      entries.map(({ line }) => sanitize(truncate(line.trimEnd(), MAX_LINE_CHARS))).join("\n"),
+      MAX_TOTAL_CHARS,
     );
   }
   return "";
@@ -172,8 +179,8 @@ function sanitize(line: string): string {
     .replace(/[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]|\p{Surrogate}/gu, "\ufffd");
 }
 
-function truncate(text: string, lengthMax: number): string {
-  return text.length <= lengthMax
+function truncate(text: string, maxLength: number): string {
+  return text.length <= maxLength
     ? text
-    : `${text.slice(0, lengthMax - 1).replace(/[\ud800-\udbff]$/, "")}…`;
+    : `${text.slice(0, maxLength - 1).replace(/[\ud800-\udbff]$/, "")}…`;
 }

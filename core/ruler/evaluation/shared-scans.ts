@@ -1,10 +1,12 @@
 /**
- * Combines rules that read the same streams at the same timestamp. Rules that differ only in their
- * threshold share an operand. Different operands become one query, which scans the lines once:
+ * Combines rules that read the same streams at the same timestamp into one query, so that the lines
+ * are scanned once. A rule's "operand" is its expression without a trailing threshold: `A` in `A >
+ * 5`. Each distinct operand is tagged with a label:
  *
  * label_replace(A, "__rule__", "0", "", "") or label_replace(B, "__rule__", "1", "", "")
  *
- * If the combined query is rejected, the rules run separately, so that each gets its own limits and
+ * The result is split by that label, and each rule's threshold is applied afterwards. If the
+ * combined query is rejected, the rules run separately, so that each gets its own limits and
  * errors.
  */
 
@@ -27,7 +29,7 @@ import {
 const RULE_LABEL = "__rule__";
 /** How long to wait for other rules that are due at the same timestamp before running the query. */
 const GATHER_MS = 10;
-const OPERANDS_MAX = 16;
+const MAX_OPERANDS_PER_QUERY = 16;
 const ISOLATION_MS = 600_000;
 /** A per-tenant limit, so that one tenant cannot fill the shared query queue. */
 const SCAN_CONCURRENCY = 4;
@@ -100,8 +102,8 @@ export class SharedScans {
     const [only, second] = operands.flatMap(([, waiting]) => waiting);
     if (second === undefined)
       return only!.resolve(this.evaluateSeparately(tenant, only!.expression, timeMs));
-    for (let at = 0; at < operands.length; at += OPERANDS_MAX) {
-      void this.#runCombined(tenant, operands.slice(at, at + OPERANDS_MAX), timeMs);
+    for (let start = 0; start < operands.length; start += MAX_OPERANDS_PER_QUERY) {
+      void this.#runCombined(tenant, operands.slice(start, start + MAX_OPERANDS_PER_QUERY), timeMs);
     }
   }
 

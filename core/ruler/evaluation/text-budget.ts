@@ -45,6 +45,11 @@ export class TextBudget {
     this.#limits = limits;
   }
 
+  /**
+   * Opens the account of one rule. In it, `charged` is the text that the current evaluation has
+   * produced, and `reserved` is the amount that counts towards the tenant's and the process's
+   * totals.
+   */
   open(tenant: Tenant): TextAccount {
     let reserved = 0;
     let charged = 0;

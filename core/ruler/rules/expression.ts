@@ -30,7 +30,7 @@ export interface Threshold {
 
 /** Rules are read again at every poll, and parsing is most of that work. */
 const cache = new Map<string, Expression>();
-const CACHE_CHARS_MAX = 4_000_000;
+const MAX_CACHED_CHARS = 4_000_000;
 let cachedChars = 0;
 
 /** Returns the summary of an expression. Throws BadRequest if it is not valid LogQL. */
@@ -51,7 +51,7 @@ export function parseExpression(text: string): Expression {
     threshold: extractThreshold(tree, text),
   };
   cachedChars += text.length;
-  if (cachedChars > CACHE_CHARS_MAX) {
+  if (cachedChars > MAX_CACHED_CHARS) {
     cache.clear();
     cachedChars = text.length;
   }

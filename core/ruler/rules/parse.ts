@@ -15,6 +15,7 @@ export interface ParsedRules {
 export interface RuleFile extends ParsedRules {
   /** The `namespace` field of lokitool's files, or "". */
   readonly namespace: string;
+  /** The position in the file of each rule and group. */
   readonly places: ReadonlyMap<Rule | RuleGroup, SourcePosition>;
   /** Where a second document begins, which is not read. */
   readonly rest: SourcePosition | undefined;
@@ -70,6 +71,11 @@ export function formatProblems(problems: readonly RuleProblem[], path: string): 
   return `${path}: ${lines.length > 0 ? `yaml: unmarshal errors:${lines.join("")}` : problems[0]!.text}`;
 }
 
+/**
+ * Builds and validates rule groups from YAML nodes, adding errors to the `problems` of its
+ * `YamlFields`. Go type names such as `rulefmt.RuleGroup` only serve to reproduce Loki's error
+ * messages.
+ */
 export class GroupReader {
   readonly places = new Map<Rule | RuleGroup, SourcePosition>();
   readonly #yaml: YamlFields;
@@ -117,7 +123,7 @@ export class GroupReader {
       labels: yaml.labels(fields.labels),
       rules: yaml
         .list(fields.rules, "[]rulefmt.RuleNode")
-        .map((ruleNode) => this.#rule(ruleNode, name)),
+        .map((ruleNode) => this.#readRule(ruleNode, name)),
     };
     const error = validateLabels(group.labels);
     if (error !== undefined) yaml.report(fields.labels!, error.text, "rule");
@@ -125,7 +131,7 @@ export class GroupReader {
     return group;
   }
 
-  #rule(node: YamlNode, group: string): Rule {
+  #readRule(node: YamlNode, group: string): Rule {
     const yaml = this.#yaml;
     const fields = yaml.fields(node, "rulefmt.RuleNode", [
       "alert",

@@ -10,7 +10,7 @@ import { msToNs } from "../../model/time.ts";
 import type { Rule, RuleGroup } from "./group.ts";
 
 /** A longer or multi-line key uses YAML's explicit `?` syntax. */
-const KEY_BYTES_MAX = 128;
+const MAX_SIMPLE_KEY_BYTES = 128;
 
 /** Formats named lists of groups: namespaces in a response, or `groups` in a file. */
 export function printGroupLists(lists: Iterable<readonly [string, readonly RuleGroup[]]>): string {
@@ -18,7 +18,7 @@ export function printGroupLists(lists: Iterable<readonly [string, readonly RuleG
     .sort(([a], [b]) => compareKeys(a, b))
     .map(([name, groups]) => {
       const items = groups.map((group) => printItem(printGroup(group, 6), 4)).join("");
-      const isSimple = !name.includes("\n") && utf8Size(name) <= KEY_BYTES_MAX;
+      const isSimple = !name.includes("\n") && utf8Size(name) <= MAX_SIMPLE_KEY_BYTES;
       return isSimple
         ? `${printScalar(name, 0)}:\n${items}`
         : `? ${printScalar(name, 0)}\n:${items.slice(1)}`;
@@ -54,6 +54,7 @@ function printRule(rule: Rule, column: number): string {
   ].join("");
 }
 
+/** Turns an indented mapping into a list item, by putting `-` at `column` of its first line. */
 function printItem(text: string, column: number): string {
   return `${" ".repeat(column)}-${text.slice(column + 1)}`;
 }

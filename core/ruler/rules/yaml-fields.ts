@@ -1,6 +1,8 @@
 /**
- * Decodes YAML nodes as Go's library unmarshals structs, and collects errors with that library's
- * messages.
+ * Reads typed values from a YAML document, with the rules and error messages of Go's YAML library.
+ * Invalid input does not throw: each method adds an error to `problems` and returns an empty value.
+ * A missing or null node also gives the empty value, without an error. A `type` parameter is the
+ * type name to show in error messages.
  */
 
 import {
@@ -47,6 +49,7 @@ export class YamlFields {
     this.#isStrict = isStrict;
   }
 
+  /** Returns the values of a mapping's known keys, which are listed in `names`. */
   fields<const N extends string>(
     node: OptionalNode,
     type: string,

@@ -19,7 +19,7 @@ export interface SendDeps extends Network {
   readonly meter: Meter;
 }
 
-const BATCH_MAX = 64;
+const MAX_BATCH_SIZE = 64;
 const BACKOFF = { minMs: 500, maxMs: 10_000 };
 
 export class AlertQueue {
@@ -32,7 +32,7 @@ export class AlertQueue {
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   #sending: Promise<void> | undefined;
-  #lacksVersion1 = false;
+  #isApiV1Removed = false;
 
   constructor(user: string, target: AlertTarget, deps: SendDeps) {
     const { origin, pathname } = new URL(target.endpoint.url);
@@ -42,6 +42,11 @@ export class AlertQueue {
     this.#labels = { alertmanager: target.isWebhook ? origin : origin + pathname, user };
   }
 
+  /**
+   * Queues notifications and starts sending. A webhook gets only changes of state; `alert.told` is
+   * the last state that it accepted. An Alertmanager gets everything except the resolutions of
+   * alerts that are no longer evaluated (`isAbandoned`), which it expires by itself.
+   */
   add(notifications: readonly AlertNotification[]): void {
     for (const notification of notifications) {
       if (
@@ -51,7 +56,7 @@ export class AlertQueue {
       )
         this.#pending.set(notification.alert, notification);
     }
-    this.#drop(this.#oldest(this.#pending.size - this.target.capacity), "the queue is full");
+    this.#drop(this.#peekOldest(this.#pending.size - this.target.capacity), "the queue is full");
     if (this.#pending.size > 0) this.#sending ??= this.#send();
   }
 
@@ -69,7 +74,7 @@ export class AlertQueue {
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
     for (let failures = 0; this.#pending.size > 0; ) {
-      const batch = this.#oldest(BATCH_MAX);
+      const batch = this.#peekOldest(MAX_BATCH_SIZE);
       const startMs = clock.ticksMs();
       const failure = await this.#post(batch);
       meter.observe(
@@ -98,7 +103,7 @@ export class AlertQueue {
 
   async #post(batch: readonly AlertNotification[]): Promise<Failure | undefined> {
     const { endpoint, isWebhook } = this.target;
-    const version = this.#lacksVersion1 ? 2 : this.target.version;
+    const version = this.#isApiV1Removed ? 2 : this.target.version;
     const url = new URL(endpoint.url);
     if (!isWebhook) url.pathname = `${url.pathname.replace(/\/$/, "")}/api/v${version}/alerts`;
     const headers = {
@@ -114,11 +119,11 @@ export class AlertQueue {
     const failure = await deliver({ ...endpoint, url: url.href }, request, this.#deps);
     // Since 0.27, Alertmanager returns 410 for API v1, which is Loki 2.9's default.
     if (failure?.status !== 410 || version === 2 || isWebhook) return failure;
-    this.#lacksVersion1 = true;
+    this.#isApiV1Removed = true;
     return await this.#post(batch);
   }
 
-  #oldest(count: number): AlertNotification[] {
+  #peekOldest(count: number): AlertNotification[] {
     const notifications: AlertNotification[] = [];
     for (const notification of this.#pending.values()) {
       if (notifications.length >= count) break;

@@ -58,11 +58,11 @@ export function readAlertTargets(config: Config): AlertTarget[] {
     defaults,
     override,
   );
-  const timeoutMs = block.ms("notification_timeout") || 10_000;
+  const timeoutMs = block.getDurationMs("notification_timeout") || 10_000;
   const sharedSettings = {
     version: block.values["enable_alertmanager_v2"] === true ? 2 : 1,
-    refreshMs: block.ms("alertmanager_refresh_interval"),
-    capacity: block.count("notification_queue_capacity") || 10_000,
+    refreshMs: block.getDurationMs("alertmanager_refresh_interval"),
+    capacity: block.getInteger("notification_queue_capacity") || 10_000,
     relabelling: block.relabelling("alert_relabel_configs"),
   } as const;
   const urls = block

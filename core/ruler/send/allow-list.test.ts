@@ -12,7 +12,10 @@ import { restrictTarget } from "./allow-list.ts";
 
 const url = "http://own.test/write";
 
-/** Runs a ruler, and returns each request's host with the secrets that it received. */
+/**
+ * Runs a ruler with `client` as the tenant's remote write override. Returns one string per request:
+ * the host, followed by `x` for each value `secret-x` that the request carried.
+ */
 async function collectSentSecrets(
   client: object,
   allowed_targets = ["own.test"],

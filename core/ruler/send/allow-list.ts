@@ -1,6 +1,8 @@
 /**
- * Enforces `ruler.allowed_targets`. When it is set, tenant overrides are untrusted and may reach
- * neither other hosts nor the operator's secrets.
+ * Enforces `ruler.allowed_targets`. A target is an Alertmanager, webhook or remote write endpoint.
+ * The operator configures the default targets (`operators` below), and per-tenant overrides may
+ * change them. When the allow list is set, overrides are untrusted: any new URL must be on the
+ * list, and does not receive the operator's secrets.
  */
 import { sameValue } from "../../config/value.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -13,11 +15,11 @@ export interface Target {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-const SECRET =
+const SECRET_KEY_PATTERN =
   /^(http_)?headers\.|(password|credentials|bearer_token|secret|secret_key|cert|key)(_file)?$/;
-const FILE = /(_file|_file_path|\.files)$/;
+const FILE_KEY_PATTERN = /(_file|_file_path|\.files)$/;
 /** Keys that choose among the identities of the ruler's own environment. */
-const IDENTITY =
+const IDENTITY_KEY_PATTERN =
   /^(sigv4\.(profile|role_arn)|azuread\.(managed_identity|workload_identity|sdk|scope))/;
 
 /**
@@ -34,10 +36,10 @@ export function restrictTarget<T extends Target>(
   const isInherited = (key: string) =>
     operators.some((operator) => sameValue(operator.endpoint.http[key], endpoint.http[key]));
   const keys = Object.keys(endpoint.http);
-  const file = keys.find((key) => FILE.test(key) && !isInherited(key));
+  const file = keys.find((key) => FILE_KEY_PATTERN.test(key) && !isInherited(key));
   if (file !== undefined)
     throw new BadRequest(`${file}: with ruler.allowed_targets overrides may not reference files`);
-  const identity = keys.find((key) => IDENTITY.test(key) && !isInherited(key));
+  const identity = keys.find((key) => IDENTITY_KEY_PATTERN.test(key) && !isInherited(key));
   if (identity !== undefined)
     throw new BadRequest(
       `${identity}: with ruler.allowed_targets overrides may not select an identity`,
@@ -51,12 +53,12 @@ export function restrictTarget<T extends Target>(
   // The operator's username is removed with its password, unless the tenant supplies a password for
   // it.
   const tenantAuthBlocks = keys
-    .filter((key) => SECRET.test(key) && !isInherited(key))
+    .filter((key) => SECRET_KEY_PATTERN.test(key) && !isInherited(key))
     .map(topLevelKey);
   const isKept = (key: string) =>
     !isInherited(key) ||
-    (!SECRET.test(key) &&
-      !IDENTITY.test(key) &&
+    (!SECRET_KEY_PATTERN.test(key) &&
+      !IDENTITY_KEY_PATTERN.test(key) &&
       (!/auth|sigv4|azuread/.test(key) || tenantAuthBlocks.includes(topLevelKey(key))));
   const http = filterKeys(endpoint.http, isKept);
   if (hasBlock(http, "sigv4") && http["sigv4.access_key"] === undefined)

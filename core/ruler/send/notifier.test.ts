@@ -1,16 +1,16 @@
 /**
  * Tests the delivery of alerts to Alertmanagers and webhooks: retries, queue limits and DNS
- * discovery.
+ * discovery. Times are simulated seconds, and `am.test` is the default Alertmanager.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../../fixtures/ruler/harness.ts";
 
-const ALWAYS = { alert: "A", expr: "vector(1)" };
+const ALWAYS_FIRING_RULE = { alert: "A", expr: "vector(1)" };
 
 for (const failure of ["down", "silent", 503, 429] as const) {
-  test(`an Alertmanager that is ${failure} gets its alert on recovery, and blocks no other`, async () => {
-    const harness = new RulerHarness().setRules(ALWAYS);
+  test(`an Alertmanager that fails (${failure}) gets its alert on recovery, and does not block another Alertmanager`, async () => {
+    const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
     harness.respond = (url) => (url.includes("am.test") ? failure : 200);
     await harness.start({
       ruler: { alertmanager_url: "http://am.test, http://other.test/below/", resend_delay: "1m" },
@@ -32,13 +32,13 @@ for (const failure of ["down", "silent", 503, 429] as const) {
 
 test("a full queue drops and counts its oldest alerts, and resends use no space", async () => {
   const harness = new RulerHarness().setRules(
-    ...["A", "B", "C"].map((alert) => ({ ...ALWAYS, alert })),
+    ...["A", "B", "C"].map((alert) => ({ ...ALWAYS_FIRING_RULE, alert })),
   );
   harness.respond = () => "down";
   const { stop } = await harness.start({ ruler: { notification_queue_capacity: 2 } });
   await harness.advanceTo(5);
   assert.deepEqual([harness.sumMetric("dropped_total"), harness.sumMetric("queue_length")], [1, 2]);
-  harness.setRules(...["B", "C"].map((alert) => ({ ...ALWAYS, alert })));
+  harness.setRules(...["B", "C"].map((alert) => ({ ...ALWAYS_FIRING_RULE, alert })));
   await harness.advanceTo(15);
   harness.respond = () => 200;
   await stop();
@@ -50,7 +50,7 @@ test("a full queue drops and counts its oldest alerts, and resends use no space"
 });
 
 test("the notifier falls back to API v2 when Alertmanager has removed v1", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   harness.respond = (url) => (url.includes("/v1/") ? 410 : 200);
   await harness.start();
   await harness.advanceTo(8);
@@ -61,7 +61,7 @@ test("the notifier falls back to API v2 when Alertmanager has removed v1", async
 });
 
 test("DNS discovery follows changes and keeps the last Alertmanagers while DNS fails", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   const alertmanager_url = "dnssrv+http://_web._tcp.am.test,dns+http://all.test:9093";
   harness.dns.set("all.test", ["192.0.2.1", "2001:db8::1"]);
   await harness.start({ ruler: { alertmanager_url, alertmanager_refresh_interval: "1s" } });

@@ -6,17 +6,21 @@ import { RulerHarness } from "../../../fixtures/ruler/harness.ts";
 import { fromHex } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 
-const RECORD = { record: "r", expr: "vector(1)" };
+const RECORDING_RULE = { record: "r", expr: "vector(1)" };
 const client = {
   url: "http://prometheus.test/write",
   queue_config: { batch_send_deadline: "100ms", max_backoff: "100ms" },
 };
 const ruler = { remote_write: { enabled: true, clients: { main: client } } };
 
-const times = (harness: RulerHarness) => harness.samples().map(({ at }) => at);
+/**
+ * Returns the timestamps of the delivered samples, in simulated seconds. The rule produces one
+ * sample a second.
+ */
+const listSampleTimes = (harness: RulerHarness) => harness.samples().map(({ at }) => at);
 
 test("unsent samples are sent from disk after a kill, in order and once", async () => {
-  const harness = new RulerHarness().setRules(RECORD);
+  const harness = new RulerHarness().setRules(RECORDING_RULE);
   harness.respond = () => "down";
   const { kill } = await harness.start({ ruler });
   await harness.advanceTo(3.5);
@@ -24,7 +28,7 @@ test("unsent samples are sent from disk after a kill, in order and once", async 
   harness.respond = () => 200;
   await harness.start({ ruler });
   await harness.advanceTo(5.5);
-  assert.deepEqual(times(harness), [1, 2, 3, 4, 5]);
+  assert.deepEqual(listSampleTimes(harness), [1, 2, 3, 4, 5]);
   assert.deepEqual((await harness.disk.folders("")).folders, []);
 });
 
@@ -37,22 +41,31 @@ test("version 1 spool files are sent, and a corrupt one is counted and skipped",
     await harness.disk.put(key, fromHex(at === 1 ? hex.slice(2) : hex));
   await harness.start({ ruler });
   await harness.advanceTo(11);
-  assert.deepEqual([times(harness), harness.sumMetric("samples_failed_total")], [[1, 3], 1]);
+  assert.deepEqual(
+    [listSampleTimes(harness), harness.sumMetric("samples_failed_total")],
+    [[1, 3], 1],
+  );
 });
 
 test("without a disk samples wait in memory, and no longer than wal.max_age", async () => {
-  const harness = new RulerHarness().setRules(RECORD);
+  const harness = new RulerHarness().setRules(RECORDING_RULE);
   harness.disk.put = () => Promise.reject(new Unavailable("no space left"));
   harness.respond = () => 500;
   await harness.start({ ruler: { ...ruler, wal: { max_age: "2s" } } });
   await harness.advanceTo(4.5);
   harness.respond = () => 200;
   await harness.advanceTo(4.9);
-  assert.deepEqual([times(harness), harness.sumMetric("samples_failed_total")], [[3, 4], 2]);
+  assert.deepEqual(
+    [listSampleTimes(harness), harness.sumMetric("samples_failed_total")],
+    [[3, 4], 2],
+  );
 });
 
 test("a tenant has its own URL, headers and relabelling, and cannot impersonate another", async () => {
-  const harness = new RulerHarness().setRules(RECORD, { ...RECORD, record: "dropped" });
+  const harness = new RulerHarness().setRules(RECORDING_RULE, {
+    ...RECORDING_RULE,
+    record: "dropped",
+  });
   const main = {
     url: "http://own.test/write",
     headers: { "X-Team": 7, "X-Scope-OrgID": "other" },
@@ -73,24 +86,24 @@ test("a tenant has its own URL, headers and relabelling, and cannot impersonate 
 });
 
 test("a tenant may have remote write turned off", async () => {
-  const harness = new RulerHarness().setRules(RECORD);
+  const harness = new RulerHarness().setRules(RECORDING_RULE);
   await harness.start({ ruler, overrides: { ruler_remote_write_disabled: true } });
   await harness.advanceTo(2.5);
   assert.deepEqual([harness.posts, harness.sumMetric("evaluations_total")], [[], 2]);
 });
 
 test("samples are kept while the receiver rejects the credentials", async () => {
-  const harness = new RulerHarness().setRules(RECORD);
+  const harness = new RulerHarness().setRules(RECORDING_RULE);
   await harness.start({ ruler });
   for (const [index, status] of [401, 403, 200].entries()) {
     harness.respond = () => status;
     await harness.advanceTo(index + 1.5);
   }
-  assert.deepEqual(times(harness), [1, 2, 3]);
+  assert.deepEqual(listSampleTimes(harness), [1, 2, 3]);
 });
 
 test("backlog and lag are reported while the receiver is down", async () => {
-  const harness = new RulerHarness().setRules(RECORD);
+  const harness = new RulerHarness().setRules(RECORDING_RULE);
   const state = () => ({
     ready: harness.sumMetric("appender_ready"),
     pending: harness.sumMetric("samples_pending"),

@@ -1,6 +1,8 @@
 /**
- * Batches a tenant's samples for one remote write client, spools them to disk and sends them in
- * order.
+ * Sends a tenant's samples to one Prometheus remote write endpoint. Samples are batched in memory
+ * until the batch is full or its deadline passes. The encoded request is then written to the spool,
+ * a queue on disk that survives restarts. A single loop sends the spooled requests in order,
+ * retrying each until it succeeds, fails permanently, or exceeds the spool's age or size limit.
  */
 
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
@@ -21,7 +23,7 @@ export interface WriteDeps extends SendDeps {
 }
 
 /** Beyond this size, the oldest requests are dropped. */
-const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
+const MAX_SPOOL_BYTES = 256 * 1024 * 1024;
 const STORAGE_METRIC_PREFIX = "loki_ruler_wal_prometheus_remote_storage";
 const SAMPLES_METRIC_PREFIX = `${STORAGE_METRIC_PREFIX}_samples`;
 
@@ -89,7 +91,7 @@ export class WriteQueue {
     this.#writing = this.#writing.then(async () => {
       const isReady = await work().then(
         () => true,
-        (err) => this.#diskFailed(err),
+        (err) => this.#logDiskError(err),
       );
       this.#deps.meter.gauge("loki_ruler_wal_appender_ready", isReady ? 1 : 0, {
         tenant: this.#labels.tenant,
@@ -114,7 +116,7 @@ export class WriteQueue {
       });
   }
 
-  #diskFailed(err: unknown): void {
+  #logDiskError(err: unknown): void {
     this.#deps.logger.log(
       "error",
       "failed to write to ruler.wal.dir, buffering samples in memory",
@@ -157,7 +159,7 @@ export class WriteQueue {
           this.#labels,
         );
         if (failure?.status !== 0) failures = 0;
-        await this.#spool.remove(first).catch((err) => this.#diskFailed(err));
+        await this.#spool.remove(first).catch((err) => this.#logDiskError(err));
       }
       this.#reportBacklog();
     }
@@ -169,8 +171,8 @@ export class WriteQueue {
     const { endpoint, addsTenantHeader, ageMaxMs } = this.target;
     if (ageMaxMs > 0 && this.#deps.clock.nowMs() - spooled.atMs > ageMaxMs)
       throw new Error("they are older than ruler.wal.max_age");
-    if (this.#spool.size > SPOOL_BYTES_MAX)
-      throw new Error(`more than ${SPOOL_BYTES_MAX} bytes are pending`);
+    if (this.#spool.size > MAX_SPOOL_BYTES)
+      throw new Error(`more than ${MAX_SPOOL_BYTES} bytes are pending`);
     const customHeaders = Object.entries(this.target.headers).map(([name, value]) => [
       name.toLowerCase(),
       value,

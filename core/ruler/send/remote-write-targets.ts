@@ -76,7 +76,7 @@ export function readWriteTargets(config: Config): WriteTarget[] {
       overrides[name],
     );
     checkWriteKeys(block);
-    const timeoutMs = block.ms("remote_timeout") || 30_000;
+    const timeoutMs = block.getDurationMs("remote_timeout") || 30_000;
     return {
       name,
       endpoint: block.withKeyContext("url", () =>
@@ -85,12 +85,12 @@ export function readWriteTargets(config: Config): WriteTarget[] {
       headers: block.texts("headers"),
       addsTenantHeader: config.bool("ruler.remote_write.add_org_id_header"),
       relabelling: block.relabelling("write_relabel_configs"),
-      samplesMax: block.count("queue_config.max_samples_per_send") || 2000,
+      samplesMax: block.getInteger("queue_config.max_samples_per_send") || 2000,
       // The default is shorter than Prometheus' 5 s, because until then samples exist only in
       // memory.
-      deadlineMs: block.ms("queue_config.batch_send_deadline") || 1000,
-      backoffMinMs: block.ms("queue_config.min_backoff") || 30,
-      backoffMaxMs: block.ms("queue_config.max_backoff") || 5000,
+      deadlineMs: block.getDurationMs("queue_config.batch_send_deadline") || 1000,
+      backoffMinMs: block.getDurationMs("queue_config.min_backoff") || 30,
+      backoffMaxMs: block.getDurationMs("queue_config.max_backoff") || 5000,
       retriesOn429: block.values["queue_config.retry_on_http_429"] === true,
       ageMaxMs: config.ms("ruler.wal.max_age"),
     };

@@ -5,7 +5,7 @@ import { loadRulerConfig, RulerHarness } from "../../../fixtures/ruler/harness.t
 import { readTenantSettings } from "../settings.ts";
 import { isAllowed, isMetadata } from "./ssrf-check.ts";
 
-const ALWAYS = { alert: "A", expr: "vector(1)" };
+const ALWAYS_FIRING_RULE = { alert: "A", expr: "vector(1)" };
 
 test("isMetadata() recognises every form of a metadata address, and allows private networks", () => {
   const blocked =
@@ -49,7 +49,7 @@ test("an invalid target is rejected with its key", async () => {
 });
 
 test("nothing is sent to a name that resolves to a metadata address", async () => {
-  const harness = new RulerHarness().setRules(ALWAYS);
+  const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
   for (const name of ["am.test", "prometheus.test"])
     harness.dns.set(name, ["192.0.2.1", "169.254.169.254"]);
   await harness.start();
@@ -62,7 +62,7 @@ test("a tenant's own Alertmanager is used only if allowed, with no fallback", as
     ["own.test", 1],
     ["strange.test", 0],
   ] as const) {
-    const harness = new RulerHarness().setRules(ALWAYS);
+    const harness = new RulerHarness().setRules(ALWAYS_FIRING_RULE);
     await harness.start({
       ruler: { allowed_targets: ["own.test"] },
       overrides: { ruler_alertmanager_config: { alertmanager_url: `http://${host}` } },

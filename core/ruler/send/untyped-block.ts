@@ -46,14 +46,14 @@ export class UntypedBlock {
   }
 
   /** Returns 0 if the key is not set. */
-  count(key: string): number {
+  getInteger(key: string): number {
     const value = Number(this.text(key));
     if (Number.isSafeInteger(value) && value >= 0) return value;
     throw new BadRequest(`${this.path}.${key} is ${this.text(key)}, want a whole number`);
   }
 
   /** Returns 0 if the key is not set. */
-  ms(key: string): number {
+  getDurationMs(key: string): number {
     const value = this.values[key] ?? 0n;
     return this.withKeyContext(key, () =>
       nsToMs(typeof value === "bigint" ? value : parsePromDuration(String(value))),

@@ -15,7 +15,7 @@ import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from 
 
 const CONCURRENCY = 16;
 /** S3's limit on key length. */
-const KEY_BYTES_MAX = 1024;
+const MAX_KEY_BYTES = 1024;
 const KEY = /^rules\/([^/]+)\/([\w=-]+)\/([\w=-]+)$/;
 
 interface GroupRef {
@@ -97,9 +97,9 @@ function buildKey(tenant: Tenant, namespace: string, group: string): string {
   const encodeName = (name: string) =>
     toBase64(utf8(name)).replaceAll("+", "-").replaceAll("/", "_");
   const key = `rules/${tenant}/${encodeName(namespace)}/${encodeName(group)}`;
-  if (utf8Size(key) <= KEY_BYTES_MAX) return key;
+  if (utf8Size(key) <= MAX_KEY_BYTES) return key;
   throw new BadRequest(
-    `the names of namespace and group make a key of ${utf8Size(key)} bytes, the limit is ${KEY_BYTES_MAX}`,
+    `the names of namespace and group make a key of ${utf8Size(key)} bytes, the limit is ${MAX_KEY_BYTES}`,
   );
 }
 

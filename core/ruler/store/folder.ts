@@ -18,7 +18,7 @@ import { printGroupLists } from "../rules/print.ts";
 import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from "./store.ts";
 
 const NO_RULES: StoredRules = { groups: [], errors: [] };
-const NAME_BYTES_MAX = 255;
+const MAX_FILE_NAME_BYTES = 255;
 /** Files left by editors, git and macOS. Reading a backup would keep the old rules running. */
 const IGNORED_FILE_NAME = /~$|^#.*#$|^\.(.*\.sw[a-p]|_.*|DS_Store|gitkeep|gitignore)$/;
 
@@ -59,11 +59,11 @@ export class FolderRuleStore implements RuleStore {
   async set(group: StoredGroup): Promise<void> {
     if (!this.#isWritable) throw new BadRequest(unsupported("SetRuleGroup"), { status: 500 });
     const groups = await this.#readValid(group.tenant, group.namespace);
-    const at = groups.findIndex(({ name }) => name === group.name);
+    const index = groups.findIndex(({ name }) => name === group.name);
     await this.#write(
       group.tenant,
       group.namespace,
-      at < 0 ? [...groups, group] : groups.with(at, group),
+      index < 0 ? [...groups, group] : groups.with(index, group),
     );
   }
 
@@ -138,7 +138,7 @@ function unsupported(operation: string): string {
 
 /** A requested namespace must be a single file name, even after any further percent-decoding. */
 function validateNamespace(namespace: string): string {
-  const fits = utf8Size(namespace) <= NAME_BYTES_MAX;
+  const fits = utf8Size(namespace) <= MAX_FILE_NAME_BYTES;
   if (fits && IGNORED_FILE_NAME.test(namespace))
     throw new BadRequest(
       `invalid namespace ${quote(namespace)}: in a folder of rules such a name is skipped as an editor's temporary file`,
@@ -151,6 +151,6 @@ function validateNamespace(namespace: string): string {
   }
   if (fits && !/[/\\\x00-\x1f]|^\.{0,2}$|\.partial$/.test(name)) return namespace;
   throw new BadRequest(
-    `invalid namespace ${quote(namespace.slice(0, NAME_BYTES_MAX))}: in a folder of rules it is the name of a file, without slashes and of at most ${NAME_BYTES_MAX} bytes`,
+    `invalid namespace ${quote(namespace.slice(0, MAX_FILE_NAME_BYTES))}: in a folder of rules it is the name of a file, without slashes and of at most ${MAX_FILE_NAME_BYTES} bytes`,
   );
 }

@@ -32,12 +32,12 @@ export type Extras = { readonly [name in "Lines" | "PageURL" | "GrafanaURL"]: st
 
 const NO_EXTRAS: Extras = { Lines: "", PageURL: "", GrafanaURL: "" };
 
-const VARIABLES =
+const VARIABLE_PREAMBLE =
   "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}";
 
 /** Limits per rule evaluation on distinct queries and on output characters. */
-const QUERIES_MAX = 200;
-const TEXT_MAX = 16_000_000;
+const MAX_QUERIES = 200;
+const MAX_OUTPUT_CHARS = 16_000_000;
 
 const regex = createRegexCache();
 
@@ -46,7 +46,8 @@ const regex = createRegexCache();
  * because Loki rejects it, and stored rules must stay readable by Loki.
  */
 export function checkTemplate(alert: string, text: string): void {
-  if (text.includes("{{")) parseSource(alert, VARIABLES.replace("$externalURL := ", "") + text);
+  if (text.includes("{{"))
+    parseSource(alert, VARIABLE_PREAMBLE.replace("$externalURL := ", "") + text);
 }
 
 function parseSource(alert: string, text: string): Source {
@@ -115,9 +116,12 @@ export class Expander {
   }
 
   #run(text: string, data: Value): string {
-    if (this.#outputChars > TEXT_MAX)
-      throw new GoError(`the templates of one rule may produce at most ${TEXT_MAX} characters`);
-    const source = this.#sources.get(text) ?? parseSource(this.#deps.alert, VARIABLES + text);
+    if (this.#outputChars > MAX_OUTPUT_CHARS)
+      throw new GoError(
+        `the templates of one rule may produce at most ${MAX_OUTPUT_CHARS} characters`,
+      );
+    const source =
+      this.#sources.get(text) ?? parseSource(this.#deps.alert, VARIABLE_PREAMBLE + text);
     this.#sources.set(text, source);
     const timeNs = msToNs(this.#deps.timeMs);
     const find = (name: string) => this.#functions[name] ?? FUNCTIONS[name];
@@ -136,7 +140,7 @@ export class Expander {
     const result = this.#queryResults.get(query);
     if (result instanceof GoError) throw result;
     if (result !== undefined) return result;
-    if (this.#queryResults.size < QUERIES_MAX) throw new QueryNeeded(query);
-    throw new GoError(`the templates of one rule may run at most ${QUERIES_MAX} different queries`);
+    if (this.#queryResults.size < MAX_QUERIES) throw new QueryNeeded(query);
+    throw new GoError(`the templates of one rule may run at most ${MAX_QUERIES} different queries`);
   }
 }

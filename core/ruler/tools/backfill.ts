@@ -25,7 +25,7 @@ export interface BackfillRange {
 }
 
 /** The maximum number of samples per metric, all of which are held in memory. */
-const POINTS_MAX = 10_000_000;
+const MAX_POINTS = 10_000_000;
 
 export function* splitRange(
   { firstMs, lastMs }: BackfillRange,
@@ -75,9 +75,9 @@ export async function* formatOpenMetrics(
   for await (const fragment of fragments) {
     name = labelValue(fragment.labels, METRIC_NAME);
     count += fragment.times.length;
-    if (count > POINTS_MAX)
+    if (count > MAX_POINTS)
       throw new BadRequest(
-        `${name} has more than ${POINTS_MAX} samples: use a shorter time range, or --remote-write`,
+        `${name} has more than ${MAX_POINTS} samples: use a shorter time range, or --remote-write`,
       );
     const key = labelsKey(fragment.labels);
     const before = bySeries.get(key) ?? [];

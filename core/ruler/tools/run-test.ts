@@ -33,7 +33,7 @@ export interface TestFailure extends SourcePosition {
   readonly text: string;
 }
 
-const EVALUATIONS_MAX = 100_000;
+const MAX_EVALUATIONS = 100_000;
 
 export async function runTest(
   test: RuleTest,
@@ -70,6 +70,7 @@ export async function runTest(
   return failures;
 }
 
+/** Steps one group through its evaluations, simulating the ruler restarts that the test lists. */
 class GroupRun {
   state: GroupState;
   readonly #deps: EvaluationDeps;
@@ -82,7 +83,7 @@ class GroupRun {
     this.#restarts = restarts.toSorted((a, b) => a.atMs - b.atMs);
   }
 
-  async until(endMs: number): Promise<void> {
+  async evaluateUntil(endMs: number): Promise<void> {
     for (; this.#nextMs <= endMs; this.#nextMs += this.state.intervalMs) {
       const [restart] = this.#restarts;
       if (restart !== undefined && restart.atMs < this.#nextMs) {
@@ -97,6 +98,10 @@ class GroupRun {
   }
 }
 
+/**
+ * Returns a description of how the result differs from the expected one, or undefined if the check
+ * passes.
+ */
 async function runCheck(
   check: Check,
   runs: readonly GroupRun[],
@@ -113,9 +118,9 @@ async function runCheck(
       return diffError(check, publicErrorMessage(error));
     }
   }
-  if (runs.some(({ state }) => atMs / state.intervalMs > EVALUATIONS_MAX))
-    return `a test may run at most ${EVALUATIONS_MAX} evaluations`;
-  for (const run of runs) await run.until(atMs);
+  if (runs.some(({ state }) => atMs / state.intervalMs > MAX_EVALUATIONS))
+    return `a test may run at most ${MAX_EVALUATIONS} evaluations`;
+  for (const run of runs) await run.evaluateUntil(atMs);
   const rules = runs.flatMap(({ state }) => state.rules).filter(({ rule }) => rule[kind] === name);
   if (rules.length === 0) return "there is no such rule";
   const errorDiff = diffError(check, rules.find(({ error }) => error !== "")?.error ?? "");

@@ -59,12 +59,16 @@ export interface ExpectedAlert {
   readonly firedAtMs: number | undefined;
 }
 
-const LISTS = {
+const CHECK_KIND_BY_FIELD = {
   alert_rule_test: "alert",
   recording_rule_test: "record",
   logql_expr_test: "expr",
 } as const;
-const STATES = { exp_alerts: "firing", exp_pending: "pending", exp_resolved: "resolved" } as const;
+const ALERT_STATE_BY_FIELD = {
+  exp_alerts: "firing",
+  exp_pending: "pending",
+  exp_resolved: "resolved",
+} as const;
 
 export function readTestFile(text: string): TestFile {
   const yaml = new YamlFields(text, { isStrict: true });
@@ -88,7 +92,7 @@ export function readTestFile(text: string): TestFile {
 }
 
 function readTest(yaml: YamlFields, node: YamlNode, intervalMs: number): RuleTest {
-  const lists = typedKeys(LISTS);
+  const lists = typedKeys(CHECK_KIND_BY_FIELD);
   const fields = yaml.fields(node, "test", [
     "name",
     "interval",
@@ -99,7 +103,9 @@ function readTest(yaml: YamlFields, node: YamlNode, intervalMs: number): RuleTes
     ...lists,
   ]);
   const checks = lists.flatMap((list) =>
-    yaml.list(fields[list], "checks").map((item) => readCheck(yaml, item, LISTS[list])),
+    yaml
+      .list(fields[list], "checks")
+      .map((item) => readCheck(yaml, item, CHECK_KIND_BY_FIELD[list])),
   );
   if (checks.length === 0) yaml.report(node, `a test needs one of ${lists.join(", ")}`);
   return {
@@ -126,7 +132,7 @@ function readCheck(yaml: YamlFields, node: YamlNode, kind: Check["kind"]): Check
     "eval_time",
     "exp_error",
     nameField,
-    ...(kind === "alert" ? typedKeys(STATES) : (["exp_samples"] as const)),
+    ...(kind === "alert" ? typedKeys(ALERT_STATE_BY_FIELD) : (["exp_samples"] as const)),
   ]);
   const name = yaml.text(fields[nameField]);
   if (name === "") yaml.report(node, `field '${nameField}' must be set`);
@@ -149,7 +155,7 @@ function readCheck(yaml: YamlFields, node: YamlNode, kind: Check["kind"]): Check
       value: yaml.parsed(value, parseNumber) ?? 0,
     };
   };
-  const states = typedKeys(STATES).filter(
+  const states = typedKeys(ALERT_STATE_BY_FIELD).filter(
     (key) => key === "exp_alerts" || fields[key] !== undefined,
   );
   return {
@@ -159,7 +165,7 @@ function readCheck(yaml: YamlFields, node: YamlNode, kind: Check["kind"]): Check
     atMs: yaml.durationMs(fields.eval_time),
     error: yaml.text(fields.exp_error),
     alerts: new Map(
-      states.map((key) => [STATES[key], yaml.list(fields[key], "alerts").map(alert)]),
+      states.map((key) => [ALERT_STATE_BY_FIELD[key], yaml.list(fields[key], "alerts").map(alert)]),
     ),
     samples: yaml.list(fields.exp_samples, "samples").map(sample),
   };
@@ -180,17 +186,19 @@ function typedKeys<K extends string>(table: Readonly<Record<K, string>>): K[] {
   return Object.keys(table) as K[];
 }
 
-// Parses the `input_streams` of a rule unit test.
-
 /**
  * The timestamp of a test's time 0. It is not the Unix epoch, because the ranges of the first
  * evaluations must not reach back before 1970.
  */
 export const TEST_START_MS = Date.UTC(2000, 0, 1);
 
-const LINES_MAX = 500_000;
-const TOO_MANY = `a test may have ${LINES_MAX} lines, and as many counts`;
+const MAX_LINES = 500_000;
+const TOO_MANY_LINES_MESSAGE = `a test may have ${MAX_LINES} lines, and as many counts`;
 
+/**
+ * Parses a test's `input_streams`. A line's `counts` gives the number of copies to log at each
+ * interval, starting from its `at` time.
+ */
 function readLines(
   yaml: YamlFields,
   streams: YamlNode | undefined,
@@ -208,8 +216,8 @@ function readLines(
       const metadata = yaml.labels(fields.metadata);
       const atMs = yaml.durationMs(fields.at);
       const counts = yaml.parsed(fields.counts, parseCounts) ?? [1];
-      if (counts.reduce((sum, count) => sum + count, lines.length) > LINES_MAX) {
-        yaml.report(node, TOO_MANY);
+      if (counts.reduce((sum, count) => sum + count, lines.length) > MAX_LINES) {
+        yaml.report(node, TOO_MANY_LINES_MESSAGE);
         return [];
       }
       counts.forEach((count, step) => {
@@ -236,7 +244,7 @@ function parseCounts(text: string): number[] {
         `${quote(word)} is not a valid count: use a form such as 3, 3x5, 1+2x5 or _x5`,
       );
     const length = first === "_" ? Number(times ?? 1) : Number(times ?? 0) + 1;
-    if (counts.length + length > LINES_MAX) throw new BadRequest(TOO_MANY);
+    if (counts.length + length > MAX_LINES) throw new BadRequest(TOO_MANY_LINES_MESSAGE);
     for (let step = 0; step < length; step++)
       counts.push(first === "_" ? 0 : Math.max(0, Number(first) + step * Number(change)));
   }

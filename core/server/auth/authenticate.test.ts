@@ -16,13 +16,20 @@ const GRANTS = createGrants({ read: ["a"], write: ["a"], admin: [] });
 const CLAIM_NAMES = { name: "sub", tenants: "realm.tenants", read: "r", write: "", admin: "adm" };
 const NO_GRANTS = { read: [], write: [], admin: [] };
 
-const basic = (user: string, password: string) => `Basic ${toBase64(utf8(`${user}:${password}`))}`;
+const basicAuthHeader = (user: string, password: string) =>
+  `Basic ${toBase64(utf8(`${user}:${password}`))}`;
 
-function jwt(verify: (token: string) => TokenVerification, read: string[] = []) {
+function jwtSettings(verify: (token: string) => TokenVerification, read: string[] = []) {
   const verifier = { verify: async (token: string) => verify(token) };
   return { jwt: { names: CLAIM_NAMES, base: { ...NO_GRANTS, read }, verifier } };
 }
 
+/**
+ * Creates an authenticator with the user "anna" and the token "agent". The returned `authenticate`
+ * gives "<credential kind> <name>" on success, and otherwise "unknown" (bad credentials),
+ * "stranger" (rejected certificate) or "throttled". `lines` collects log lines, and `checked` the
+ * passwords that were hashed.
+ */
 async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
   const clock = new SimClock();
   const logLines: string[] = [];
@@ -66,11 +73,11 @@ async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
 test("a valid password or stored token is accepted, and everything else is rejected", async () => {
   const { authenticate } = await setup({ throttle: { failuresMax: 0, windowMs: 1 } });
   const cases: [string | null, string][] = [
-    [basic("anna", "open sesame"), "user anna"],
-    [basic("anna", "open sesame").replace("Basic", "basic"), "user anna"],
-    [basic("anna", "wrong"), "unknown"],
-    [basic("bert", "open sesame"), "unknown"],
-    [basic("", ""), "unknown"],
+    [basicAuthHeader("anna", "open sesame"), "user anna"],
+    [basicAuthHeader("anna", "open sesame").replace("Basic", "basic"), "user anna"],
+    [basicAuthHeader("anna", "wrong"), "unknown"],
+    [basicAuthHeader("bert", "open sesame"), "unknown"],
+    [basicAuthHeader("", ""), "unknown"],
     [`Bearer ${"t".repeat(40)}`, "token agent"],
     [`Bearer ${"t".repeat(39)}`, "unknown"],
     ["Bearer a.b.c", "unknown"],
@@ -91,25 +98,25 @@ test("a password may contain colons and non-ASCII characters", async () => {
   const { authenticate } = await setup({
     users: [{ name: "ü", passwordHash: "hash of a:b:ß", grants: GRANTS }],
   });
-  assert.equal(await authenticate(basic("ü", "a:b:ß")), "user ü");
+  assert.equal(await authenticate(basicAuthHeader("ü", "a:b:ß")), "user ü");
 });
 
 test("a verified password is cached for a while, and a wrong one never is", async () => {
   const { authenticate, clock, checked: hashedPasswords } = await setup();
-  await authenticate(basic("anna", "open sesame"));
-  await authenticate(basic("anna", "open sesame"));
+  await authenticate(basicAuthHeader("anna", "open sesame"));
+  await authenticate(basicAuthHeader("anna", "open sesame"));
   assert.equal(hashedPasswords.length, 1);
-  await authenticate(basic("anna", "wrong"));
-  await authenticate(basic("anna", "wrong"));
+  await authenticate(basicAuthHeader("anna", "wrong"));
+  await authenticate(basicAuthHeader("anna", "wrong"));
   assert.equal(hashedPasswords.length, 3);
   await clock.advance(5 * 60_000);
-  await authenticate(basic("anna", "open sesame"));
+  await authenticate(basicAuthHeader("anna", "open sesame"));
   assert.equal(hashedPasswords.length, 4);
 });
 
 test("a password hash is computed even for an unknown user", async () => {
   const { authenticate, checked: hashedPasswords } = await setup();
-  await authenticate(basic("nobody", "x"));
+  await authenticate(basicAuthHeader("nobody", "x"));
   assert.deepEqual(hashedPasswords, ["x"]);
 });
 
@@ -134,24 +141,24 @@ test("unknown names are spread over the users' hashes, stably per name", async (
 
 test("repeated failures throttle an address, but cached passwords and tokens still work", async () => {
   const { authenticate, clock, checked: hashedPasswords } = await setup();
-  await authenticate(basic("anna", "open sesame"));
+  await authenticate(basicAuthHeader("anna", "open sesame"));
   for (let failure = 0; failure < 3; failure++)
-    assert.equal(await authenticate(basic("anna", "no")), "unknown");
+    assert.equal(await authenticate(basicAuthHeader("anna", "no")), "unknown");
   const before = hashedPasswords.length;
-  assert.equal(await authenticate(basic("anna", "no")), "throttled");
+  assert.equal(await authenticate(basicAuthHeader("anna", "no")), "throttled");
   assert.equal(hashedPasswords.length, before);
   assert.equal(await authenticate("Bearer nonsense"), "throttled");
-  assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
+  assert.equal(await authenticate(basicAuthHeader("anna", "open sesame")), "user anna");
   assert.equal(await authenticate(`Bearer ${"t".repeat(40)}`), "token agent");
-  assert.equal(await authenticate(basic("anna", "no"), { peer: "8.8.8.8" }), "unknown");
+  assert.equal(await authenticate(basicAuthHeader("anna", "no"), { peer: "8.8.8.8" }), "unknown");
   await clock.advance(60_000);
-  assert.equal(await authenticate(basic("anna", "no")), "unknown");
+  assert.equal(await authenticate(basicAuthHeader("anna", "no")), "unknown");
 });
 
 test("failures are logged without the credentials", async () => {
   const { authenticate, lines: logLines } = await setup();
-  await authenticate(basic("anna", "hunter2"));
-  await authenticate(basic("hunter3", "x"), { peer: "8.8.8.8" });
+  await authenticate(basicAuthHeader("anna", "hunter2"));
+  await authenticate(basicAuthHeader("hunter3", "x"), { peer: "8.8.8.8" });
   await authenticate("Bearer hunter4hunter4", { peer: "7.7.7.7" });
   await authenticate("Basic hunter5", { peer: "6.6.6.6" });
   assert.equal(logLines.length, 4);
@@ -167,7 +174,7 @@ test("a flood of failures logs two lines per window", async () => {
 
 test("claims of a verified token become grants", async () => {
   const claims = { sub: "ci", realm: { tenants: ["a", "b"] }, r: "c d", adm: "*" };
-  const { authenticator } = await setup(jwt(() => ({ ok: true, claims }), ["z"]));
+  const { authenticator } = await setup(jwtSettings(() => ({ ok: true, claims }), ["z"]));
   const verdict = await authenticator.authenticate("Bearer a.b.c", "9.9.9.9");
   assert.ok(verdict.kind === "known");
   assert.deepEqual(verdict.credential, {
@@ -184,7 +191,7 @@ test("claims of a verified token become grants", async () => {
 
 test("claims with unexpected types grant nothing", async () => {
   for (const claims of [{}, { realm: 5 }, { realm: { tenants: [1, null, ""] } }, { r: { a: 1 } }]) {
-    const { authenticator } = await setup(jwt(() => ({ ok: true, claims })));
+    const { authenticator } = await setup(jwtSettings(() => ({ ok: true, claims })));
     const verdict = await authenticator.authenticate("Bearer a.b.c", "9.9.9.9");
     assert.ok(verdict.kind === "known");
     const { read, write, admin } = verdict.credential.grants;
@@ -194,7 +201,7 @@ test("claims with unexpected types grant nothing", async () => {
 
 test("unavailable JWT keys are a server error, not a failed login", async () => {
   const { authenticate, lines: logLines } = await setup(
-    jwt(() => {
+    jwtSettings(() => {
       throw new Unavailable("no keys");
     }),
   );
@@ -222,8 +229,11 @@ test("a client certificate authenticates unless an Authorization header is prese
   const certificate = createCertificate({});
   assert.equal(await authenticate(null), "unknown");
   assert.equal(await authenticate(null, { certificate }), "certificate ");
-  assert.equal(await authenticate(basic("anna", "wrong"), { certificate }), "unknown");
-  assert.equal(await authenticate(basic("anna", "open sesame"), { certificate }), "user anna");
+  assert.equal(await authenticate(basicAuthHeader("anna", "wrong"), { certificate }), "unknown");
+  assert.equal(
+    await authenticate(basicAuthHeader("anna", "open sesame"), { certificate }),
+    "user anna",
+  );
 });
 
 function createCertificate(overrides: Partial<ClientCertificate>): ClientCertificate {
@@ -284,7 +294,7 @@ test("an unlisted certificate is logged once a minute with its digest, and does 
     assert.equal(await authenticate(null, { certificate }), "stranger");
   assert.equal(logLines.length, 1);
   assert.match(logLines[0]!, /"common_name":"mallory","sha256":"(ab){32}".*auth\.certificates/);
-  assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
+  assert.equal(await authenticate(basicAuthHeader("anna", "open sesame")), "user anna");
   await clock.advance(60_000);
   const verdict = await authenticator.authenticate(null, "9.9.9.9", certificate);
   assert.equal(logLines.length, 2);
@@ -298,15 +308,15 @@ test("replace() applies only the new credentials and keeps the failure counts", 
   const { authenticate, authenticator, checked: hashedPasswords } = await setup();
   const settings = { realm: "lokits", tokens: [], certificates: [] };
   const throttle = { failuresMax: 3, windowMs: 60_000 };
-  assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
-  await authenticate(basic("anna", "no"));
+  assert.equal(await authenticate(basicAuthHeader("anna", "open sesame")), "user anna");
+  await authenticate(basicAuthHeader("anna", "no"));
   const users = [{ name: "anna", passwordHash: "hash of new", grants: GRANTS }];
   authenticator.replace({ ...settings, throttle, users });
-  assert.equal(await authenticate(basic("anna", "open sesame")), "unknown");
-  assert.equal(await authenticate(basic("anna", "new")), "user anna");
+  assert.equal(await authenticate(basicAuthHeader("anna", "open sesame")), "unknown");
+  assert.equal(await authenticate(basicAuthHeader("anna", "new")), "user anna");
   assert.equal(await authenticate(`Bearer ${"t".repeat(40)}`), "unknown");
   const before = hashedPasswords.length;
-  assert.equal(await authenticate(basic("anna", "open sesame")), "throttled");
+  assert.equal(await authenticate(basicAuthHeader("anna", "open sesame")), "throttled");
   assert.equal(hashedPasswords.length, before);
 });
 

@@ -9,13 +9,13 @@ export type ParsedAuthorization =
   | { readonly kind: "unknown" };
 
 /** The length limit of the header. Tokens of identity providers are much shorter. */
-const HEADER_MAX = 16_384;
+const MAX_HEADER_LENGTH = 16_384;
 
 const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function parseAuthorization(header: string | null): ParsedAuthorization {
   if (header === null || header === "") return { kind: "none" };
-  if (header.length > HEADER_MAX) return { kind: "unknown" };
+  if (header.length > MAX_HEADER_LENGTH) return { kind: "unknown" };
   const [, scheme = "", value = ""] = /^(\S+) +(\S+)$/.exec(header.trim()) ?? [];
   switch (scheme.toLowerCase()) {
     case "basic":

@@ -21,14 +21,14 @@ export interface User {
 
 /** How long a verified password stays cached. */
 const CACHE_TTL_MS = 5 * 60_000;
-const CACHE_SIZE_MAX = 1_000;
+const MAX_CACHE_SIZE = 1_000;
 
 /**
  * The limits on concurrent hashes, each of which may use 64 MiB and a core, and on waiting
  * requests.
  */
-const CONCURRENT_HASHES_MAX = 2;
-const WAITING_MAX = 64;
+const MAX_CONCURRENT_HASHES = 2;
+const MAX_WAITING_REQUESTS = 64;
 
 export class PasswordVerifier {
   readonly #users: ReadonlyMap<string, User>;
@@ -37,7 +37,7 @@ export class PasswordVerifier {
   /** A per-process salt, so that a digest in memory is useless elsewhere. */
   readonly #salt: string;
   readonly #cacheExpiryMs = new Map<string, number>();
-  readonly #hashSlots = new Semaphore(CONCURRENT_HASHES_MAX);
+  readonly #hashSlots = new Semaphore(MAX_CONCURRENT_HASHES);
 
   constructor(
     users: readonly User[],
@@ -66,8 +66,10 @@ export class PasswordVerifier {
     const user = this.#users.get(name);
     const hash = (user ?? (await this.#pickDecoyUser(name)))?.passwordHash;
     if (hash === undefined) return undefined;
-    if (this.#hashSlots.waiting >= WAITING_MAX) {
-      throw new Unavailable(`authentication is busy: ${WAITING_MAX} passwords wait to be checked`);
+    if (this.#hashSlots.waiting >= MAX_WAITING_REQUESTS) {
+      throw new Unavailable(
+        `authentication is busy: ${MAX_WAITING_REQUESTS} passwords wait to be checked`,
+      );
     }
     const isValid = await this.#hashSlots.run(() => this.#check.verify(password, hash));
     if (!isValid || user === undefined) return undefined;
@@ -95,7 +97,7 @@ export class PasswordVerifier {
 
   #addToCache(key: string): void {
     const [oldest] = this.#cacheExpiryMs.keys();
-    if (this.#cacheExpiryMs.size >= CACHE_SIZE_MAX && oldest !== undefined) {
+    if (this.#cacheExpiryMs.size >= MAX_CACHE_SIZE && oldest !== undefined) {
       this.#cacheExpiryMs.delete(oldest);
     }
     this.#cacheExpiryMs.delete(key);

@@ -6,16 +6,20 @@ import { FileReloader, reloadEvery } from "./reload.ts";
 
 const PERIOD_MS = 10_000;
 
-/** Sets up a certificate and a key file, which are valid if their contents are equal. */
+/**
+ * Sets up a reloader for two in-memory files, "cert" and "key", which load successfully only if
+ * their contents are equal. The result has accessors for the content in use and the number of load
+ * attempts, and `poll` checks the files after advancing the clock by one period.
+ */
 async function setup() {
   const files = new Map([
     ["cert", "1"],
     ["key", "1"],
   ]);
   const clock = new SimClock(1_000_000_000_000n);
-  const lines: string[] = [];
+  const logLines: string[] = [];
   const gauges = new Map<string, number>();
-  let used = "";
+  let activeContent = "";
   let loads = 0;
   const reloader = new FileReloader(
     "tls",
@@ -24,13 +28,13 @@ async function setup() {
       const cert = await read("cert");
       const key = await read("key");
       if (cert !== key) throw new Error("they do not fit");
-      used = cert;
+      activeContent = cert;
     },
     {
       clock,
       logger: {
         log: (level, message, fields) =>
-          lines.push(`${level} ${message} ${fields?.["files"]} ${fields?.["err"] ?? ""}`.trim()),
+          logLines.push(`${level} ${message} ${fields?.["files"]} ${fields?.["err"] ?? ""}`.trim()),
       },
       meter: {
         count() {},
@@ -47,11 +51,11 @@ async function setup() {
   await reloader.open();
   return {
     files,
-    lines,
+    lines: logLines,
     gauges,
     clock,
     group: reloader,
-    used: () => used,
+    used: () => activeContent,
     loads: () => loads,
     poll: async () => {
       await clock.advance(PERIOD_MS);
@@ -64,83 +68,83 @@ const SUCCESS_GAUGE = "lokits_files_last_reload_successful tls";
 const TIMESTAMP_GAUGE = "lokits_files_last_reload_success_timestamp_seconds tls";
 
 test("unchanged files are not reloaded", async () => {
-  const { loads, poll, lines, gauges } = await setup();
+  const { loads, poll, lines: logLines, gauges } = await setup();
   await poll();
   await poll();
   assert.equal(loads(), 1);
-  assert.deepEqual(lines, []);
+  assert.deepEqual(logLines, []);
   assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [1, 1000]);
 });
 
 test("a change is applied, logged and timestamped", async () => {
-  const { files, used, poll, lines, gauges } = await setup();
+  const { files, used: activeContent, poll, lines: logLines, gauges } = await setup();
   files.set("cert", "2").set("key", "2");
   await poll();
-  assert.equal(used(), "2");
-  assert.deepEqual(lines, ["info files reloaded tls"]);
+  assert.equal(activeContent(), "2");
+  assert.deepEqual(logLines, ["info files reloaded tls"]);
   assert.equal(gauges.get(TIMESTAMP_GAUGE), 1010);
 });
 
 test("a partial change keeps the old state, is logged once, and is applied when complete", async () => {
-  const { files, used, poll, lines, gauges } = await setup();
+  const { files, used: activeContent, poll, lines: logLines, gauges } = await setup();
   files.set("cert", "2");
   await poll();
   await poll();
-  assert.equal(used(), "1");
-  assert.deepEqual(lines, [
+  assert.equal(activeContent(), "1");
+  assert.deepEqual(logLines, [
     "warn files not reloaded, keeping the previous version tls Error: they do not fit",
   ]);
   assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [0, 1000]);
   files.set("key", "2");
   await poll();
-  assert.equal(used(), "2");
+  assert.equal(activeContent(), "2");
   assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [1, 1030]);
 });
 
 test("a file that is deleted and recreated is reloaded", async () => {
-  const { files, used, poll, lines } = await setup();
+  const { files, used: activeContent, poll, lines: logLines } = await setup();
   files.delete("cert");
   await poll();
   await poll();
-  assert.equal(lines.length, 1);
+  assert.equal(logLines.length, 1);
   files.set("cert", "2").set("key", "2");
   await poll();
-  assert.equal(used(), "2");
+  assert.equal(activeContent(), "2");
 });
 
 test("changing a file that a failed load never reached causes one retry, not one per poll", async () => {
-  const { files, poll, lines, loads } = await setup();
+  const { files, poll, lines: logLines, loads } = await setup();
   files.delete("cert");
   await poll();
   files.set("key", "2");
   await poll();
-  assert.equal(lines.length, 2);
+  assert.equal(logLines.length, 2);
   await poll();
   await poll();
-  assert.equal(lines.length, 2);
+  assert.equal(logLines.length, 2);
   assert.equal(loads(), 3);
 });
 
 test("reverting a bad change reports success again", async () => {
-  const { files, used, poll, gauges } = await setup();
+  const { files, used: activeContent, poll, gauges } = await setup();
   files.set("key", "x");
   await poll();
   files.set("key", "1");
   await poll();
-  assert.deepEqual([used(), gauges.get(SUCCESS_GAUGE)], ["1", 1]);
+  assert.deepEqual([activeContent(), gauges.get(SUCCESS_GAUGE)], ["1", 1]);
 });
 
 test("reloadEvery() polls once per period until aborted, and never with a period of 0", async () => {
-  const { clock, group: reloader, used, files } = await setup();
+  const { clock, group: reloader, used: activeContent, files } = await setup();
   const end = new AbortController();
   const polling = reloadEvery([reloader], { periodMs: PERIOD_MS, clock, signal: end.signal });
   files.set("cert", "2").set("key", "2");
   await clock.advance(PERIOD_MS - 1);
-  assert.equal(used(), "1");
+  assert.equal(activeContent(), "1");
   await clock.advance(1);
   // Digests are computed outside the simulated clock.
   while (clock.sleepers === 0) await new Promise((resolve) => setImmediate(resolve));
-  assert.equal(used(), "2");
+  assert.equal(activeContent(), "2");
   end.abort();
   await polling;
   assert.equal(clock.sleepers, 0);

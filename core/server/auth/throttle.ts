@@ -11,17 +11,17 @@ export interface ThrottleSettings {
   readonly windowMs: number;
 }
 
-interface Failures {
+interface FailureWindow {
   count: number;
   readonly sinceMs: number;
 }
 
-const PEERS_MAX = 10_000;
+const MAX_TRACKED_PEERS = 10_000;
 
 export class Throttle {
   readonly #settings: ThrottleSettings;
   readonly #clock: Clock;
-  readonly #failures = new Map<string, Failures>();
+  readonly #failures = new Map<string, FailureWindow>();
 
   constructor(settings: ThrottleSettings, clock: Clock) {
     this.#settings = settings;
@@ -30,7 +30,7 @@ export class Throttle {
 
   /** Milliseconds until this peer may try again; 0 when it may now. */
   waitMs(peer: string): number {
-    const failures = this.#current(peer);
+    const failures = this.#getCurrentWindow(peer);
     const { failuresMax, windowMs } = this.#settings;
     if (failures === undefined || failuresMax <= 0 || failures.count < failuresMax) return 0;
     return failures.sinceMs + windowMs - this.#clock.ticksMs();
@@ -38,17 +38,18 @@ export class Throttle {
 
   /** Returns the peer's failures in its current window, including this one. */
   recordFailure(peer: string): number {
-    let failures = this.#current(peer);
+    let failures = this.#getCurrentWindow(peer);
     if (failures === undefined) {
       const [oldest] = this.#failures.keys();
-      if (this.#failures.size >= PEERS_MAX && oldest !== undefined) this.#failures.delete(oldest);
+      if (this.#failures.size >= MAX_TRACKED_PEERS && oldest !== undefined)
+        this.#failures.delete(oldest);
       failures = { count: 0, sinceMs: this.#clock.ticksMs() };
       this.#failures.set(peer, failures);
     }
     return ++failures.count;
   }
 
-  #current(peer: string): Failures | undefined {
+  #getCurrentWindow(peer: string): FailureWindow | undefined {
     const failures = this.#failures.get(peer);
     if (failures === undefined) return undefined;
     if (this.#clock.ticksMs() - failures.sinceMs < this.#settings.windowMs) return failures;

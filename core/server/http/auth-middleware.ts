@@ -1,6 +1,13 @@
 /**
- * Runs before every route. It authenticates the client, authorizes it for the requested tenants,
- * and restricts operator routes to loopback unless the configuration opens them.
+ * The authentication middleware, which runs before every route. Each route declares the access that
+ * it needs:
+ * - "open": no credentials.
+ * - "page" (status pages): any valid credentials, or none if listed in `openPaths`.
+ * - "read", "write" or "admin": that permission on the request's tenants.
+ * - "operate" (process-wide operator routes): admin permission on all tenants.
+ *
+ * Operator routes are also restricted to loopback clients unless the configuration opens them, even
+ * when authentication is disabled.
  */
 
 import {

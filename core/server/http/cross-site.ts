@@ -1,7 +1,8 @@
 /**
- * Cross-site request forgery protection. Another site's page can use a visitor's network access and
- * credentials, so its writes, deletes, operations and tails are rejected. Reads are allowed,
- * because the browser hides the response.
+ * Cross-site request forgery (CSRF) protection. A page on another site can send requests with its
+ * visitor's network access and credentials, so cross-site writes, deletes and operator requests are
+ * rejected. Ordinary reads are allowed, because the browser hides the response from that page. Live
+ * tails are rejected too, because WebSockets have no such protection.
  */
 
 import { textResponse } from "./errors.ts";
@@ -24,16 +25,17 @@ export function rejectCrossSite(request: Request, access: RouteAccess): Response
 function isCrossSite(request: Request, { isTail }: { isTail: boolean }): boolean {
   const { headers, method } = request;
   const site = headers.get("sec-fetch-site");
-  const skipsPreflight = isTail || (["GET", "HEAD", "POST"].includes(method) && isSimple(headers));
+  const skipsPreflight =
+    isTail || (["GET", "HEAD", "POST"].includes(method) && hasOnlySimpleCorsHeaders(headers));
   // "same-site" includes other ports of this host and sibling subdomains.
   if (site !== null) return site === "cross-site" || (skipsPreflight && site === "same-site");
-  // Over plain HTTP, browsers send only `Origin`.
+  // Over plain HTTP, browsers omit `Sec-Fetch-Site`, so fall back to `Origin`.
   const origin = headers.get("origin");
   if (origin === null) return false;
   return skipsPreflight && !isSameOrigin(origin, request);
 }
 
-function isSimple(headers: Headers): boolean {
+function hasOnlySimpleCorsHeaders(headers: Headers): boolean {
   if (headers.has("x-requested-with") || headers.has("x-scope-orgid")) return false;
   const type = (headers.get("content-type") ?? "").split(";")[0]!.trim().toLowerCase();
   return type === "" || FORM_TYPES.includes(type);

@@ -9,7 +9,7 @@ import type { QueryResult, ResultStream } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { encodeTailFrame } from "../routes/tail-routes.ts";
 import { type EncodeOptions, encodeLegacyResponse, encodeQueryResponse } from "./encode-json.ts";
-import { jsonStats } from "./stats-json.ts";
+import { encodeQueryStats } from "./stats-json.ts";
 
 /** Encodes a response and strips its stats. */
 function encode(result: QueryResult, options?: EncodeOptions, warnings: string[] = []): string {
@@ -148,7 +148,7 @@ test("warnings come before the data", () => {
   );
 });
 
-test("categorize-labels says where labels came from and regroups by stream", () => {
+test("categorize-labels lists structured metadata and parsed labels per entry, and regroups entries by stream", () => {
   const app = { app: "x" };
   const entry = {
     time: 1n,
@@ -166,7 +166,7 @@ test("categorize-labels says where labels came from and regroups by stream", () 
   );
 });
 
-test("jsonStats() has every key in Loki's order", () => {
+test("encoded query statistics have every key in Loki's order", () => {
   const scan = {
     ...newScanStats(),
     headBytes: 100,
@@ -175,7 +175,10 @@ test("jsonStats() has every key in Loki's order", () => {
     decompressedLines: 6,
     chunksDownloadMs: 1.5,
   };
-  const text = jsonStats({ scan, execMs: 500, queueMs: 2, subqueries: 0, splits: 3, shards: 0 }, 7);
+  const text = encodeQueryStats(
+    { scan, execMs: 500, queueMs: 2, subqueries: 0, splits: 3, shards: 0 },
+    7,
+  );
   const store = (head: [number, number], chunk: [number, number], download: number) =>
     `{"totalChunksRef":0,"totalChunksDownloaded":0,"chunksDownloadTime":${download},"chunk":{"headChunkBytes":${head[0]},"headChunkLines":${head[1]},"decompressedBytes":${chunk[0]},"decompressedLines":${chunk[1]},"compressedBytes":0,"totalDuplicates":0,"postFilterLines":0,"headChunkStructuredMetadataBytes":0,"decompressedStructuredMetadataBytes":0}}`;
   const cache =

@@ -21,7 +21,7 @@ import {
 } from "../../model/result.ts";
 import { printNanos } from "../../model/time.ts";
 import type { Direction, QueryOutput } from "../../ports/query-service.ts";
-import { jsonStats } from "./stats-json.ts";
+import { encodeQueryStats } from "./stats-json.ts";
 import { warningsMember } from "./warnings.ts";
 
 /** The minimum length of every piece but the last. */
@@ -53,7 +53,7 @@ export function* encodeQueryResponse(
   }
   const end = result.kind === "streams" ? "\n" : "";
   const cursorJson = cursor === undefined ? "" : `,"cursor":${quoteJson(cursor)}`;
-  yield `${piece},"stats":${jsonStats(stats, countResultEntries(result), warnings)}${cursorJson}}}${end}`;
+  yield `${piece},"stats":${encodeQueryStats(stats, countResultEntries(result), warnings)}${cursorJson}}}${end}`;
 }
 
 function* encodeResult(result: QueryResult, options: EncodeOptions): Generator<string> {
@@ -212,7 +212,7 @@ export function* encodeLegacyResponse(
     const labels = quoteJson(printLabels(stream.labels));
     yield `${index > 0 ? "," : ""}{"labels":${labels},"entries":[${lines.join(",")}]}`;
   }
-  yield `],"stats":${jsonStats(stats, entries, warnings)}}\n`;
+  yield `],"stats":${encodeQueryStats(stats, entries, warnings)}}\n`;
 }
 
 export function encodeLegacyEntry(time: bigint, line: string): string {

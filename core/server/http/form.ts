@@ -11,9 +11,9 @@ import { parseRequestUrl } from "./request-url.ts";
 import type { HttpSettings } from "./services.ts";
 
 /** The size limit of a URL-encoded body, the same as in Go's net/http. */
-const FORM_BYTES_MAX = 10 * 1024 * 1024;
+const MAX_FORM_BYTES = 10 * 1024 * 1024;
 
-const PARAMETERS_MAX = 10_000;
+const MAX_PARAMETERS = 10_000;
 
 /** The parameters whose values are LogQL. */
 const LOGQL_PARAMETERS = ["query", "match", "match[]"];
@@ -48,11 +48,11 @@ export interface BodyReadDeps {
 }
 
 /** Thrown when the client stops sending its body. The connection must then be closed. */
-class StalledBody extends Unavailable {}
+class StalledBodyError extends Unavailable {}
 
 /** Reports whether the error may have left part of the request body unread. */
 export function leavesBodyUnread(error: unknown): boolean {
-  return error instanceof StalledBody || (error instanceof BadRequest && error.status === 413);
+  return error instanceof StalledBodyError || (error instanceof BadRequest && error.status === 413);
 }
 
 /**
@@ -71,7 +71,7 @@ export async function readForm(request: Request, { clock, settings }: BodyReadDe
     });
     return new Form(url);
   }
-  const bytes = await readBodyWithTimeout(request, FORM_BYTES_MAX, {
+  const bytes = await readBodyWithTimeout(request, MAX_FORM_BYTES, {
     clock,
     ms: settings.readTimeoutMs,
     tooLargeError: () => new BadRequest("http: POST too large"),
@@ -84,8 +84,8 @@ export async function readForm(request: Request, { clock, settings }: BodyReadDe
  * query errors.
  */
 function parseParameters(text: string): URLSearchParams {
-  if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX)
-    throw new BadRequest(`too many parameters, the limit is ${PARAMETERS_MAX}`);
+  if (text.split("&", MAX_PARAMETERS + 1).length > MAX_PARAMETERS)
+    throw new BadRequest(`too many parameters, the limit is ${MAX_PARAMETERS}`);
   if (text.includes(";")) throw new BadRequest("invalid semicolon separator in query");
   const invalidEscape = /%(?![\da-f]{2}).{0,2}/i.exec(text);
   if (invalidEscape !== null) throw new BadRequest(`invalid URL escape ${quote(invalidEscape[0])}`);
@@ -93,7 +93,10 @@ function parseParameters(text: string): URLSearchParams {
   return new URLSearchParams(text);
 }
 
-/** A query with invalid UTF-8 would search for U+FFFD instead, and find nothing. */
+/**
+ * Throws if a LogQL parameter has invalid UTF-8. Decoding turns such bytes into U+FFFD, so the
+ * query would silently search for the wrong text.
+ */
 function rejectInvalidUtf8(text: string): void {
   // An explicitly escaped U+FFFD is valid.
   const parameters = new URLSearchParams(text.replace(/%ef%bf%bd/gi, "?"));
@@ -115,36 +118,39 @@ export interface ReadBytesOptions {
   readonly hold?: (bytes: number) => void;
 }
 
-/** Like `readBytes`, but throws `StalledBody` after `ms` milliseconds (0: no timeout). */
+/**
+ * Like `readBytes`, but throws if the body takes longer than `ms` milliseconds. An `ms` of 0
+ * disables the timeout.
+ */
 export async function readBodyWithTimeout(
   request: Request,
-  bytesMax: number,
+  maxBytes: number,
   { clock, ms, ...options }: ReadBytesOptions & { clock: Clock; ms: number },
 ): Promise<Uint8Array<ArrayBuffer>> {
   try {
     const timeout = { clock, ms: ms > 0 ? ms : Infinity, signal: request.signal };
     return await withTimeout(
       timeout,
-      () => readBytes(request, bytesMax, options),
+      () => readBytes(request, maxBytes, options),
       createTimeoutError,
     );
   } catch (error) {
     if (!(error instanceof DOMException && error.name === "TimeoutError")) throw error;
-    throw new StalledBody(
+    throw new StalledBodyError(
       `the body of the request did not come within ${ms / 1000}s (server.http_server_read_timeout)`,
     );
   }
 }
 
-/** Reads the body, rejecting it before more than `bytesMax` bytes are buffered. */
+/** Reads the body, and rejects an oversized one without buffering more than the limit. */
 async function readBytes(
   request: Request,
-  bytesMax: number,
+  maxBytes: number,
   options: ReadBytesOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const { tooLargeError = (bytes) => tooLarge(bytes, bytesMax), hold } = options;
+  const { tooLargeError = (bytes) => tooLarge(bytes, maxBytes), hold } = options;
   const contentLength = Number(request.headers.get("content-length") ?? Number.NaN);
-  if (contentLength > bytesMax) throw tooLargeError(contentLength);
+  if (contentLength > maxBytes) throw tooLargeError(contentLength);
   if (contentLength > 0) hold?.(contentLength);
   // Fast path: a body of known size needs no joining of pieces.
   if (!Number.isNaN(contentLength)) return new Uint8Array(await request.arrayBuffer());
@@ -153,11 +159,11 @@ async function readBytes(
   let size = 0;
   for await (const piece of readPieces(request.body)) {
     size += piece.length;
-    if (size > bytesMax) throw tooLargeError(size);
+    if (size > maxBytes) throw tooLargeError(size);
     hold?.(piece.length);
     pieces.push(piece);
   }
-  return join(pieces, size);
+  return concatPieces(pieces, size);
 }
 
 async function* readPieces(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -175,7 +181,7 @@ async function* readPieces(stream: ReadableStream<Uint8Array>): AsyncGenerator<U
   }
 }
 
-function join(pieces: readonly Uint8Array[], size: number): Uint8Array<ArrayBuffer> {
+function concatPieces(pieces: readonly Uint8Array[], size: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(size);
   let offset = 0;
   for (const piece of pieces) {
@@ -185,10 +191,10 @@ function join(pieces: readonly Uint8Array[], size: number): Uint8Array<ArrayBuff
   return bytes;
 }
 
-function tooLarge(bytes: number, bytesMax: number): LimitExceeded {
+function tooLarge(bytes: number, maxBytes: number): LimitExceeded {
   return new LimitExceeded(
     "max_recv_msg_size",
-    `request body too large: ${bytes} bytes, limit ${bytesMax} (distributor.max_recv_msg_size)`,
+    `request body too large: ${bytes} bytes, limit ${maxBytes} (distributor.max_recv_msg_size)`,
     { status: 413 },
   );
 }

@@ -13,7 +13,11 @@ import type { HttpSettings } from "./services.ts";
 
 const COMPRESSION_ON = { compressResponses: true };
 
-async function setup(
+/**
+ * Creates an app that returns `lines` both as label names and as log lines. Returns a function that
+ * requests an API path with `accept` as its Accept-Encoding ("" for none) and decodes the response.
+ */
+async function createClient(
   lines: readonly string[],
   settings: Partial<HttpSettings> = COMPRESSION_ON,
   accept = "gzip",
@@ -47,13 +51,13 @@ async function setup(
 const MANY_LINES = Array.from({ length: 200 }, (_, index) => `a line that repeats, ${index}`);
 
 test("long responses are compressed, short ones are not", async () => {
-  const long = await (await setup(MANY_LINES))("labels");
+  const long = await (await createClient(MANY_LINES))("labels");
   assert.deepEqual(
     [long.encoding, long.vary, long.json.data],
     ["gzip", "Accept-Encoding", MANY_LINES],
   );
   assert.ok(long.size < 1400);
-  const short = await (await setup(["one"]))("labels");
+  const short = await (await createClient(["one"]))("labels");
   assert.deepEqual(
     [short.encoding, short.vary, short.json.data],
     [null, "Accept-Encoding", ["one"]],
@@ -65,7 +69,7 @@ test("a chunked response is compressed completely", async () => {
     { length: 20_000 },
     (_, index) => `line ${index} of an answer of pieces`,
   );
-  const { encoding, json } = await (await setup(lines))("query_range?query=x");
+  const { encoding, json } = await (await createClient(lines))("query_range?query=x");
   assert.equal(encoding, "gzip");
   const values = json.data.result[0].values as readonly (readonly string[])[];
   assert.deepEqual(
@@ -75,11 +79,14 @@ test("a chunked response is compressed completely", async () => {
 });
 
 test("a response is compressed only if compression is enabled and accepted", async () => {
-  assert.equal((await (await setup(MANY_LINES, {}))("labels")).encoding, null);
-  assert.equal((await (await setup(MANY_LINES, {}))("labels")).vary, null);
-  assert.equal((await (await setup(MANY_LINES, COMPRESSION_ON, ""))("labels")).encoding, null);
+  assert.equal((await (await createClient(MANY_LINES, {}))("labels")).encoding, null);
+  assert.equal((await (await createClient(MANY_LINES, {}))("labels")).vary, null);
   assert.equal(
-    (await (await setup(MANY_LINES, COMPRESSION_ON, "gzip;q=0, br"))("labels")).encoding,
+    (await (await createClient(MANY_LINES, COMPRESSION_ON, ""))("labels")).encoding,
+    null,
+  );
+  assert.equal(
+    (await (await createClient(MANY_LINES, COMPRESSION_ON, "gzip;q=0, br"))("labels")).encoding,
     null,
   );
 });

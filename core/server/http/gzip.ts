@@ -5,7 +5,7 @@
 import type { Handler, Method, Route } from "./route.ts";
 
 /** Smaller responses are not compressed, because they fit in one packet anyway. */
-const BYTES_MIN = 1400;
+const MIN_COMPRESSED_BODY_BYTES = 1400;
 
 /** Wraps a route so that its responses of the given content types are compressed. */
 export function withGzip(
@@ -44,7 +44,7 @@ async function compressResponse(response: Response): Promise<Response> {
   const buffered: Uint8Array<ArrayBuffer>[] = [];
   let size = 0;
   let done = false;
-  while (!done && size < BYTES_MIN) {
+  while (!done && size < MIN_COMPRESSED_BODY_BYTES) {
     const next = await reader.read();
     done = next.done;
     if (next.value !== undefined) {
@@ -52,7 +52,8 @@ async function compressResponse(response: Response): Promise<Response> {
       size += next.value.length;
     }
   }
-  if (size < BYTES_MIN) return new Response(new Blob(buffered), { status, headers });
+  if (size < MIN_COMPRESSED_BODY_BYTES)
+    return new Response(new Blob(buffered), { status, headers });
   headers.set("Content-Encoding", "gzip");
   headers.delete("Content-Length");
   const rest = new ReadableStream<Uint8Array<ArrayBuffer>>({

@@ -28,32 +28,32 @@ export class InflightPushLimiter {
   acquire(): PushPermit {
     const { pushesMax } = this.#options;
     if (this.#pushes >= pushesMax) {
-      throw this.#reject(
+      throw this.#recordRejection(
         "max_inflight_pushes",
         `too many pushes in flight: ${this.#pushes}, limit ${pushesMax}`,
       );
     }
     this.#pushes++;
     this.#updateGauges();
-    let held = 0;
+    let reservedBytes = 0;
     return {
       hold: (bytes) => {
-        this.#hold(bytes);
-        held += bytes;
+        this.#reserveBytes(bytes);
+        reservedBytes += bytes;
       },
       release: () => {
         this.#pushes--;
-        this.#bytes -= held;
-        held = 0;
+        this.#bytes -= reservedBytes;
+        reservedBytes = 0;
         this.#updateGauges();
       },
     };
   }
 
-  #hold(bytes: number): void {
+  #reserveBytes(bytes: number): void {
     const { bytesMax } = this.#options;
     if (this.#bytes + bytes > bytesMax) {
-      throw this.#reject(
+      throw this.#recordRejection(
         "max_inflight_push_bytes",
         `pushes in flight use too much memory: ${this.#bytes} bytes and ${bytes} more, limit ${bytesMax}`,
       );
@@ -61,7 +61,7 @@ export class InflightPushLimiter {
     this.#bytes += bytes;
   }
 
-  #reject(limit: string, text: string): LimitExceeded {
+  #recordRejection(limit: string, text: string): LimitExceeded {
     this.#options.meter.count("lokits_pushes_refused_total", 1, { limit });
     return new LimitExceeded(limit, `${text} (distributor.${limit})`, { status: 503 });
   }

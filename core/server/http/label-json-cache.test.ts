@@ -20,7 +20,7 @@ test("the cache returns the right JSON on a miss, on a hit and after eviction", 
       (all, max) => {
         const cache = new LabelJsonCache(max);
         for (const labelSet of [...all, ...all])
-          assert.equal(cache.of(labelSet), jsonLabels(labelSet));
+          assert.equal(cache.encode(labelSet), jsonLabels(labelSet));
       },
     ),
     RUNS,
@@ -29,8 +29,8 @@ test("the cache returns the right JSON on a miss, on a hit and after eviction", 
 
 test("equal label sets have equal JSON, and different sets do not", () => {
   const cache = new LabelJsonCache();
-  assert.equal(cache.of([["app", "x"]]), '{"app":"x"}');
-  assert.equal(cache.of([["app", "x"]]), '{"app":"x"}');
-  assert.equal(cache.of([["app", "y"]]), '{"app":"y"}');
-  assert.equal(cache.of([]), "{}");
+  assert.equal(cache.encode([["app", "x"]]), '{"app":"x"}');
+  assert.equal(cache.encode([["app", "x"]]), '{"app":"x"}');
+  assert.equal(cache.encode([["app", "y"]]), '{"app":"y"}');
+  assert.equal(cache.encode([]), "{}");
 });

@@ -1,6 +1,6 @@
 /**
- * Caches the JSON of label sets. Sources return the same object for a stream each time, so a
- * WeakMap entry lives as long as its stream.
+ * Caches the JSON encoding of label sets by object identity. Log sources return the same `Labels`
+ * object for a stream on every query, so a WeakMap entry lives as long as its stream.
  */
 
 import { quoteJson } from "../../lib/go/json-text.ts";
@@ -18,8 +18,8 @@ export class LabelJsonCache {
     this.#capacity = capacity;
   }
 
-  /** Returns the same text as `jsonLabels`. */
-  of(labels: Labels): string {
+  /** Returns the labels as a JSON object, such as `{"app":"x"}`. */
+  encode(labels: Labels): string {
     const cached = this.#texts.get(labels);
     if (cached !== undefined) return cached;
     const text = encodeFlat(labels);
@@ -34,8 +34,8 @@ export class LabelJsonCache {
 }
 
 /**
- * Uses `join` because concatenation builds ropes, and walking 100,000 ropes would dominate the cost
- * of a response.
+ * Encodes the labels with `join`, which gives a contiguous string. Concatenation would give a rope
+ * (a tree of substrings), and traversing 100,000 ropes would dominate the cost of a large response.
  */
 function encodeFlat(labels: Labels): string {
   const parts = ["{"];

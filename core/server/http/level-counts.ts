@@ -1,4 +1,7 @@
-/** Counts lines by log level and time step. */
+/**
+ * Builds a histogram of log lines: counts per log level in fixed-width time buckets, called steps.
+ * A line's level comes from its labels if they name one, and is otherwise detected from its text.
+ */
 import { detectLevel, type LevelNames } from "../../ingest/distributor/detect-level.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
@@ -11,7 +14,11 @@ export interface LevelStep {
   readonly levels: ReadonlyMap<string, number>;
 }
 
-/** Yields completed steps from lines in time order. Empty steps are omitted. */
+/**
+ * Consumes lines sorted by time and, after each batch, yields the steps that it completed. Steps
+ * without lines are omitted. `step` is the bucket width in nanoseconds, and `names` lists the
+ * fields that may hold a level.
+ */
 export async function* countLevelsByStep(
   batches: AsyncIterable<readonly LineEntry[]>,
   { step, names }: { readonly step: bigint; readonly names: LevelNames },

@@ -19,8 +19,8 @@ import type {
 import type { Form } from "./form.ts";
 
 const HOUR = 3600n * NS_PER_SECOND;
-const LIMIT_DEFAULT = 100;
-const POINTS_MAX = 11_000n;
+const DEFAULT_LIMIT = 100;
+const MAX_POINTS = 11_000n;
 /** The default step is chosen to give about this many points. */
 const DEFAULT_POINTS = 250;
 
@@ -90,7 +90,7 @@ function parseRangeFields(
   const limit = readLimit(form.get("limit"));
   const direction = parseDirection(form.get("direction"));
   const step = parseStep(form, { start, end });
-  if ((end - start) / step > POINTS_MAX) {
+  if ((end - start) / step > MAX_POINTS) {
     throw new BadRequest(
       "exceeded maximum resolution of 11,000 points per time series. Try increasing the value of the step parameter",
     );
@@ -126,7 +126,10 @@ export function parseBounds(form: Form, now: bigint): Bounds {
   throw new BadRequest("end timestamp must not be before or equal to start time");
 }
 
-/** `start` defaults to `since` before the earlier of `end` and now. */
+/**
+ * Parses `start` and `end` without checking their order. `end` defaults to now, and `start` to
+ * `min(end, now) - since`.
+ */
 export function parseUnorderedBounds(form: Form, now: bigint): Bounds {
   const since = withParameterName("since", () => parseSince(form.get("since")));
   const end = withParameterName("end", () => parseTime(form.get("end"))) ?? now;
@@ -149,7 +152,7 @@ export function parseStep(form: Form, { start, end }: Bounds): bigint {
 }
 
 export function parseLimit(text: string): number {
-  const limit = text === "" ? LIMIT_DEFAULT : Number(parseInteger(text, "Atoi"));
+  const limit = text === "" ? DEFAULT_LIMIT : Number(parseInteger(text, "Atoi"));
   if (limit <= 0) throw new BadRequest("limit must be a positive value");
   return limit;
 }
@@ -158,7 +161,7 @@ export function parseLimit(text: string): number {
 export function parseVolumeLimit(text: string): number {
   const limit = text === "" ? 0 : Number(parseInteger(text, "Atoi"));
   if (limit < 0) throw new BadRequest("limit must be a positive value");
-  return limit === 0 ? LIMIT_DEFAULT : limit;
+  return limit === 0 ? DEFAULT_LIMIT : limit;
 }
 
 function parseDirection(text: string): Direction {
@@ -169,13 +172,13 @@ function parseDirection(text: string): Direction {
 }
 
 /** The maximum `delay_for` of a tail, in seconds. */
-const TAIL_DELAY_MAX = 5;
+const MAX_TAIL_DELAY_SECONDS = 5;
 
 /** Parses a tail's `delay_for` seconds and returns milliseconds. */
 export function parseTailDelay(text: string): number {
   const seconds = text === "" ? 0 : Number(parseInteger(text, "Atoi"));
-  if (seconds > TAIL_DELAY_MAX)
-    throw new BadRequest(`delay_for can't be greater than ${TAIL_DELAY_MAX}`);
+  if (seconds > MAX_TAIL_DELAY_SECONDS)
+    throw new BadRequest(`delay_for can't be greater than ${MAX_TAIL_DELAY_SECONDS}`);
   return Math.max(0, seconds) * 1000;
 }
 
@@ -199,7 +202,7 @@ function withParameterName<T>(name: string, parse: () => T): T {
   }
 }
 
-const INT64_MAX = 2n ** 63n - 1n;
+const MAX_INT64 = 2n ** 63n - 1n;
 /**
  * Parses fractional seconds, whole seconds (up to 10 characters), nanoseconds or RFC 3339. Returns
  * undefined for "".
@@ -208,11 +211,11 @@ export function parseTime(text: string): bigint | undefined {
   if (text === "") return undefined;
   if (text.includes(".")) {
     const seconds = parseGoFloat(text);
-    if (seconds !== undefined) return fromSeconds(seconds);
+    if (seconds !== undefined) return floatSecondsToNs(seconds);
   }
   if (/^[+-]?\d+$/.test(text)) {
     const value = parseInteger(text, "ParseInt");
-    return text.length <= 10 ? clamp(value * NS_PER_SECOND) : value;
+    return text.length <= 10 ? clampToInt64(value * NS_PER_SECOND) : value;
   }
   const timestamp = parseRfc3339(text);
   if (timestamp === undefined) parseInteger(text, "ParseInt");
@@ -220,17 +223,17 @@ export function parseTime(text: string): bigint | undefined {
 }
 
 /** The fraction is rounded to milliseconds. */
-function fromSeconds(seconds: number): bigint {
-  if (!Number.isFinite(seconds)) return seconds > 0 ? INT64_MAX : -INT64_MAX;
+function floatSecondsToNs(seconds: number): bigint {
+  if (!Number.isFinite(seconds)) return seconds > 0 ? MAX_INT64 : -MAX_INT64;
   const whole = Math.trunc(seconds);
-  return clamp(
+  return clampToInt64(
     BigInt(whole) * NS_PER_SECOND + BigInt(Math.round((seconds - whole) * 1000)) * NS_PER_MS,
   );
 }
 
-function clamp(value: bigint): bigint {
-  if (value > INT64_MAX) return INT64_MAX;
-  return value < -INT64_MAX ? -INT64_MAX : value;
+function clampToInt64(value: bigint): bigint {
+  if (value > MAX_INT64) return MAX_INT64;
+  return value < -MAX_INT64 ? -MAX_INT64 : value;
 }
 
 /**
@@ -257,7 +260,7 @@ function parseInteger(text: string, goFunction: "Atoi" | "ParseInt"): bigint {
     throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: invalid syntax`);
   }
   const value = BigInt(text.replace("+", ""));
-  if (value > INT64_MAX || value < -INT64_MAX - 1n) {
+  if (value > MAX_INT64 || value < -MAX_INT64 - 1n) {
     throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: value out of range`);
   }
   return value;

@@ -1,13 +1,17 @@
 /**
- * Parses the query hints that Grafana and query frontends send: tags, actor, cache control, parent
- * query and shards.
+ * Parses the optional hints that Grafana and query frontends attach to a query: tags for the query
+ * log, the actor (the user within a tenant), a request to bypass caches, the shards to read, and
+ * the larger query from which Grafana split this one.
  */
 
 import { NS_PER_MS } from "../../model/time.ts";
 import type { QueryHints } from "../../ports/query-service.ts";
 import type { Form } from "./form.ts";
 
-/** Logs Drilldown prefers partial results to a series limit error. */
+/**
+ * Matches the tag of Grafana's Logs Drilldown app, which gets partial results instead of an error
+ * when a query exceeds the series limit.
+ */
 const DRILLDOWN_TAG = /(^|,)\s*source\s*=\s*grafana-lokiexplore-app\s*(,|$)/i;
 
 export function parseQueryHints({ headers }: Request, form: Form): QueryHints {

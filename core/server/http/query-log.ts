@@ -22,9 +22,9 @@ import { toHttpError, unwrapDownstreamError } from "./errors.ts";
 /** Queries that take at least this long are logged with `latency=slow`. */
 const SLOW_MS = 10_000;
 /** Logged queries are truncated to this many characters. */
-const QUERY_MAX = 8192;
-const TAGS_MAX = 16;
-const TAG_CHARS_MAX = 256;
+const MAX_QUERY_CHARS = 8192;
+const MAX_TAGS = 16;
+const MAX_TAG_CHARS = 256;
 
 export interface QueryLogDeps {
   readonly clock: Clock;
@@ -48,7 +48,7 @@ export interface QuerySummary {
   readonly stats: Pick<QueryOutput["stats"], "scan" | "queueMs" | "splits" | "shards">;
   readonly warnings: readonly string[];
   readonly lines: number;
-  /** Lines or samples. */
+  /** The number of lines in a log result, or of samples in a metric result. */
   readonly entries: number;
 }
 
@@ -131,8 +131,8 @@ async function logSlowQuery(
     time_taken: formatMs(tookMs),
     org_id: tenants.join("|"),
     ...Object.fromEntries(params),
-    param_query: request.query.slice(0, QUERY_MAX),
-    ...(plan !== undefined && { plan: plan.text.slice(0, QUERY_MAX) }),
+    param_query: request.query.slice(0, MAX_QUERY_CHARS),
+    ...(plan !== undefined && { plan: plan.text.slice(0, MAX_QUERY_CHARS) }),
   });
 }
 
@@ -166,7 +166,7 @@ function requestFields(request: QueryRequest, now: bigint): Record<string, unkno
   const isRange = request.kind === "range";
   const [start, end] = isRange ? [request.start, request.end] : [request.time, request.time];
   return {
-    query: query.slice(0, QUERY_MAX),
+    query: query.slice(0, MAX_QUERY_CHARS),
     query_hash: hashQueryText(query),
     range_type: request.kind,
     length: printGoDuration(end - start),
@@ -222,12 +222,12 @@ export function withTags(
 ): Readonly<Record<string, unknown>> {
   const all: Record<string, unknown> = { ...fields };
   const reserved = new Set([...Object.keys(fields), "level", "ts", "msg", "__proto__"]);
-  for (const tag of (header ?? "").split(",").slice(0, TAGS_MAX)) {
+  for (const tag of (header ?? "").split(",").slice(0, MAX_TAGS)) {
     const separator = tag.indexOf("=");
     if (separator <= 0) continue;
     const name = tag.slice(0, separator).trim().toLowerCase().replace(/\W/g, "_");
     if (name === "" || reserved.has(name)) continue;
-    all[name] = tag.slice(separator + 1, separator + 1 + TAG_CHARS_MAX).trim();
+    all[name] = tag.slice(separator + 1, separator + 1 + MAX_TAG_CHARS).trim();
     reserved.add(name);
   }
   return all;

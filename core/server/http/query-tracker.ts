@@ -1,4 +1,9 @@
-/** Runs queries so that they are logged, and can be listed and cancelled while they run. */
+/**
+ * Runs queries so that they are logged, and can be listed and cancelled while they run. An ordinary
+ * query is tracked until its promise settles. A streamed query returns before it has finished, so
+ * it is tracked through a separate promise that settles when its batches end, fail or are
+ * cancelled.
+ */
 import { deferred } from "../../lib/concurrency/deferred.ts";
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
@@ -36,7 +41,7 @@ export class QueryTracker {
    * Starts a streamed query, which runs until its batches are read or it is cancelled. With `strict`
    * it fails as soon as an object could not be read.
    */
-  lines(
+  streamLines(
     call: RouteCall,
     { tenants }: ReadRequest,
     request: LinesRequest,
@@ -53,36 +58,38 @@ export class QueryTracker {
       return outcome.promise;
     };
     const info = { http: call.request, tenants, request, kind };
-    // The reader of the batches gets the same error.
+    // The rejection can be ignored here, because the consumer of the batches receives the same
+    // error.
     this.run(info, waitForEnd, (summary) => summary).catch(() => {});
 
     const source = output.batches[Symbol.asyncIterator]();
     // A client that has stopped reading never resumes the generator, so its scan is closed here.
-    const close = () => {
+    const closeScan = () => {
       outcome.reject(signal.reason);
       source.return?.().catch(() => {});
     };
-    const check = () => {
+    const throwIfCancelledOrIncomplete = () => {
       signal.throwIfAborted();
       if (strict) throwOnWarnings(scan.warnings);
     };
     async function* batches() {
-      signal.addEventListener("abort", close);
+      signal.addEventListener("abort", closeScan);
       let lines = 0;
       try {
         for await (const batch of { [Symbol.asyncIterator]: () => source }) {
-          check();
-          // The body of a HEAD response is neither read nor cancelled.
+          throwIfCancelledOrIncomplete();
+          // Stop early for HEAD: the runtime neither reads nor cancels that response's body, so the
+          // query would never end.
           if (call.request.method === "HEAD") break;
           lines += batch.length;
           yield batch;
         }
-        check();
+        throwIfCancelledOrIncomplete();
       } catch (error) {
         outcome.reject(error);
         throw error;
       } finally {
-        signal.removeEventListener("abort", close);
+        signal.removeEventListener("abort", closeScan);
         const stats = { scan, queueMs: 0, splits: 0, shards: 0 };
         outcome.resolve({ stats, warnings: scan.warnings, lines, entries: lines });
       }

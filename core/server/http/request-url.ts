@@ -2,7 +2,10 @@
  * Parses a request's URL. For an HTTP/1.0 request without a host, runtimes supply only the path.
  */
 
-/** The fallback is safe for host checks, because browsers always send a host. */
+/**
+ * The origin assumed for a request without a host. This cannot weaken the protection against DNS
+ * rebinding, because browsers always send a Host header.
+ */
 const FALLBACK_ORIGIN = "http://localhost";
 
 export function parseRequestUrl({ url }: Pick<Request, "url">): URL {

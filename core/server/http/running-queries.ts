@@ -18,12 +18,12 @@ interface RunningQuery {
 }
 
 /** A cancelled query gets the same status as one whose client disconnected. */
-const CANCELLED = 499;
+const CANCELLED_STATUS = 499;
 
 export class RunningQueries {
   readonly #clock: Clock;
   readonly #running = new Map<string, RunningQuery>();
-  #count = 0;
+  #nextSequenceNumber = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,7 +32,7 @@ export class RunningQueries {
   /** Runs a query under a signal that `cancel` aborts. */
   async run<T>(info: QueryInfo, work: (cancelled: AbortSignal) => Promise<T>): Promise<T> {
     const startedMs = this.#clock.nowMs();
-    const id = `${startedMs.toString(36)}-${(this.#count++).toString(36)}`;
+    const id = `${startedMs.toString(36)}-${(this.#nextSequenceNumber++).toString(36)}`;
     const controller = new AbortController();
     this.#running.set(id, { id, info, startedMs, controller });
     try {
@@ -52,12 +52,14 @@ export class RunningQueries {
   /** Cancels a query. Returns false if these tenants have no running query with that ID. */
   cancel(tenants: readonly Tenant[], id: string): boolean {
     const found = this.list(tenants).find((running) => running.id === id);
-    found?.controller.abort(new BadRequest("the query was cancelled", { status: CANCELLED }));
+    found?.controller.abort(
+      new BadRequest("the query was cancelled", { status: CANCELLED_STATUS }),
+    );
     return found !== undefined;
   }
 }
 
-const ID = parameter("id", "The query's ID from the list.", { required: true });
+const ID_PARAMETER = parameter("id", "The query's ID from the list.", { required: true });
 
 export function runningQueryRoutes(
   queries: RunningQueries,
@@ -107,7 +109,7 @@ export function runningQueryRoutes(
     route(["DELETE"], "/lokits/api/v1/queries/:id", cancel, {
       ...info,
       summary: "Cancels a query; its client gets status 499.",
-      parameters: [ID],
+      parameters: [ID_PARAMETER],
       responses: {
         204: { text: "Cancellation was requested." },
         404: textResponseDoc("There is no such query."),

@@ -1,4 +1,9 @@
-/** Encodes a response's `stats` with the keys and order of Loki 2.9.1. */
+/**
+ * Encodes the `stats` object of a query response, with the keys and key order of Loki 2.9.1. Reads
+ * of head blocks (lines not yet compressed) are reported under `ingester`, and reads of compressed
+ * blocks under `querier`. Counters that lokits does not track are 0. The JSON is built as text;
+ * `slice(0, -1)` drops an object's closing brace so that a member can be appended.
+ */
 import { formatFloat } from "../../lib/go/float.ts";
 import type { QueryStats } from "../../ports/query-service.ts";
 import { warningsMember } from "./warnings.ts";
@@ -7,7 +12,7 @@ import { warningsMember } from "./warnings.ts";
  * `entries` counts the result's lines or samples. `blocks` and `warnings` are lokits extensions;
  * they come last and are omitted when empty.
  */
-export function jsonStats(
+export function encodeQueryStats(
   stats: QueryStats,
   entries: number,
   warnings: readonly string[] = [],
@@ -51,11 +56,14 @@ export function jsonStats(
   const head = encodeStore({ headBytes: scan.headBytes, headLines: scan.headLines });
   return (
     `{"summary":${summary},"querier":{"store":${querier}},` +
-    `"ingester":${ingester.slice(0, -1)},"store":${head}},"cache":${encodeCaches(scan)}${blocksMember(scan)}${warnings.length === 0 ? "" : `,${warningsMember(warnings)}`}}`
+    `"ingester":${ingester.slice(0, -1)},"store":${head}},"cache":${encodeCaches(scan)}${encodeBlocksMember(scan)}${warnings.length === 0 ? "" : `,${warningsMember(warnings)}`}}`
   );
 }
 
-/** Loki's index cache fields report the index segment cache. */
+/**
+ * Encodes the cache statistics. The cache of lokits' index segments is reported under Loki's
+ * `index` key.
+ */
 function encodeCaches(scan: QueryStats["scan"]): string {
   const chunk = encodeCache(scan.chunkCacheHits, scan.chunkRequests);
   const index = encodeCache(scan.segmentCacheHits, scan.segmentRequests);
@@ -74,7 +82,10 @@ function encodeCache(hits: number, misses: number): string {
   });
 }
 
-function blocksMember({ blocksRead: read, blocksSkipped: skipped }: QueryStats["scan"]): string {
+function encodeBlocksMember({
+  blocksRead: read,
+  blocksSkipped: skipped,
+}: QueryStats["scan"]): string {
   return read + skipped === 0 ? "" : `,"blocks":${encodeNumbers({ read, skipped })}`;
 }
 

@@ -10,7 +10,7 @@ import { runTailSession } from "./tail-session.ts";
 
 const LABELS = createLabels({ g: "x" });
 
-function entries(first: number, count: number): TailEntry[] {
+function createEntries(first: number, count: number): TailEntry[] {
   return Array.from({ length: count }, (_, index) => ({
     labels: LABELS,
     time: BigInt(first + index),
@@ -18,14 +18,18 @@ function entries(first: number, count: number): TailEntry[] {
   }));
 }
 
-/** Starts a session whose client and source the test controls. */
-function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
+/**
+ * Starts a session with a fake socket and source. `emit` makes the source yield a batch, throw an
+ * error or end. With `slow`, each send blocks until the test calls `takeFrame`. Aborting `gone`
+ * simulates a client disconnect.
+ */
+function startSession(options: { slow?: boolean; durationMaxMs?: number } = {}) {
   const clock = new SimClock();
   const gone = new AbortController();
   const sent: string[] = [];
   const closed: [number, string][] = [];
   let pings = 0;
-  let take = () => {};
+  let finishSend = () => {};
   const batches: (TailBatch | Error | "end")[] = [];
   let wake = () => {};
   let sourceAborted = false;
@@ -39,7 +43,7 @@ function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
       close: (code, reason) => void closed.push([code, reason]),
       send: (text) => {
         sent.push(text);
-        return options.slow ? new Promise((resolve) => (take = resolve)) : Promise.resolve();
+        return options.slow ? new Promise((resolve) => (finishSend = resolve)) : Promise.resolve();
       },
     },
     batches: async function* (signal) {
@@ -71,19 +75,19 @@ function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
       await settle();
     },
     async takeFrame() {
-      take();
+      finishSend();
       await settle();
     },
   };
 }
 
 test("each entry is sent as a separate stream, with at most 100 entries per frame", async () => {
-  const tail = start();
-  await tail.emit({ entries: entries(1, 2) });
+  const tail = startSession();
+  await tail.emit({ entries: createEntries(1, 2) });
   assert.deepEqual(tail.sent, [
     '{"streams":[{"stream":{"g":"x"},"values":[["1","l1"]]},{"stream":{"g":"x"},"values":[["2","l2"]]}]}',
   ]);
-  await tail.emit({ entries: entries(10, 250) });
+  await tail.emit({ entries: createEntries(10, 250) });
   assert.deepEqual(
     tail.sent.slice(1).map((text) => JSON.parse(text).streams.length),
     [100, 100, 50],
@@ -94,8 +98,9 @@ test("each entry is sent as a separate stream, with at most 100 entries per fram
 });
 
 test("a slow client gets entries in order and a report of the dropped ones", async () => {
-  const tail = start({ slow: true });
-  for (let batch = 0; batch < 15; batch++) await tail.emit({ entries: entries(batch * 10, 2) });
+  const tail = startSession({ slow: true });
+  for (let batch = 0; batch < 15; batch++)
+    await tail.emit({ entries: createEntries(batch * 10, 2) });
   // One frame is being sent, ten are queued, and four batches were dropped.
   for (let frame = 0; frame < 20; frame++) await tail.takeFrame();
   const frames = tail.sent.map((text) => JSON.parse(text));
@@ -114,9 +119,9 @@ test("a slow client gets entries in order and a report of the dropped ones", asy
 });
 
 test("the initial history is complete, and every dropped entry is listed or counted", async () => {
-  const tail = start({ slow: true });
-  await tail.emit({ entries: entries(0, 5000) });
-  await tail.emit({ entries: entries(5000, 70_000), droppedMore: 7 });
+  const tail = startSession({ slow: true });
+  await tail.emit({ entries: createEntries(0, 5000) });
+  await tail.emit({ entries: createEntries(5000, 70_000), droppedMore: 7 });
   for (let frame = 0; frame < 60; frame++) await tail.takeFrame();
   const frames = tail.sent.map((text) => JSON.parse(text));
   const sum = (count: (frame: (typeof frames)[0]) => number) =>
@@ -134,7 +139,7 @@ test("the initial history is complete, and every dropped entry is listed or coun
 });
 
 test("the client is pinged every second and disconnected after the maximum duration", async () => {
-  const tail = start({ durationMaxMs: 5500 });
+  const tail = startSession({ durationMaxMs: 5500 });
   await tail.clock.advance(4000);
   assert.equal(tail.pings(), 4);
   await tail.clock.advance(2000);
@@ -147,8 +152,8 @@ test("the client is pinged every second and disconnected after the maximum durat
 });
 
 test("a failing query sends its pending entries, then closes with the error", async () => {
-  const tail = start();
-  await tail.emit({ entries: entries(1, 1) });
+  const tail = startSession();
+  await tail.emit({ entries: createEntries(1, 1) });
   await tail.emit(new BadRequest("only log selector is supported"));
   await tail.done;
   assert.equal(tail.sent.length, 1);
@@ -156,21 +161,21 @@ test("a failing query sends its pending entries, then closes with the error", as
 });
 
 test("a source that ends by itself closes the tail", async () => {
-  const tail = start();
+  const tail = startSession();
   await tail.emit("end");
   await tail.done;
   assert.deepEqual(tail.closed, [[1011, "all ingesters closed the connection"]]);
 });
 
 test("a long close reason is truncated to fit a close frame", async () => {
-  const tail = start();
+  const tail = startSession();
   await tail.emit(new BadRequest("é".repeat(100)));
   await tail.done;
   assert.deepEqual(tail.closed, [[1011, "é".repeat(61)]]);
 });
 
 test("entries that the source dropped are reported in the next frame", async () => {
-  const tail = start();
+  const tail = startSession();
   await tail.emit({ entries: [], dropped: [{ time: 7n, labels: LABELS }] });
   assert.deepEqual(tail.sent, ['{"dropped_entries":[{"timestamp":"7","labels":{"g":"x"}}]}']);
   tail.gone.abort();
@@ -178,7 +183,7 @@ test("entries that the source dropped are reported in the next frame", async () 
 });
 
 test("frames are encoded in the legacy and categorized formats", () => {
-  const [entry] = entries(1, 1) as [TailEntry];
+  const [entry] = createEntries(1, 1) as [TailEntry];
   const exact = { ...entry, time: 1795416244525792471n, line: "<l>" };
   assert.equal(
     encodeLegacyTailFrame({ entries: [exact], dropped: [] }),

@@ -1,6 +1,9 @@
 /**
- * Forwards one tail's entries from the querier to a WebSocket. Reading never waits for the client:
- * entries are dropped for a slow one, and reported in the next frame.
+ * Runs one live tail: forwards new log entries from the querier to a WebSocket client. Three loops
+ * run concurrently: one queues the querier's entries as frames (WebSocket messages), one sends the
+ * frames, and one pings the client. The first loop to end supplies the close reason. Reading never
+ * waits for a slow client: if the queue is full, entries are dropped and reported in the next
+ * frame.
  */
 
 import { DroppedEntries } from "../../model/dropped-entries.ts";
@@ -18,18 +21,18 @@ import type { TailSocket } from "./tail-socket.ts";
 export class TailInterrupted extends Unavailable {}
 
 /** The most entries per frame. */
-const ENTRIES_MAX = 100;
+const MAX_ENTRIES_PER_FRAME = 100;
 /** The number of frames that may be queued for a slow client before entries are dropped. */
-const FRAMES_MAX = 10;
+const MAX_QUEUED_FRAMES = 10;
 /** The most dropped entries that are listed individually. Further ones are only counted. */
-const DROPPED_MAX = 50_000;
-const DROPPED_PER_FRAME_MAX = 1000;
+const MAX_LISTED_DROPS = 50_000;
+const MAX_DROPS_PER_FRAME = 1000;
 const PING_MS = 1000;
 
 /** The WebSocket close code for a server error. */
 const SERVER_ERROR = 1011;
 /** The WebSocket protocol's size limit for a close reason. */
-const REASON_BYTES_MAX = 123;
+const MAX_REASON_BYTES = 123;
 
 export interface TailFrame {
   readonly entries: readonly TailEntry[];
@@ -60,9 +63,9 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
   const queue = new FrameQueue();
   try {
     const reason = await Promise.race([
-      pump(options, queue, controller.signal),
-      write(options, queue, controller.signal),
-      ping(socket, clock, controller.signal),
+      runReadLoop(options, queue, controller.signal),
+      runSendLoop(options, queue, controller.signal),
+      runPingLoop(socket, clock, controller.signal),
       clock
         .sleep(options.durationMaxMs, controller.signal)
         .then(() => "reached tail max duration limit"),
@@ -77,7 +80,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
 }
 
 /** Moves entries from the querier to the queue; resolves with the reason to stop. */
-async function pump(
+async function runReadLoop(
   { batches }: TailSessionOptions,
   queue: FrameQueue,
   signal: AbortSignal,
@@ -91,11 +94,11 @@ async function pump(
   } catch (error) {
     return error instanceof TailInterrupted ? error : toHttpError(error).text;
   } finally {
-    await queue.drained(signal);
+    await queue.waitUntilDrained(signal);
   }
 }
 
-async function write(
+async function runSendLoop(
   { socket, encode }: TailSessionOptions,
   queue: FrameQueue,
   signal: AbortSignal,
@@ -108,12 +111,12 @@ async function write(
     } catch (error) {
       return toHttpError(error).text;
     }
-    queue.sent();
+    queue.markSent();
   }
   return "tail is over";
 }
 
-async function ping(socket: TailSocket, clock: Clock, signal: AbortSignal): Promise<string> {
+async function runPingLoop(socket: TailSocket, clock: Clock, signal: AbortSignal): Promise<string> {
   for (;;) {
     await clock.sleep(PING_MS, signal);
     if (signal.aborted) return "tail is over";
@@ -124,21 +127,21 @@ async function ping(socket: TailSocket, clock: Clock, signal: AbortSignal): Prom
 /** Frames on their way to the client. */
 class FrameQueue {
   readonly #frames: (readonly TailEntry[])[] = [];
-  readonly #dropped = new DroppedEntries<DroppedEntry>(DROPPED_MAX);
+  readonly #dropped = new DroppedEntries<DroppedEntry>(MAX_LISTED_DROPS);
   #sending = false;
   /** Waiters to wake when the queue changes. */
   readonly #waiting = new Set<() => void>();
 
   /**
-   * Enqueues the whole batch unless there is already a backlog, because the initial history may be
-   * long.
+   * Enqueues a batch, or drops all of it if the queue is already full. An accepted batch may
+   * overfill the queue, so that the long first batch of past lines arrives complete.
    */
   add({ entries, dropped = [], droppedMore = 0 }: TailBatch): void {
     this.#drop(dropped);
     this.#dropped.addUnlisted(droppedMore);
-    for (let at = 0; at < entries.length; at += ENTRIES_MAX) {
-      const frame = entries.slice(at, at + ENTRIES_MAX);
-      const isBacklog = this.#frames.length >= FRAMES_MAX && at === 0;
+    for (let offset = 0; offset < entries.length; offset += MAX_ENTRIES_PER_FRAME) {
+      const frame = entries.slice(offset, offset + MAX_ENTRIES_PER_FRAME);
+      const isBacklog = this.#frames.length >= MAX_QUEUED_FRAMES && offset === 0;
       if (isBacklog) {
         this.#drop(entries);
         break;
@@ -154,19 +157,18 @@ class FrameQueue {
       if (signal.aborted) return undefined;
       await this.#waitForChange(signal);
     }
-    const { listed: dropped, unlistedCount: droppedMore } =
-      this.#dropped.take(DROPPED_PER_FRAME_MAX);
+    const { listed: dropped, unlistedCount: droppedMore } = this.#dropped.take(MAX_DROPS_PER_FRAME);
     this.#sending = true;
     return { entries: this.#frames.shift() ?? [], dropped, droppedMore };
   }
 
-  sent(): void {
+  markSent(): void {
     this.#sending = false;
     this.#wake();
   }
 
   /** Resolves when everything has been sent. */
-  async drained(signal: AbortSignal): Promise<void> {
+  async waitUntilDrained(signal: AbortSignal): Promise<void> {
     const isEmpty = () => this.#frames.length === 0 && this.#dropped.isEmpty && !this.#sending;
     while (!isEmpty() && !signal.aborted) {
       await this.#waitForChange(signal);
@@ -197,8 +199,8 @@ class FrameQueue {
 /** Truncates a close reason to the size limit without splitting a UTF-8 character. */
 function truncateReason(text: string): string {
   const bytes = new TextEncoder().encode(text);
-  if (bytes.length <= REASON_BYTES_MAX) return text;
-  let end = REASON_BYTES_MAX;
+  if (bytes.length <= MAX_REASON_BYTES) return text;
+  let end = MAX_REASON_BYTES;
   while ((bytes[end]! & 0xc0) === 0x80) end--;
   return new TextDecoder().decode(bytes.subarray(0, end));
 }

@@ -15,17 +15,20 @@ import type { Headers } from "./responses.ts";
 export const WARNINGS_HEADER = "X-Lokits-Warnings";
 
 /** Proxies reject headers much longer than this. */
-const HEADER_BYTES_MAX = 4000;
+const MAX_HEADER_BYTES = 4000;
 /** The maximum number of warnings that a strict mode error lists. */
-const LISTED_WARNINGS_MAX = 20;
+const MAX_LISTED_WARNINGS = 20;
 
-/** Returns no header if there are no warnings. */
+/**
+ * Builds the header: the number of warnings, followed by as many of them as fit. Returns no header
+ * if there are no warnings.
+ */
 export function warningHeaders(warnings: readonly string[]): Headers {
   if (warnings.length === 0) return {};
   let value = String(warnings.length);
   for (const text of warnings) {
     const next = `${value}; ${escapeHeaderText(text)}`;
-    if (next.length > HEADER_BYTES_MAX) return { [WARNINGS_HEADER]: truncateHeader(value, next) };
+    if (next.length > MAX_HEADER_BYTES) return { [WARNINGS_HEADER]: truncateHeader(value, next) };
     value = next;
   }
   return { [WARNINGS_HEADER]: value };
@@ -43,7 +46,7 @@ export function isStrict(form: Form): boolean {
 /** Throws Corrupt, which names the objects, when there is a warning. */
 export function throwOnWarnings(warnings: readonly string[]): void {
   if (warnings.length === 0) return;
-  const listed = warnings.slice(0, LISTED_WARNINGS_MAX);
+  const listed = warnings.slice(0, MAX_LISTED_WARNINGS);
   const omittedCount = warnings.length - listed.length;
   const rest = omittedCount > 0 ? `; and ${omittedCount} more` : "";
   throw new Corrupt(
@@ -61,5 +64,5 @@ function escapeHeaderText(text: string): string {
 /** Truncates between warnings, unless the first one alone is too long. */
 function truncateHeader(fitting: string, longer: string): string {
   if (fitting.includes(";")) return `${fitting}; ...`;
-  return `${longer.slice(0, HEADER_BYTES_MAX).replace(/%[0-9A-F]?$/, "")}...`;
+  return `${longer.slice(0, MAX_HEADER_BYTES).replace(/%[0-9A-F]?$/, "")}...`;
 }

@@ -1,7 +1,8 @@
 /**
- * Browsers cannot set WebSocket headers, so they send them as subprotocols: `lokits.v1`, then
- * `lokits.tenant.<base64url>`, `lokits.authorization.<base64url>` or `lokits.flags.<base64url>`.
- * The server selects the first.
+ * Browsers cannot set headers on a WebSocket request, so the web UI encodes them in the subprotocol
+ * list. The list starts with `lokits.v1`, which is the protocol that the server accepts. It
+ * continues with any of `lokits.tenant.<base64url>`, `lokits.authorization.<base64url>` and
+ * `lokits.flags.<base64url>`.
  */
 import { TENANT_HEADER } from "./tenant.ts";
 

@@ -8,7 +8,12 @@ import { ModuleManager, type ModuleManagerOptions } from "./module-manager.ts";
 
 const OPTIONS: ModuleManagerOptions = { logger: NOOP_LOGGER, runShutdown: (stop) => stop(500) };
 
-/** Creates modules that take one second to start and two to stop, and log both. */
+/**
+ * Creates modules that take one second to start and two to stop. `needs` maps each module's name to
+ * its space-separated dependencies. In `log`, "1 +disk" means that disk finished starting at second
+ * 1, and "16 -disk" that it finished stopping at second 16. `target("a b")` creates a manager for
+ * the modules a and b.
+ */
 function setUp(
   needs: Readonly<Record<string, string>>,
   overrides: readonly Partial<Module>[] = [],

@@ -16,7 +16,7 @@ function setUp(canRelyOnWal: boolean) {
     );
   const store = calls.wrap({ get: hangs } as unknown as ObjectStore);
   const options = { totalMs: 10_000, canRelyOnWal, calls, clock };
-  /** Returns the time and outcome of the shutdown. */
+  /** Runs `work` as the shutdown. Returns "<elapsed ms> done" or "<elapsed ms> <error message>". */
   const stop = async (work: (waitMs: number) => Promise<unknown>) => {
     const ended = withShutdownTimeout(options, async (waitMs) => void (await work(waitMs))).then(
       () => `${clock.ticksMs()} done`,

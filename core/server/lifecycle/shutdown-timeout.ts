@@ -1,6 +1,8 @@
 /**
- * Applies `server.graceful_shutdown_timeout` to the whole shutdown, even if the store hangs,
- * because supervisors kill a slow process.
+ * Bounds a shutdown by `server.graceful_shutdown_timeout`, because supervisors kill a process that
+ * stops too slowly. If the write-ahead log (WAL) holds all unflushed lines, the timeout is a hard
+ * deadline. Otherwise stopping early would lose lines, so the shutdown continues for as long as the
+ * object store responds.
  */
 
 import { withTimeout } from "../../lib/concurrency/timeout.ts";
@@ -26,7 +28,10 @@ export interface ShutdownOptions {
   readonly clock: Clock;
 }
 
-/** `stop` receives the time allowed for requests in flight. Rejects when the timeout expires. */
+/**
+ * Runs `stop`, passing it the time allowed for in-flight requests, and aborts store calls that
+ * stall. Rejects after `totalMs` only if `canRelyOnWal` is set.
+ */
 export async function withShutdownTimeout(
   { totalMs, canRelyOnWal, calls, clock }: ShutdownOptions,
   stop: (waitMs: number) => Promise<void>,

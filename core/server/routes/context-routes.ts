@@ -24,7 +24,7 @@ const LINE_HASH = parameter(
 );
 
 /** The default number of lines before and after. */
-const LINES_DEFAULT = 10;
+const DEFAULT_CONTEXT_LINES = 10;
 
 export function contextRoutes(deps: ReadRouteDeps): Route[] {
   async function handleContext(call: RouteCall): Promise<Response> {
@@ -39,7 +39,7 @@ export function contextRoutes(deps: ReadRouteDeps): Route[] {
       time: parseLineTimestamp(form.get("time")),
       ...(line === "" ? {} : { line }),
       ...(hash === "" ? {} : { lineHash: parseHash(hash) }),
-      ...parseContextSize(form, LINES_DEFAULT),
+      ...parseContextSize(form, DEFAULT_CONTEXT_LINES),
     };
     const result = await readRequest.execute(
       withStrictCheck(readRequest, (signal) => deps.query.context(tenants, request, signal)),

@@ -16,6 +16,10 @@ import { parseQuerierResponse } from "../../query/frontend/parse-response.ts";
 import { createHttpApp } from "./app.ts";
 
 const PARSING_QUERY = `${ALL_STREAMS} | json | logfmt # both formats`;
+/**
+ * The generated input, one row per second. `format` selects how the row is written: 0 as JSON, 1 as
+ * text with a logfmt field, and 2 as structured metadata.
+ */
 const ROWS = fc
   .sample(
     fc.record({
@@ -27,7 +31,11 @@ const ROWS = fc
   )
   .map((row, second) => ({ ...row, second, user: `u${row.user}` }));
 
-async function serve(maxQuerySeries: number): Promise<InMemoryServer> {
+/**
+ * Starts a server that holds `ROWS`, partly flushed. A low `maxQuerySeries` forces it to count by
+ * scanning lines.
+ */
+async function startServerWithRows(maxQuerySeries: number): Promise<InMemoryServer> {
   const server = await new InMemoryServer({ limits: { maxQuerySeries } }).start();
   for (const { format, user, level, second } of ROWS) {
     const lines: TestLine[] = [
@@ -49,7 +57,7 @@ function tally(keys: readonly string[]): Record<string, number> {
 
 for (const maxQuerySeries of [500, 2]) {
   test(`counts are exact at the bounds, with max_query_series ${maxQuerySeries}`, async () => {
-    const server = await serve(maxQuerySeries);
+    const server = await startServerWithRows(maxQuerySeries);
     for (const [from, to] of [
       [0, 140],
       [7, 133],
@@ -177,7 +185,7 @@ test("line_counts keeps its steps when splitting is off and the lookback cuts th
   const server = await new InMemoryServer({ limits }).start();
   await server.push(
     { app: "x" },
-    Array.from({ length: 100 }, (_, at): TestLine => [at - 100, "INFO line"]),
+    Array.from({ length: 100 }, (_, index): TestLine => [index - 100, "INFO line"]),
   );
   const range = { start: String(START - 100_000_000_000n), end: String(START), step: "20" };
   const response = await server.get("line_counts", { query: '{app="x"}', ...range });

@@ -6,7 +6,7 @@ import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { CountKind } from "../../ports/counts.ts";
-import { FIELDS_MAX, runCount } from "../../query/engine/counts.ts";
+import { MAX_COUNTED_FIELDS, runCount } from "../../query/engine/counts.ts";
 import { mergeTenantLimits } from "../../query/engine/multi-tenant.ts";
 import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
@@ -25,8 +25,11 @@ import {
 } from "../http/route-docs.ts";
 import { warningHeaders } from "../http/warnings.ts";
 
-const VALUES_MAX = 10_000;
-/** A count is logged and listed as a range query with these defaults. */
+const MAX_TOP_VALUES = 10_000;
+/**
+ * The query log and the list of running queries expect a range query, so these values fill in the
+ * fields that a count request lacks.
+ */
 const RANGE_DEFAULTS = {
   kind: "range",
   stepMs: 0,
@@ -36,7 +39,7 @@ const RANGE_DEFAULTS = {
 } as const;
 
 export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
-  function createHandler(readKind: (readRequest: ReadRequest) => CountKind): Handler {
+  function createHandler(parseCountParams: (readRequest: ReadRequest) => CountKind): Handler {
     return async (call) => {
       const readRequest = await parseReadRequest(deps, call);
       const { form, now, tenants } = readRequest;
@@ -46,7 +49,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       const { found, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>
         readRequest.executeWithWarnings((warn, signal) =>
           runCount(
-            { ...request, ...readKind(readRequest) },
+            { ...request, ...parseCountParams(readRequest) },
             {
               service: deps.query,
               tenants,
@@ -72,15 +75,15 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     const by = form.get("by");
     return {
       kind: "line_counts",
-      by: by && checkName("by", by),
+      by: by && requireLabelName("by", by),
       stepMs: parseLinesRequest(form, now).stepMs,
     };
   });
   const fieldCounts = createHandler(() => ({ kind: "field_counts" }));
   const topValues = createHandler(({ form }) => {
     const limit = parseLimit(form.get("limit") || "10");
-    if (limit > VALUES_MAX) throw new BadRequest(`limit must be at most ${VALUES_MAX}`);
-    return { kind: "top_values", field: checkName("field", form.get("field")), limit };
+    if (limit > MAX_TOP_VALUES) throw new BadRequest(`limit must be at most ${MAX_TOP_VALUES}`);
+    return { kind: "top_values", field: requireLabelName("field", form.get("field")), limit };
   });
 
   const sharedDoc = { errorsEndWithNewline: false, ...READ_GROUP, isExtension: true } as const;
@@ -109,7 +112,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       parameters: [QUERY, ...BOUNDS, STRICT],
       responses: {
         200: jsonResponseDoc(
-          `The most frequent first. Add the json and logfmt parsers to the query for the fields in the text. \`truncated\` is true if there are more than ${FIELDS_MAX} names.`,
+          `The most frequent first. Add the json and logfmt parsers to the query for the fields in the text. \`truncated\` is true if there are more than ${MAX_COUNTED_FIELDS} names.`,
           '{"status":"success","data":{"lines":12,"truncated":false,"fields":[{"name":"user","sources":["metadata","parsed"],"lines":9}]}}',
         ),
         ...QUERY_ERROR_DOCS,
@@ -124,7 +127,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
         parameter("field", "A label, structured metadata, or a field that the query parses.", {
           required: true,
         }),
-        parameter("limit", `Values to return, at most ${VALUES_MAX}.`, {
+        parameter("limit", `Values to return, at most ${MAX_TOP_VALUES}.`, {
           type: "integer",
           defaultValue: "10",
         }),
@@ -141,7 +144,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
   ];
 }
 
-function checkName(parameter: string, name: string): string {
+function requireLabelName(parameter: string, name: string): string {
   if (/^[a-zA-Z_]\w*$/.test(name)) return name;
   throw new BadRequest(`${parameter} must be a label name, not ${quote(name)}`);
 }

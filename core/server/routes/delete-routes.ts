@@ -54,12 +54,12 @@ export interface DeleteRouteDeps {
 }
 
 /** Limits the pending parts per tenant, because every query checks each of them. */
-const PENDING_MAX = 5000;
+const MAX_PENDING_PARTS = 5000;
 /**
  * A request ID is a hash that includes the creation time. On a collision, this many slightly later
  * times are tried.
  */
-const ID_TRIES = 4;
+const MAX_ID_RETRIES = 4;
 
 const DELETE_DOC: RouteDoc = {
   ...DELETE_GROUP,
@@ -102,10 +102,10 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     const parts = newRequest(input, { ...options, now });
     const existing = await requests.list(tenant);
     const pending = existing.filter(({ status }) => status === "received").length;
-    if (pending + parts.length > PENDING_MAX) {
+    if (pending + parts.length > MAX_PENDING_PARTS) {
       throw new LimitExceeded(
         "delete_requests",
-        `${pending} parts of delete requests are pending, ${parts.length} more would pass ${PENDING_MAX}`,
+        `${pending} parts of delete requests are pending, ${parts.length} more would pass ${MAX_PENDING_PARTS}`,
         { status: 429 },
       );
     }
@@ -128,7 +128,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
           await requests.add(buildParts(offsetNs));
           return;
         } catch (error) {
-          if (!(error instanceof BadRequest) || offsetNs === BigInt(ID_TRIES)) throw error;
+          if (!(error instanceof BadRequest) || offsetNs === BigInt(MAX_ID_RETRIES)) throw error;
         }
       }
     } finally {
@@ -179,7 +179,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     return new Response(null, { status: 204 });
   }
 
-  async function generation(call: RouteCall): Promise<Response> {
+  async function handleCacheGeneration(call: RouteCall): Promise<Response> {
     const { tenant } = authorize(call);
     return jsonResponse(`${quoteJson(await requests.generation(tenant))}\n`, JSON_TYPE.data);
   }
@@ -191,7 +191,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
       methods: { POST: add, PUT: add, GET: list, DELETE: cancel },
       errorsEndWithNewline: true,
     },
-    route(["GET"], "/loki/api/v1/cache/generation_numbers", generation, {
+    route(["GET"], "/loki/api/v1/cache/generation_numbers", handleCacheGeneration, {
       ...DELETE_GROUP,
       summary: "The cache generation number, which changes when deletes affect query results.",
       responses: { 200: jsonResponseDoc("The number as a JSON string.", '"1795415754868622120"') },

@@ -1,6 +1,7 @@
 /**
- * Routes from which Grafana suggests labels and fields: `detected_labels`, `detected_fields` and
- * field values.
+ * The routes from which Grafana suggests labels and fields. `detected_labels` counts the distinct
+ * values of each stream label. `detected_fields` and the field values route sample a query's newest
+ * lines; a field is a JSON or logfmt key in a line, or a structured metadata name.
  */
 
 import { type DetectedField, FieldDetector } from "../../analysis/patterns/field-detector.ts";
@@ -40,7 +41,7 @@ const FIELD_LIMIT = parameter("limit", "Maximum number of results; also `field_l
   defaultValue: "1000",
 });
 
-const FIELDS_DEFAULT = 1000;
+const DEFAULT_FIELD_LIMIT = 1000;
 
 export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   const { query, services } = deps;
@@ -54,7 +55,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
       query.series(readRequest.tenants, { ...request, warn }, signal),
     );
-    const items = cardinalities(found).map(
+    const items = countDistinctValues(found).map(
       ([name, count]) => `{"label":${quoteJson(name)},"cardinality":${count}}`,
     );
     const list = items.join(",");
@@ -62,7 +63,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   /** Detects fields in the newest `line_limit` lines of the query. */
-  async function detect(readRequest: ReadRequest, fieldsMax: number): Promise<Detected> {
+  async function detectFields(readRequest: ReadRequest, maxFields: number): Promise<Detected> {
     const { form, tenants } = readRequest;
     // Reject metric queries, which have no fields.
     parseLogQuery(form.get("query"));
@@ -71,7 +72,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     return await readRequest.execute(async (signal) => {
       const { result, warnings } = await run(signal);
       const pacer = new Pacer(services.clock, signal);
-      const detector = new FieldDetector({ fieldsMax, pacer, search: portableSearch });
+      const detector = new FieldDetector({ fieldsMax: maxFields, pacer, search: portableSearch });
       if (result.kind === "streams") await detector.add(result.streams);
       return { fields: detector.fields, warnings };
     });
@@ -80,7 +81,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   async function fields(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const limit = parseFieldLimit(readRequest.form);
-    const { fields, warnings } = await detect(readRequest, limit);
+    const { fields, warnings } = await detectFields(readRequest, limit);
     const items = [...fields.values()].sort((a, b) => compareText(a.label, b.label));
     const list = items.map(encodeField).join(",");
     return listResponse(
@@ -92,7 +93,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   async function values(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const limit = parseFieldLimit(readRequest.form);
-    const { fields, warnings } = await detect(readRequest, Number.POSITIVE_INFINITY);
+    const { fields, warnings } = await detectFields(readRequest, Number.POSITIVE_INFINITY);
     const normalized = Array.from(
       fields.get(call.params["name"]!)?.values ?? [],
       normalizeFieldValue,
@@ -150,7 +151,7 @@ interface Detected {
   readonly warnings: readonly string[];
 }
 
-/** As in Loki, callers pass `{}` for an empty result. */
+/** Builds a response from encoded JSON, with the warnings in a header. */
 function listResponse(json: string, warnings: readonly string[]): Response {
   return jsonResponse(`${json}\n`, JSON_TYPE.data, 200, warningHeaders(warnings));
 }
@@ -166,7 +167,8 @@ function buildSampleRequest({ form, now }: ReadRequest): RangeRequest {
     start,
     end,
     interval: 0n,
-    // A single step over the whole range passes every limit.
+    // Use a single step for the whole range, so that the request cannot exceed the limit on the
+    // number of points.
     stepMs: Math.max(1, Number((end - start) / NS_PER_MS)),
     limit: parseLimit(form.get("line_limit")),
     direction: "backward",
@@ -175,11 +177,11 @@ function buildSampleRequest({ form, now }: ReadRequest): RangeRequest {
 
 function parseFieldLimit(form: Form): number {
   const text = form.get("limit") || form.get("field_limit");
-  return text === "" ? FIELDS_DEFAULT : parseLimit(text);
+  return text === "" ? DEFAULT_FIELD_LIMIT : parseLimit(text);
 }
 
 /** Returns each label name with its number of distinct values, sorted by name. */
-function cardinalities(series: readonly Labels[]): [name: string, values: number][] {
+function countDistinctValues(series: readonly Labels[]): [name: string, values: number][] {
   const values = new Map<string, Set<string>>();
   for (const labels of series) {
     for (const [name, value] of labels) {

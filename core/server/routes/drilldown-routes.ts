@@ -1,4 +1,7 @@
-/** Routes that show a tenant its limits: as JSON for Logs Drilldown, and as YAML. */
+/**
+ * Routes that show a tenant its effective limits: a published subset as JSON for Grafana's Logs
+ * Drilldown app, and the full set as YAML.
+ */
 import { writeYaml } from "../../config/write-yaml.ts";
 import { textResponse } from "../http/errors.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";

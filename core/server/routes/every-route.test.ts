@@ -19,7 +19,7 @@ interface RouteCase {
 const V1 = "/loki/api/v1";
 const SELECTOR = "query=%7Ba%3D%22b%22%7D";
 
-const TABLE: readonly RouteCase[] = [
+const ROUTE_CASES: readonly RouteCase[] = [
   row(`${V1}/push`, "POST", "one", 400),
   row("/api/prom/push", "POST", "one", 400),
   row("/otlp/v1/logs", "POST", "one", 400),
@@ -102,19 +102,19 @@ function row(url: string, methods: string, tenants: Tenants, ...statuses: number
  * One app per tenancy mode: the tenant header is ignored (`open`), names one tenant verbatim
  * (`literal`), or may list several (`multi`).
  */
-const MODES = {
+const APPS_BY_MODE = {
   open: createFullApp({ authEnabled: false }),
   literal: createFullApp({ authEnabled: true }),
   multi: createFullApp({ authEnabled: true, multiTenantQueries: true }),
 };
 
 async function send(
-  mode: keyof typeof MODES,
+  mode: keyof typeof APPS_BY_MODE,
   { url }: RouteCase,
   { method, tenant }: { method: string; tenant?: string | undefined },
 ): Promise<readonly [status: number, text: string]> {
   const headers: Record<string, string> = tenant === undefined ? {} : { "X-Scope-OrgID": tenant };
-  const response = await MODES[mode].request(url, { method, headers });
+  const response = await APPS_BY_MODE[mode].request(url, { method, headers });
   const text = await response.text();
   // The message of a `google.rpc.Status` follows its field tag and length.
   const isStatus = response.headers.get("content-type") === "application/octet-stream";
@@ -126,7 +126,7 @@ test("the table has every route with its methods", () => {
     path,
     Object.keys(methods).join(" "),
   ]);
-  assert.deepEqual(routes.sort(), TABLE.map(({ path, methods }) => [path, methods]).sort());
+  assert.deepEqual(routes.sort(), ROUTE_CASES.map(({ path, methods }) => [path, methods]).sort());
 });
 
 test("an unsupported method gets 405 with an empty body, for any tenant", async () => {
@@ -135,7 +135,7 @@ test("an unsupported method gets 405 with an empty body, for any tenant", async 
     .filter((method) => new Request("http://x", { method }).method === method);
   // The first two accept any method, and `/` is a 404 for most clients.
   const anyMethod = ["/metrics", "/memberlist", "/"];
-  for (const row of TABLE.filter(({ path }) => !anyMethod.includes(path))) {
+  for (const row of ROUTE_CASES.filter(({ path }) => !anyMethod.includes(path))) {
     for (const method of allMethods.filter((word) => !row.methods.split(" ").includes(word))) {
       for (const tenant of [undefined, "a", "a|b", ".."]) {
         const label = `${method} ${row.path} ${tenant}`;
@@ -151,10 +151,14 @@ test("an unsupported method gets 405 with an empty body, for any tenant", async 
  */
 type Verdict = "in" | readonly [number, string];
 
-const INVALID: Verdict = [400, "invalid tenant ID"];
+const INVALID_TENANT: Verdict = [400, "invalid tenant ID"];
 
-const VERDICTS: readonly [
-  mode: keyof typeof MODES,
+/**
+ * Each case has a tenancy mode, a tenant header, the outcome on single-tenant routes and, if
+ * different, the outcome on multi-tenant routes.
+ */
+const TENANT_CASES: readonly [
+  mode: keyof typeof APPS_BY_MODE,
   tenant: string | undefined,
   one: Verdict,
   many?: Verdict,
@@ -167,27 +171,27 @@ const VERDICTS: readonly [
   ["literal", "a", "in"],
   ["literal", "a|b", "in"],
   ["literal", "a b", "in"],
-  ["literal", ".", INVALID],
-  ["literal", "..", INVALID],
-  ["literal", "a/b", INVALID],
-  ["literal", "a\\b", INVALID],
+  ["literal", ".", INVALID_TENANT],
+  ["literal", "..", INVALID_TENANT],
+  ["literal", "a/b", INVALID_TENANT],
+  ["literal", "a\\b", INVALID_TENANT],
   ["literal", "x".repeat(255), "in"],
   ["literal", "x".repeat(256), [400, "tenant ID is too long: max 255 characters"]],
   ["multi", undefined, [401, "no org id"]],
   ["multi", "a", "in"],
   ["multi", "a|b", [400, "multiple org IDs present"], "in"],
   ["multi", "a|a", "in"],
-  ["multi", "..", INVALID],
-  ["multi", "a|..", INVALID],
-  ["multi", "a|", INVALID],
+  ["multi", "..", INVALID_TENANT],
+  ["multi", "a|..", INVALID_TENANT],
+  ["multi", "a|", INVALID_TENANT],
   ["multi", "a b", [400, "tenant ID 'a b' contains unsupported character ' '"]],
   ["multi", "a/b", [400, "tenant ID 'a/b' contains unsupported character '/'"]],
   ["multi", "x".repeat(151), [400, "tenant ID is too long: max 150 characters"]],
 ];
 
-for (const [mode, tenant, one, many = one] of VERDICTS) {
+for (const [mode, tenant, one, many = one] of TENANT_CASES) {
   test(`${mode} mode, tenant ${tenant === undefined ? "none" : tenant.slice(0, 20)}`, async () => {
-    for (const row of TABLE) {
+    for (const row of ROUTE_CASES) {
       const verdict = row.tenants === "none" ? "in" : row.tenants === "one" ? one : many;
       for (const [index, method] of row.methods.split(" ").entries()) {
         const [status, text] = await send(mode, row, { method, tenant });
@@ -200,7 +204,9 @@ for (const [mode, tenant, one, many = one] of VERDICTS) {
 }
 
 test("HEAD gets the same status as GET on routes without side effects", async () => {
-  for (const row of TABLE.filter(({ path }) => !["/flush", "/ingester/shutdown"].includes(path))) {
+  for (const row of ROUTE_CASES.filter(
+    ({ path }) => !["/flush", "/ingester/shutdown"].includes(path),
+  )) {
     const [status] = await send("open", row, { method: "HEAD" });
     const index = row.methods.split(" ").indexOf("GET");
     const getStatus = row.statuses[index] ?? row.statuses[0];

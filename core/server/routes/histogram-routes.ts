@@ -32,7 +32,7 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
       limit: Number.POSITIVE_INFINITY,
       direction: "backward",
     };
-    const lines = tracker.lines(call, readRequest, request);
+    const lines = tracker.streamLines(call, readRequest, request);
     const names = deps.services.limits.of(tenants[0]!);
     const steps = countLevelsByStep(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
     // Wait for the first batch, so that an early failure gets a normal error status.

@@ -1,4 +1,8 @@
-/** Routes that are served from the index alone: statistics and volumes of a selector. */
+/**
+ * Routes that estimate how much data a stream selector matches, without reading log lines.
+ * `index/stats` returns totals, `index/volume` returns bytes grouped by labels, and
+ * `index/volume_range` returns those bytes for each time step.
+ */
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { NS_PER_MS } from "../../model/time.ts";
@@ -37,7 +41,7 @@ const VOLUME_PARAMETERS: readonly ParameterDoc[] = [
 export function indexRoutes(deps: ReadRouteDeps): Route[] {
   const { query, services } = deps;
 
-  async function stats(call: RouteCall): Promise<Response> {
+  async function handleStats(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const { form, now } = readRequest;
     const matchers = parseSelector(form.get("query"), { checked: true });
@@ -54,13 +58,13 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
     );
   }
 
-  async function volume(call: RouteCall, ranged: boolean): Promise<Response> {
+  async function handleVolume(call: RouteCall, isRangeQuery: boolean): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     if (!readRequest.tenants.every((tenant) => services.limits.of(tenant).volumeEnabled)) {
       throw new BadRequest("not found", { status: 404 });
     }
     const request = {
-      ...parseVolumeRequest(readRequest, ranged),
+      ...parseVolumeRequest(readRequest, isRangeQuery),
       ...(deps.settings.volumeAtStepEnd && { atStepEnd: true }),
     };
     const response = await readRequest.execute(
@@ -71,7 +75,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
 
   const methods = ["GET", "POST"] as const;
   return [
-    route(methods, "/loki/api/v1/index/stats", stats, {
+    route(methods, "/loki/api/v1/index/stats", handleStats, {
       errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Index statistics for a selector.",
@@ -83,7 +87,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
         ),
       },
     }),
-    route(methods, "/loki/api/v1/index/volume", (call) => volume(call, false), {
+    route(methods, "/loki/api/v1/index/volume", (call) => handleVolume(call, false), {
       errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Log volume in bytes by label, largest first.",
@@ -93,7 +97,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
         404: textResponseDoc("`volume_enabled` is false."),
       },
     }),
-    route(methods, "/loki/api/v1/index/volume_range", (call) => volume(call, true), {
+    route(methods, "/loki/api/v1/index/volume_range", (call) => handleVolume(call, true), {
       errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Bytes by labels at each step.",
@@ -113,7 +117,7 @@ function emptyMatrixToVector(response: QueryOutput): QueryOutput {
   return { ...response, result: { kind: "vector", samples: [] } };
 }
 
-function parseVolumeRequest(readRequest: ReadRequest, ranged: boolean): VolumeRequest {
+function parseVolumeRequest(readRequest: ReadRequest, isRangeQuery: boolean): VolumeRequest {
   const { form, now } = readRequest;
   const { start, end } = parseBounds(form, now);
   const limit = parseVolumeLimit(form.get("limit"));
@@ -126,7 +130,7 @@ function parseVolumeRequest(readRequest: ReadRequest, ranged: boolean): VolumeRe
   const request = { start, end, limit, targetLabels, aggregateBy } as const;
   // The volume routes accept `{}`, which matches every stream.
   const matchers = parseSelector(form.get("query"));
-  if (!ranged) return { ...request, matchers };
+  if (!isRangeQuery) return { ...request, matchers };
   const stepMs = Math.max(1, Number(parseStep(form, { start, end }) / NS_PER_MS));
   return { ...request, matchers, stepMs };
 }

@@ -1,4 +1,7 @@
-/** Tests the sizes of small and unflushed streams in statistics, volumes and the byte limit. */
+/**
+ * Tests that `index/stats`, the volume routes and `max_query_bytes_read` use accurate sizes for
+ * small and unflushed streams.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
@@ -6,6 +9,10 @@ import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 const LINE = "x".repeat(40);
 const SELECTOR = { query: '{app="a"}' };
 
+/**
+ * Starts a server with one unflushed stream that has the given number of 40-byte lines, one per
+ * second.
+ */
 async function setup(lines: number, maxQueryBytesRead = 0): Promise<InMemoryServer> {
   const server = await new InMemoryServer({
     limits: { volumeEnabled: true, maxQueryBytesRead },
@@ -65,7 +72,7 @@ test("volume_range returns an empty vector without data, and a matrix with data"
 });
 
 /** Returns the byte counts of each app. */
-async function volumes(
+async function fetchVolumesByApp(
   server: InMemoryServer,
   path: string,
   params: Readonly<Record<string, string>>,
@@ -83,7 +90,7 @@ async function volumes(
   );
 }
 
-function isClose(got: number, want: number): boolean {
+function isWithinFivePercent(got: number, want: number): boolean {
   return Math.abs(got - want) <= 0.05 * want;
 }
 
@@ -100,16 +107,16 @@ test("volumes of small streams are accurate before and after a flush", async () 
   }
   for (const location of ["memory", "bucket"]) {
     if (location === "bucket") await server.flush();
-    const whole = await volumes(server, "index/volume", { targetLabels: "app" });
-    const steps = await volumes(server, "index/volume_range", { step: "10m" });
+    const whole = await fetchVolumesByApp(server, "index/volume", { targetLabels: "app" });
+    const steps = await fetchVolumesByApp(server, "index/volume_range", { step: "10m" });
     for (const [app, bytes] of Object.entries(sizes)) {
       assert.ok(
-        isClose(whole[app]![0]!, bytes),
+        isWithinFivePercent(whole[app]![0]!, bytes),
         `${location} ${app}: ${whole[app]}, want ${bytes}`,
       );
       assert.equal(steps[app]!.length, 3);
       for (const step of steps[app]!) {
-        assert.ok(isClose(step, bytes / 3), `${location} ${app}: ${steps[app]}`);
+        assert.ok(isWithinFivePercent(step, bytes / 3), `${location} ${app}: ${steps[app]}`);
       }
     }
   }
@@ -122,9 +129,9 @@ test("volumes of short steps add up to the total", async () => {
   for (const location of ["memory", "bucket"]) {
     if (location === "bucket") await server.flush();
     for (const step of ["5m", "1m", "12s"]) {
-      const { a } = await volumes(server, "index/volume_range", { step });
+      const { a } = await fetchVolumesByApp(server, "index/volume_range", { step });
       const sum = a!.reduce((total, bytes) => total + bytes, 0);
-      assert.ok(isClose(sum, 126_000), `${location}, steps of ${step}: ${sum}`);
+      assert.ok(isWithinFivePercent(sum, 126_000), `${location}, steps of ${step}: ${sum}`);
     }
   }
 });

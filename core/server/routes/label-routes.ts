@@ -47,7 +47,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   const { query } = deps;
   const jsonCache = new LabelJsonCache();
 
-  async function names(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
+  async function queryLabelNames(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
     const readRequest = await parseReadRequest(deps, call);
     const request = parseSelectorRequest(readRequest);
     return readRequest.executeWithWarnings((warn, signal) =>
@@ -55,7 +55,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     );
   }
 
-  async function values(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
+  async function queryLabelValues(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
     const readRequest = await parseReadRequest(deps, call);
     const request = parseSelectorRequest(readRequest, { checked: true });
     const name = call.params["name"]!;
@@ -64,7 +64,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     );
   }
 
-  async function series(call: RouteCall): Promise<Response> {
+  async function handleSeries(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const { form, now } = readRequest;
     const shards = form.all("shards");
@@ -76,7 +76,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
       query.series(readRequest.tenants, { ...request, warn }, signal),
     );
-    const data = found.map((labels) => jsonCache.of(labels)).join(",");
+    const data = found.map((labels) => jsonCache.encode(labels)).join(",");
     const rest = trailingWarnings(warnings);
     return jsonResponse(
       `{"status":"success","data":[${data}]${rest}}\n`,
@@ -87,10 +87,11 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   const methods = ["GET", "POST"] as const;
-  const handleNames = async (call: RouteCall) => listResponse(await names(call));
-  const handleValues = async (call: RouteCall) => listResponse(await values(call));
-  const handleLegacyNames = async (call: RouteCall) => legacyResponse(await names(call));
-  const handleLegacyValues = async (call: RouteCall) => legacyResponse(await values(call));
+  const handleNames = async (call: RouteCall) => listResponse(await queryLabelNames(call));
+  const handleValues = async (call: RouteCall) => listResponse(await queryLabelValues(call));
+  const handleLegacyNames = async (call: RouteCall) => legacyResponse(await queryLabelNames(call));
+  const handleLegacyValues = async (call: RouteCall) =>
+    legacyResponse(await queryLabelValues(call));
   return [
     route(methods, "/loki/api/v1/labels", handleNames, {
       errorsEndWithNewline: false,
@@ -114,7 +115,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       parameters: [NAME, ...LABEL_PARAMETERS],
       responses: { 200: LIST_RESPONSE_DOC },
     }),
-    route(methods, "/loki/api/v1/series", series, {
+    route(methods, "/loki/api/v1/series", handleSeries, {
       errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Label sets of streams.",
@@ -139,7 +140,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       responses: { 200: LEGACY_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/label/{name}/values",
     }),
-    route(methods, "/api/prom/series", series, {
+    route(methods, "/api/prom/series", handleSeries, {
       errorsEndWithNewline: false,
       ...LEGACY_GROUP,
       summary: "Label sets of streams.",
@@ -167,8 +168,8 @@ function trailingWarnings(warnings: readonly string[]): string {
 }
 
 /**
- * As in Loki, the values route (`checked`) rejects selectors such as `{}`, whereas the names route
- * matches every stream.
+ * Parses the time range and the optional selector. By default, `{}` matches every stream. With
+ * `checked`, it is rejected, as on Loki's label values route.
  */
 function parseSelectorRequest(
   { form, now }: ReadRequest,

@@ -8,6 +8,10 @@ const PATHS = ["label/ww/values", "labels", "series", "detected_labels"];
 
 const timestampAt = (second: number) => String(START + BigInt(second) * 1_000_000_000n);
 
+/**
+ * Pushes two streams that match `{c="lv"}`: one at second 0 and one at second 10,000. The label
+ * `ww` tells them apart, and only the older one has the label `was`.
+ */
 async function setup(): Promise<InMemoryServer> {
   const server = await new InMemoryServer().start();
   await server.push({ c: "lv", ww: "old", was: "x" }, [[0, "one"]]);

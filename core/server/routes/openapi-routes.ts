@@ -5,21 +5,27 @@ import { type Route, route } from "../http/route.ts";
 import { jsonResponseDoc, STATUS_GROUP } from "../http/route-docs.ts";
 import type { HttpSettings, Services } from "../http/services.ts";
 
-/** The document includes this route. */
+/**
+ * Creates the route. Its document describes the given routes and this route itself, and is built on
+ * the first request.
+ */
 export function openApiRoute(
-  others: readonly Route[],
+  otherRoutes: readonly Route[],
   { admin }: Pick<Services, "admin">,
   { pathPrefix }: HttpSettings,
 ): Route {
-  let text: string | undefined;
+  let cachedJson: string | undefined;
   const thisRoute: Route = route(
     ["GET"],
     "/openapi.json",
     () => {
-      text ??= JSON.stringify(
-        buildOpenApi([...others, thisRoute], { version: admin.build.version, prefix: pathPrefix }),
+      cachedJson ??= JSON.stringify(
+        buildOpenApi([...otherRoutes, thisRoute], {
+          version: admin.build.version,
+          prefix: pathPrefix,
+        }),
       );
-      return jsonResponse(text, JSON_TYPE.metric);
+      return jsonResponse(cachedJson, JSON_TYPE.metric);
     },
     {
       ...STATUS_GROUP,

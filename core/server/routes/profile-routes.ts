@@ -23,9 +23,9 @@ const PROFILE_PARAMETERS = [
   parameter("debug", "`heap`: 1 gives text.", { type: "integer" }),
 ];
 
-const SECONDS_DEFAULT = 30;
+const DEFAULT_PROFILE_SECONDS = 30;
 /** The duration is limited because the request stays open throughout. */
-const SECONDS_MAX = 600;
+const MAX_PROFILE_SECONDS = 600;
 
 /** The available profiles and their descriptions. */
 const PROFILES = {
@@ -47,18 +47,18 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
 
 export function profileRoutes(profiler: Profiler, services: Services): Route[] {
   const { clock, codecs, commandLine = [] } = services;
-  let busy = false;
+  let isCpuProfileRunning = false;
 
   async function profile(call: RouteCall): Promise<Response> {
     const seconds = parseSeconds(call);
-    if (seconds > SECONDS_MAX) {
-      return textResponse(400, `seconds must be at most ${SECONDS_MAX}, got ${seconds}\n`);
+    if (seconds > MAX_PROFILE_SECONDS) {
+      return textResponse(400, `seconds must be at most ${MAX_PROFILE_SECONDS}, got ${seconds}\n`);
     }
-    if (busy) {
+    if (isCpuProfileRunning) {
       const text = "Could not enable CPU profiling: cpu profiling already in use\n";
       return textResponse(500, text);
     }
-    busy = true;
+    isCpuProfileRunning = true;
     try {
       const time = clock.now();
       const startMs = clock.ticksMs();
@@ -78,15 +78,17 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
         period: { type: ["cpu", "nanoseconds"], value: periodNs },
       });
     } finally {
-      busy = false;
+      isCpuProfileRunning = false;
     }
   }
 
-  async function heap({ request }: RouteCall): Promise<Response> {
+  async function handleHeapProfile({ request }: RouteCall): Promise<Response> {
     const params = parseRequestUrl(request).searchParams;
-    const { sizes, objects } = await profiler.heap({ collect: isSet(params.get("gc")) });
+    const { sizes, objects } = await profiler.heap({
+      collect: isPositiveInteger(params.get("gc")),
+    });
     const sorted = [...objects].sort(([, a], [, b]) => b - a);
-    if (isSet(params.get("debug"))) {
+    if (isPositiveInteger(params.get("debug"))) {
       const lines = [...Object.entries(sizes), ["", ""], ...sorted];
       return textResponse(
         200,
@@ -119,7 +121,7 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
       case "cmdline":
         return textResponse(200, commandLine.join("\0"));
       case "heap":
-        return heap(call);
+        return handleHeapProfile(call);
       case "profile":
         return profile(call);
     }
@@ -128,7 +130,7 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
   }
 
   return [
-    route(["GET"], "/debug/pprof/", index, {
+    route(["GET"], "/debug/pprof/", renderIndexPage, {
       ...OPERATOR_GROUP,
       summary: "Lists the available profiles.",
       responses: { 200: { text: "An HTML index.", type: "text/html" } },
@@ -166,14 +168,14 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
 function parseSeconds({ request }: RouteCall): number {
   const text = parseRequestUrl(request).searchParams.get("seconds") ?? "";
   const seconds = /^\+?\d{1,15}$/.test(text) ? Number(text) : 0;
-  return seconds > 0 ? seconds : SECONDS_DEFAULT;
+  return seconds > 0 ? seconds : DEFAULT_PROFILE_SECONDS;
 }
 
-function isSet(text: string | null): boolean {
+function isPositiveInteger(text: string | null): boolean {
   return text !== null && /^[1-9]\d*$/.test(text);
 }
 
-function index(): Response {
+function renderIndexPage(): Response {
   const rows = Object.entries(PROFILES).map(
     ([name, what]) => `<tr><td><a href="${name}">${name}</a></td><td>${what}</td></tr>`,
   );

@@ -30,7 +30,11 @@ interface PushInput {
   readonly body: string | Uint8Array | ReadableStream<Uint8Array>;
 }
 
-function serve(settings: Partial<HttpSettings> = {}, limits: Partial<Limits> = {}) {
+/**
+ * Creates an app with a fake ingester. `push` sends a body, `stored` collects the accepted streams,
+ * and setting `slow.until` keeps pushes in flight.
+ */
+function createPushApp(settings: Partial<HttpSettings> = {}, limits: Partial<Limits> = {}) {
   const clock = new SimClock();
   const metrics = new Metrics();
   const stored: PushStream[] = [];
@@ -99,6 +103,7 @@ const randomBytes = (size: number, seed: number) => {
   });
 };
 
+/** Bodies that must be rejected, by case name. `text` matches the expected error message. */
 const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegExp }>> = {
   "json: an empty body": { body: "", text: /the body ends there/ },
   "json: a string": { body: '"x"', text: /expected \{ of a push/ },
@@ -316,7 +321,7 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
 
 for (const [name, { text, ...input }] of Object.entries(INVALID_BODIES)) {
   test(`${name} is rejected with 400`, async () => {
-    const { push, stored } = serve();
+    const { push, stored } = createPushApp();
     const reply = await push(input);
     assert.equal(reply.status, 400, reply.text);
     assert.match(reply.text, text);
@@ -335,25 +340,30 @@ test("size limits apply to compressed and decompressed bodies in every encoding"
     { ...otlp, body: lz4Frame(utf8(body), 4), encoding: "lz4", size: body.length },
   ];
   for (const { size, ...input } of cases) {
-    const at = await serve({ pushDecompressedBytesMax: size }).push(input);
+    const at = await createPushApp({ pushDecompressedBytesMax: size }).push(input);
     assert.equal(at.status, 204, `${input.encoding}: ${at.text}`);
-    const over = await serve({ pushDecompressedBytesMax: size - 1 }).push(input);
+    const over = await createPushApp({ pushDecompressedBytesMax: size - 1 }).push(input);
     const text = `request body too large: over ${size - 1} bytes decompressed, limit ${size - 1} (distributor.max_decompressed_size)`;
     assert.deepEqual([over.status, over.text.trim()], [413, text], `${input.encoding}`);
   }
   const bomb = { ...otlp, body: zstd, encoding: "zstd" };
-  assert.equal((await serve({ pushDecompressedBytesMax: 65_535 }).push(bomb)).status, 413);
+  assert.equal((await createPushApp({ pushDecompressedBytesMax: 65_535 }).push(bomb)).status, 413);
 
   const message = encodePush(new ProtoWriter().string(1, '{a="b"}').string(9, "z".repeat(5000)));
   const proto = { type: PROTO_TYPE, body: snappy(message) };
-  assert.equal((await serve({ pushDecompressedBytesMax: message.length }).push(proto)).status, 204);
-  const over = await serve({ pushDecompressedBytesMax: message.length - 1 }).push(proto);
+  assert.equal(
+    (await createPushApp({ pushDecompressedBytesMax: message.length }).push(proto)).status,
+    204,
+  );
+  const over = await createPushApp({ pushDecompressedBytesMax: message.length - 1 }).push(proto);
   assert.equal(over.status, 413);
   assert.match(over.text, /request body too large: \d+ bytes decompressed, limit \d+/);
 
-  const plain = await serve({ pushBytesMax: VALID_BODY.length }).push({ body: VALID_BODY });
+  const plain = await createPushApp({ pushBytesMax: VALID_BODY.length }).push({ body: VALID_BODY });
   assert.equal(plain.status, 204);
-  const large = await serve({ pushBytesMax: VALID_BODY.length - 1 }).push({ body: VALID_BODY });
+  const large = await createPushApp({ pushBytesMax: VALID_BODY.length - 1 }).push({
+    body: VALID_BODY,
+  });
   assert.deepEqual(
     [large.status, large.text],
     [
@@ -372,7 +382,7 @@ const ZSTD_OF_ZEROS = [
 test("a stream with 100,000 labels is rejected quickly, with a short error message", async () => {
   const labels = Object.fromEntries(Array.from({ length: 100_000 }, (_, i) => [`label_${i}`, "v"]));
   const body = JSON.stringify({ streams: [{ stream: labels, values: [["1", "x"]] }] });
-  const { push } = serve();
+  const { push } = createPushApp();
   const start = cpuUsage();
   const { status, text } = await push({ body });
   assert.equal(status, 400);
@@ -387,7 +397,7 @@ test("an OTLP record with 100,000 attributes is rejected, and the other record i
   const attributes = Array.from({ length: 100_000 }, (_, i) => ({ key: `attribute.${i}`, value }));
   const record = JSON.stringify({ timeUnixNano: "1", body: { stringValue: "x" }, attributes });
   const limits = { rejectOldSamples: false, allowStructuredMetadata: true };
-  const { push, stored } = serve({}, limits);
+  const { push, stored } = createPushApp({}, limits);
   const plain = '{"timeUnixNano":"2","body":{"stringValue":"y"}}';
   const { status, text } = await push({ path: OTLP, body: otlpBody(`${record},${plain}`) });
   assert.equal(status, 200, text);
@@ -406,7 +416,7 @@ test("a push of 100,000 mostly invalid streams gets an error message of bounded 
       values: [["1", "l"]],
     };
   });
-  const { push, stored } = serve({}, { maxLabelNameLength: 19, rejectOldSamples: false });
+  const { push, stored } = createPushApp({}, { maxLabelNameLength: 19, rejectOldSamples: false });
   const { status, text } = await push({ body: JSON.stringify({ streams }) });
   assert.equal(status, 400);
   assert.match(text, /; 99899 other errors\n$/);
@@ -441,7 +451,7 @@ test("randomly corrupted bodies never cause a server error", async () => {
         .take(),
     },
   ];
-  const { push } = serve({}, { rejectOldSamples: false, allowStructuredMetadata: true });
+  const { push } = createPushApp({}, { rejectOldSamples: false, allowStructuredMetadata: true });
   const seed = 20_231_114;
   for (const input of bodies) {
     const bytes =
@@ -466,7 +476,7 @@ test("a client that stops sending is cut off, and its connection closed", async 
     ["/loki/api/v1/format_query", JSON_TYPE],
     ["/log_level", form],
   ] as const) {
-    const { push, clock, metrics } = serve({ readTimeoutMs: 5000 });
+    const { push, clock, metrics } = createPushApp({ readTimeoutMs: 5000 });
     let sent = false;
     const body = new ReadableStream<Uint8Array>({
       pull(controller) {
@@ -491,7 +501,10 @@ test("a client that stops sending is cut off, and its connection closed", async 
 });
 
 test("pushes over the in-flight limit get 503 until there is capacity again", async () => {
-  const { push, slow, metrics } = serve({ pushesInflightMax: 2 }, { rejectOldSamples: false });
+  const { push, slow, metrics } = createPushApp(
+    { pushesInflightMax: 2 },
+    { rejectOldSamples: false },
+  );
   let release = () => {};
   slow.until = new Promise((resolve) => {
     release = resolve;
@@ -513,7 +526,7 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   const line = "x".repeat(1000);
   const body = `{"streams":[{"stream":{"a":"b"},"values":[["1","${line}"]]}]}`;
   const max = 2 * body.length + 100;
-  const { push, slow } = serve({ pushBytesInflightMax: max }, { rejectOldSamples: false });
+  const { push, slow } = createPushApp({ pushBytesInflightMax: max }, { rejectOldSamples: false });
   let release = () => {};
   slow.until = new Promise((resolve) => {
     release = resolve;

@@ -15,7 +15,7 @@ import type { PushStream } from "../../model/push.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
 import { createHttpApp } from "./app.ts";
 
-const NOW = 1_700_000_000;
+const NOW_SECONDS = 1_700_000_000;
 
 interface BodyFormat {
   readonly path: string;
@@ -26,7 +26,7 @@ interface BodyFormat {
   readonly framed: boolean;
 }
 
-function serve() {
+function createPushApp() {
   const stored: PushStream[] = [];
   const pusher = {
     push: async (_: unknown, streams: readonly PushStream[]) => void stored.push(...streams),
@@ -61,25 +61,25 @@ function serve() {
   return { push, lines };
 }
 
-const entry = (line: string) =>
+const encodeProtoEntry = (line: string) =>
   new ProtoWriter()
-    .message(1, new ProtoWriter().uint(1, NOW).uint(2, 5))
+    .message(1, new ProtoWriter().uint(1, NOW_SECONDS).uint(2, 5))
     .string(2, line)
     .message(3, new ProtoWriter().string(1, "k").string(2, "v"));
-const stream = (labels: string, line: string) =>
-  new ProtoWriter().string(1, labels).message(2, entry(line));
-const proto = new ProtoWriter()
-  .message(1, stream('{a="b"}', "first"))
-  .message(1, stream('{a="c", d="é"}', "second"))
+const encodeProtoStream = (labels: string, line: string) =>
+  new ProtoWriter().string(1, labels).message(2, encodeProtoEntry(line));
+const PROTOBUF_BODY = new ProtoWriter()
+  .message(1, encodeProtoStream('{a="b"}', "first"))
+  .message(1, encodeProtoStream('{a="c", d="é"}', "second"))
   .take();
-const json = utf8(
-  `{"streams":[{"stream":{"a":"b"},"values":[["${NOW}000000005","first",{"k":"v"}]]},{"stream":{"a":"\\u0063"},"values":[["${NOW}000000005","sec\\u006fnd"]]}]}`,
+const JSON_BODY = utf8(
+  `{"streams":[{"stream":{"a":"b"},"values":[["${NOW_SECONDS}000000005","first",{"k":"v"}]]},{"stream":{"a":"\\u0063"},"values":[["${NOW_SECONDS}000000005","sec\\u006fnd"]]}]}`,
 );
-const legacy = utf8(
+const LEGACY_JSON_BODY = utf8(
   '{"streams":[{"labels":"{a=\\"b\\"}","entries":[{"ts":"2023-11-14T22:13:20.000000005Z","line":"first"}]},{"labels":"{a=\\"c\\"}","entries":[{"ts":"2023-11-14T22:13:20+01:00","line":"second"}]}]}',
 );
-const time = `"timeUnixNano":"${NOW}000000005"`;
-const otlpJson = utf8(
+const time = `"timeUnixNano":"${NOW_SECONDS}000000005"`;
+const OTLP_JSON_BODY = utf8(
   `{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"s"}}]},"scopeLogs":[{"scope":{"name":"n"},"logRecords":[{${time},"severityNumber":9,"body":{"stringValue":"first"},"attributes":[{"key":"m","value":{"kvlistValue":{"values":[{"key":"i","value":{"intValue":"7"}}]}}}]},{${time},"traceId":"00ff","body":{"arrayValue":{"values":[{"boolValue":true}]}}}]}]}]}`,
 );
 const attribute = (key: string, value: ProtoWriter) =>
@@ -87,7 +87,7 @@ const attribute = (key: string, value: ProtoWriter) =>
 /** Prepends an OTLP log record's timestamp, which is field 1 of type fixed64. */
 const withTimestampField = (writer: ProtoWriter) => {
   const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(NOW) * 1_000_000_000n, true);
+  new DataView(bytes.buffer).setBigUint64(0, BigInt(NOW_SECONDS) * 1_000_000_000n, true);
   return Uint8Array.of((1 << 3) | 1, ...bytes, ...writer.take());
 };
 const record = withTimestampField(
@@ -103,7 +103,7 @@ const record = withTimestampField(
     )
     .bytes(9, Uint8Array.of(1, 2)),
 );
-const otlpProto = new ProtoWriter()
+const OTLP_PROTOBUF_BODY = new ProtoWriter()
   .message(
     1,
     new ProtoWriter()
@@ -125,17 +125,21 @@ const withEncoding = (format: BodyFormat, encoding: string, bytes: Uint8Array): 
   bytes,
   framed: true,
 });
-const plain: Readonly<Record<string, BodyFormat>> = {
-  json: { path: PUSH, type: JSON_TYPE, bytes: json, framed: true },
-  "legacy json": { path: "/api/prom/push", type: JSON_TYPE, bytes: legacy, framed: true },
-  protobuf: { path: PUSH, type: PROTO_TYPE, bytes: snappyEncodeBlock(proto), framed: true },
-  "otlp json": { path: OTLP, type: JSON_TYPE, bytes: otlpJson, framed: true },
-  "otlp protobuf": { path: OTLP, type: PROTO_TYPE, bytes: otlpProto, framed: false },
+const BASE_FORMATS: Readonly<Record<string, BodyFormat>> = {
+  json: { path: PUSH, type: JSON_TYPE, bytes: JSON_BODY, framed: true },
+  "legacy json": { path: "/api/prom/push", type: JSON_TYPE, bytes: LEGACY_JSON_BODY, framed: true },
+  protobuf: { path: PUSH, type: PROTO_TYPE, bytes: snappyEncodeBlock(PROTOBUF_BODY), framed: true },
+  "otlp json": { path: OTLP, type: JSON_TYPE, bytes: OTLP_JSON_BODY, framed: true },
+  "otlp protobuf": { path: OTLP, type: PROTO_TYPE, bytes: OTLP_PROTOBUF_BODY, framed: false },
 };
+/**
+ * Every base format, alone and with two content encodings. Each body holds two lines, except for
+ * OTLP protobuf, which holds one.
+ */
 const FORMATS: Readonly<Record<string, BodyFormat>> = {
-  ...plain,
+  ...BASE_FORMATS,
   ...Object.fromEntries(
-    Object.entries(plain).flatMap(([name, format]) => [
+    Object.entries(BASE_FORMATS).flatMap(([name, format]) => [
       [`gzip of ${name}`, withEncoding(format, "gzip", gzipSync(format.bytes))],
       format.path === OTLP
         ? [`lz4 of ${name}`, withEncoding(format, "lz4", lz4Frame(format.bytes, 4))]
@@ -146,7 +150,7 @@ const FORMATS: Readonly<Record<string, BodyFormat>> = {
 
 for (const [name, format] of Object.entries(FORMATS)) {
   test(`${name}, cut at every byte, is rejected and stores nothing`, async () => {
-    const { push, lines } = serve();
+    const { push, lines } = createPushApp();
     for (let size = 0; size < format.bytes.length; size++) {
       const { status, text } = await push(format, format.bytes.subarray(0, size));
       if (!format.framed && status === 204) continue;
@@ -158,7 +162,7 @@ for (const [name, format] of Object.entries(FORMATS)) {
   });
 
   test(`${name} with any byte changed causes no server error`, async () => {
-    const { push, lines } = serve();
+    const { push, lines } = createPushApp();
     for (let offset = 0; offset < format.bytes.length; offset++) {
       for (const bits of [0x01, 0x20, 0x80]) {
         const bytes = format.bytes.map((byte, index) => (index === offset ? byte ^ bits : byte));
@@ -179,7 +183,7 @@ for (const [name, format] of Object.entries(FORMATS)) {
 }
 
 test("a body with the wrong content type is rejected or decoded as the declared type", async () => {
-  const { push, lines } = serve();
+  const { push, lines } = createPushApp();
   const all = Object.values(FORMATS);
   for (const format of all) {
     for (const { bytes } of all) {

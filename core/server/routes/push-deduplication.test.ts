@@ -25,7 +25,7 @@ interface Recorded {
   readonly entries: readonly Entry[];
 }
 
-const RUNS = ["push-1", "push-2"].map((name): Recorded => {
+const RECORDED_RUNS = ["push-1", "push-2"].map((name): Recorded => {
   const url = new URL(`../../../fixtures/push/entries/${name}.json`, import.meta.url);
   return JSON.parse(readFileSync(url, "utf8"));
 });
@@ -35,7 +35,7 @@ async function setup(options: InMemoryServerOptions = {}): Promise<InMemoryServe
   return await new InMemoryServer({ ...options, limits }).start();
 }
 
-async function send(
+async function replayPush(
   server: InMemoryServer,
   { body, status }: Recorded["pushes"][number],
 ): Promise<void> {
@@ -76,7 +76,7 @@ function entryKey({ time, labels, line, metadata = {} }: Entry): string {
   return JSON.stringify([time, sorted(labels), line, sorted(metadata)]);
 }
 
-async function check(
+async function assertStoredEntries(
   server: InMemoryServer,
   { entries }: Pick<Recorded, "entries">,
   where: string,
@@ -99,28 +99,28 @@ async function countEntries(server: InMemoryServer): Promise<number> {
 const CHECKPOINT_MS = 2 * DEFAULT_INGESTER.wal.checkpointDurationMs;
 
 /** Chunk size settings that put the entries into one block, many blocks or many chunks. */
-const SIZES = {
+const CHUNK_LAYOUTS = {
   "one block": { chunkBlockSize: 1 << 18, chunkTargetSize: 1 << 20 },
   "many blocks": { chunkBlockSize: 60, chunkTargetSize: 1 << 20 },
   "many chunks": { chunkBlockSize: 60, chunkTargetSize: 150 },
 };
 
-for (const [sizes, ingester] of Object.entries(SIZES)) {
-  for (const [index, run] of RUNS.entries()) {
+for (const [sizes, ingester] of Object.entries(CHUNK_LAYOUTS)) {
+  for (const [index, run] of RECORDED_RUNS.entries()) {
     test(`run ${index + 1}, ${sizes}: the entries are Loki's in memory, after a restart, after a flush`, async () => {
       const server = await setup({ ingester });
-      for (const push of run.pushes) await send(server, push);
-      await check(server, run, "in memory");
+      for (const push of run.pushes) await replayPush(server, push);
+      await assertStoredEntries(server, run, "in memory");
       await server.restart();
-      await check(server, run, "after a restart");
+      await assertStoredEntries(server, run, "after a restart");
       await server.clock.advance(CHECKPOINT_MS);
       await server.restart();
-      await check(server, run, "after a restart from a checkpoint");
+      await assertStoredEntries(server, run, "after a restart from a checkpoint");
       // Agents resend unacknowledged pushes.
-      for (const push of run.pushes) await send(server, push);
-      await check(server, run, "sent twice");
+      for (const push of run.pushes) await replayPush(server, push);
+      await assertStoredEntries(server, run, "sent twice");
       await server.flush();
-      await check(server, run, "after a flush");
+      await assertStoredEntries(server, run, "after a flush");
     });
 
     test(`run ${index + 1}, ${sizes}: the entries match Loki's when spread over memory and store`, async () => {
@@ -128,11 +128,11 @@ for (const [sizes, ingester] of Object.entries(SIZES)) {
       for (const [pushIndex, push] of run.pushes.entries()) {
         if (pushIndex % 7 === 6) await server.flush();
         if (pushIndex % 11 === 10) await server.restart();
-        await send(server, push);
+        await replayPush(server, push);
         // Resend entries that may have been flushed already.
-        if (pushIndex % 5 === 4) await send(server, run.pushes[pushIndex - 3]!);
+        if (pushIndex % 5 === 4) await replayPush(server, run.pushes[pushIndex - 3]!);
       }
-      await check(server, run, "in store and memory");
+      await assertStoredEntries(server, run, "in store and memory");
     });
   }
 }
@@ -157,7 +157,10 @@ function entryArbitrary() {
 }
 
 test("entries are deduplicated by timestamp, line and metadata across flushes and restarts", async () => {
-  const sizes = fc.constantFrom(...Object.values(SIZES), { chunkBlockSize: 8, chunkTargetSize: 0 });
+  const sizes = fc.constantFrom(...Object.values(CHUNK_LAYOUTS), {
+    chunkBlockSize: 8,
+    chunkTargetSize: 0,
+  });
   await fc.assert(
     fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 14 }), sizes, async (steps, ingester) => {
       const server = await setup({ ingester });
@@ -174,10 +177,13 @@ test("entries are deduplicated by timestamp, line and metadata across flushes an
             want.set(entryKey(entry), entry);
             return [time, line, metadata];
           });
-          await send(server, { body: { streams: [{ stream: labels, values }] }, status: 204 });
+          await replayPush(server, {
+            body: { streams: [{ stream: labels, values }] },
+            status: 204,
+          });
         }
       }
-      await check(server, { entries: [...want.values()] }, JSON.stringify(steps));
+      await assertStoredEntries(server, { entries: [...want.values()] }, JSON.stringify(steps));
     }),
     { seed: 11, numRuns: rounds(60) },
   );

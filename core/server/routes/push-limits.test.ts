@@ -17,10 +17,15 @@ import type { Limits } from "../../model/limits.ts";
 const filler = (size: number) => "x".repeat(size);
 const now = String(START);
 /** Builds a push with one line of `size` bytes. */
-const line = (size: number) => [stream({ app: "x" }, [now, filler(size)])];
-const streams = (count: number) =>
+const singleLinePush = (size: number) => [stream({ app: "x" }, [now, filler(size)])];
+const multiStreamPush = (count: number) =>
   Array.from({ length: count }, (_, index) => stream({ app: `a${index}` }, [now, "l"]));
 
+/**
+ * The test case for one limit. `push(size)` builds a push in which the limited quantity (bytes,
+ * streams, seconds of age, missing labels, and so on) equals `size`. `status`, `text` and the
+ * discard `reason` are expected at `maxAccepted + 1`.
+ */
 interface Case {
   readonly limits: Partial<Limits>;
   readonly cluster?: Parameters<typeof createPushServer>[1];
@@ -46,14 +51,14 @@ const secondsAfter = (seconds: number) => String(START + BigInt(seconds) * SECON
 
 /** Uses up the burst, then advances the clock by one second. */
 async function exhaustBurst({ push, clock }: PushServer): Promise<void> {
-  assert.equal((await push(...line(100))).status, 204);
+  assert.equal((await push(...singleLinePush(100))).status, 204);
   await clock.advance(1000);
 }
 
 const CASES: Readonly<Record<string, Case>> = {
   ingestion_burst_size_mb: {
     limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100 },
-    push: line,
+    push: singleLinePush,
     maxAccepted: 100,
     status: 429,
     text: rateLimitMessage(10, 1, 101),
@@ -68,7 +73,7 @@ const CASES: Readonly<Record<string, Case>> = {
     },
     cluster: { distributors: 2 },
     before: exhaustBurst,
-    push: line,
+    push: singleLinePush,
     maxAccepted: 50,
     status: 429,
     text: rateLimitMessage(50, 1, 51),
@@ -79,7 +84,7 @@ const CASES: Readonly<Record<string, Case>> = {
     limits: { ingestionRateBytes: 50, ingestionBurstBytes: 100 },
     cluster: { distributors: 2 },
     before: exhaustBurst,
-    push: line,
+    push: singleLinePush,
     maxAccepted: 25,
     status: 429,
     text: rateLimitMessage(25, 1, 26),
@@ -97,7 +102,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   per_stream_rate_limit_burst: {
     limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 100 },
-    push: line,
+    push: singleLinePush,
     maxAccepted: 100,
     status: 429,
     text: streamRateMessage(101),
@@ -107,7 +112,7 @@ const CASES: Readonly<Record<string, Case>> = {
   per_stream_rate_limit: {
     limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 100 },
     before: exhaustBurst,
-    push: line,
+    push: singleLinePush,
     maxAccepted: 10,
     status: 429,
     text: streamRateMessage(11),
@@ -116,7 +121,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   max_streams_per_user: {
     limits: { maxStreamsPerUser: 3 },
-    push: streams,
+    push: multiStreamPush,
     maxAccepted: 3,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
@@ -125,7 +130,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   max_global_streams_per_user: {
     limits: { maxGlobalStreamsPerUser: 4 },
-    push: streams,
+    push: multiStreamPush,
     maxAccepted: 4,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
@@ -135,7 +140,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "max_global_streams_per_user, shared by four ingesters with three replicas": {
     limits: { maxGlobalStreamsPerUser: 8 },
     cluster: { ingesters: 4, replicationFactor: 3 },
-    push: streams,
+    push: multiStreamPush,
     maxAccepted: 6,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
@@ -144,7 +149,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   "max_streams_per_user below the share of the global limit": {
     limits: { maxStreamsPerUser: 2, maxGlobalStreamsPerUser: 8 },
-    push: streams,
+    push: multiStreamPush,
     maxAccepted: 2,
     status: 429,
     text: STREAM_LIMIT_MESSAGE,
@@ -199,7 +204,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   max_line_size: {
     limits: { maxLineSize: 64 },
-    push: line,
+    push: singleLinePush,
     maxAccepted: 64,
     status: 400,
     text: `Max entry size '64' bytes exceeded for stream '{app="x"}' while adding an entry with length '65' bytes`,
@@ -340,7 +345,7 @@ test("a limit of 0 means unlimited", async () => {
   );
   const response = await createPushServer(unlimited).push(
     stream(labels, ["1", filler(300_000), metadata]),
-    ...streams(6000),
+    ...multiStreamPush(6000),
   );
   assert.deepEqual(response, { status: 204, text: "" });
 });
@@ -376,23 +381,23 @@ test("block_ingestion_until rejects pushes until that time, or silently discards
   const until = { blockIngestionUntilMs: Number(START / 1_000_000n) + 60_000 };
   const server = createPushServer(until);
   const text = `ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'\n`;
-  assert.deepEqual(await server.push(...line(7)), { status: 260, text });
+  assert.deepEqual(await server.push(...singleLinePush(7)), { status: 260, text });
   await server.clock.advance(59_999);
-  assert.equal((await server.push(...line(7))).status, 260);
+  assert.equal((await server.push(...singleLinePush(7))).status, 260);
   await server.clock.advance(1);
-  assert.equal((await server.push(...line(7))).status, 204);
+  assert.equal((await server.push(...singleLinePush(7))).status, 204);
   assert.deepEqual(server.samples(/^loki_discarded_bytes/), [
     'loki_discarded_bytes_total{reason="blocked_ingestion",tenant="t"} 14',
   ]);
   const silent = createPushServer({ ...until, blockIngestionStatusCode: 200 });
-  assert.deepEqual(await silent.push(...line(7)), { status: 204, text: "" });
+  assert.deepEqual(await silent.push(...singleLinePush(7)), { status: 204, text: "" });
   assert.deepEqual(silent.samples(/^loki_ingester_streams_created/), []);
 });
 
 test("simulated_push_latency delays the response", async () => {
   const { push, clock } = createPushServer({ simulatedPushLatencyMs: 500 });
   let responded = false;
-  const response = push(...line(1)).then(() => {
+  const response = push(...singleLinePush(1)).then(() => {
     responded = true;
   });
   await clock.advance(499);

@@ -1,6 +1,8 @@
 /**
- * Tests the ingestion features of Loki 3.x: stream policies, enforced labels, field discovery and
- * time sharding.
+ * Tests the ingestion features of Loki 3.x. A stream policy is a named group of streams, chosen by
+ * selector, that can be blocked or required to have certain labels. Field discovery copies values
+ * into structured metadata. Time sharding moves old lines into separate hourly streams, so that
+ * they are not rejected as out of order. Status 260 is Loki's default for blocked ingestion.
  */
 
 import assert from "node:assert/strict";
@@ -17,17 +19,17 @@ import type { Matcher } from "../../model/matcher.ts";
 const now = String(START);
 const MINUTE_MS = 60_000;
 
-const policy = (name: string, priority: number, matcher: Partial<Matcher>): StreamPolicy => ({
+const createPolicy = (name: string, priority: number, matcher: Partial<Matcher>): StreamPolicy => ({
   name,
   priority,
   selector: [{ name: "team", op: "=", value: "", ...matcher }],
 });
 const MAPPING = [
-  policy("finance", 1, { value: "money" }),
-  policy("audit", 2, { name: "audit", value: "yes" }),
-  policy("beta", 1, { op: "=~", value: "mon.*" }),
+  createPolicy("finance", 1, { value: "money" }),
+  createPolicy("audit", 2, { name: "audit", value: "yes" }),
+  createPolicy("beta", 1, { op: "=~", value: "mon.*" }),
 ];
-const policies = (overrides: Partial<StreamPolicies>): Partial<Limits> => ({
+const limitsWithPolicies = (overrides: Partial<StreamPolicies>): Partial<Limits> => ({
   policies: {
     mapping: MAPPING,
     enforcedLabels: new Map(),
@@ -38,7 +40,9 @@ const policies = (overrides: Partial<StreamPolicies>): Partial<Limits> => ({
 
 test("block_ingestion_policy_until: streams of the policy are rejected until then, others stored", async () => {
   const until = Number(START / 1_000_000n) + MINUTE_MS;
-  const server = createPushServer(policies({ blockedUntilMs: new Map([["audit", until]]) }));
+  const server = createPushServer(
+    limitsWithPolicies({ blockedUntilMs: new Map([["audit", until]]) }),
+  );
   const streams = [
     stream({ team: "money" }, [now, "ok"]),
     // This stream matches several policies, and the highest priority wins.
@@ -69,7 +73,7 @@ test("block_ingestion_policy_until: streams of the policy are rejected until the
 test("block_ingestion_policy_until with status 200 discards silently", async () => {
   const blockedUntilMs = new Map([["*", Date.UTC(9999, 11, 31)]]);
   const server = createPushServer({
-    ...policies({ blockedUntilMs }),
+    ...limitsWithPolicies({ blockedUntilMs }),
     blockIngestionStatusCode: 200,
   });
   const reply = await server.push(
@@ -86,7 +90,10 @@ test("policy_enforced_labels requires both the global labels and those of the st
     ["*", ["team"]],
     ["beta", ["zone"]],
   ]);
-  const server = createPushServer({ ...policies({ enforcedLabels }), enforcedLabels: ["app"] });
+  const server = createPushServer({
+    ...limitsWithPolicies({ enforcedLabels }),
+    enforcedLabels: ["app"],
+  });
   const pushError = async (labels: Record<string, string>) =>
     (await server.push(stream(labels, [now, "l"]))).text;
   const missing = (names: string, labelText: string, name: string) =>
@@ -268,11 +275,14 @@ test("OTLP pushes have the same limits and get OTLP error responses", async () =
     text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'",
     discarded: counted("blocked_ingestion"),
   });
-  assert.deepEqual(await send(policies({ blockedUntilMs: new Map([["*", until]]) }), "line"), {
-    status: 260,
-    text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: '')",
-    discarded: counted("blocked_ingestion_policy"),
-  });
+  assert.deepEqual(
+    await send(limitsWithPolicies({ blockedUntilMs: new Map([["*", until]]) }), "line"),
+    {
+      status: 260,
+      text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: '')",
+      discarded: counted("blocked_ingestion_policy"),
+    },
+  );
   const rate = { ingestionRateBytes: 1, ingestionBurstBytes: 1 };
   assert.deepEqual([(await send(rate, "line")).status, (await send(rate, "")).status], [429, 204]);
 });

@@ -1,6 +1,6 @@
 /** The push routes: `/loki/api/v1/push`, its legacy path, and OTLP. */
 import type { Distributor } from "../../ingest/distributor/distributor.ts";
-import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
+import { IDEMPOTENCY_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import { InflightPushLimiter } from "../http/inflight-push-limiter.ts";
 import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
 import { type Route, type RouteCall, type RouteDoc, route } from "../http/route.ts";
@@ -41,7 +41,7 @@ export function pushRoutes(
 
   async function push({ request }: RouteCall): Promise<Response> {
     const tenant = resolveTenant(request.headers.get(TENANT_HEADER), settings);
-    const id = request.headers.get(BATCH_HEADER);
+    const id = request.headers.get(IDEMPOTENCY_HEADER);
     await withPushBody(request, pushDeps, (body) =>
       deduplicator.once({ tenant, id, bytes: body.bytes }, () => distributor.push(tenant, body)),
     );

@@ -1,6 +1,7 @@
 /**
  * Tests every query limit just under, at and over its value, checking the status and Loki's
- * message. Errors from downstream of the frontend end with a newline; the frontend's own do not.
+ * message. As in Loki, messages that its queriers produce end with a newline, and those of its
+ * query frontend do not.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +9,7 @@ import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.t
 import type { Limits } from "../../model/limits.ts";
 
 const SECOND = 1_000_000_000n;
-const STREAMS = 8;
+const STREAM_COUNT = 8;
 const LINE = "x".repeat(512);
 
 /** Returns the `end` parameter for a range that lasts `seconds`. */
@@ -20,6 +21,11 @@ interface TestRequest {
   readonly params: Readonly<Record<string, string>>;
 }
 
+/**
+ * The test case for one limit. `buildRequest(size)` returns a request and the limits to run it
+ * under. The meaning of `size` depends on the case: seconds, series, bytes over the limit, or 1 to
+ * switch a feature off. `status` and `text` are expected at `maxAccepted + 1`.
+ */
 interface Case {
   readonly buildRequest: (size: number) => TestRequest;
   /** The largest accepted size. */
@@ -41,7 +47,7 @@ async function setup(
   const http = { authEnabled: true, multiTenantQueries: true };
   const server = await new InMemoryServer({ limits, tenants, http }).start();
   for (const tenant of ["a", "b"]) {
-    for (let index = 0; index < STREAMS; index++) {
+    for (let index = 0; index < STREAM_COUNT; index++) {
       await server.push({ app: `a${index}`, zone: "z" }, [[index, LINE]], tenant);
     }
   }
@@ -49,34 +55,34 @@ async function setup(
   return server;
 }
 
-const range = (query: string, limits: Partial<Limits>, params = {}): TestRequest => ({
+const rangeRequest = (query: string, limits: Partial<Limits>, params = {}): TestRequest => ({
   path: "query_range",
   limits,
   params: { query, step: "60", ...params },
 });
-const instant = (query: string, limits: Partial<Limits>): TestRequest => ({
+const instantRequest = (query: string, limits: Partial<Limits>): TestRequest => ({
   path: "query",
   limits,
   params: { query, time: String(START + 30n * SECOND) },
 });
 
-const TOO_LONG =
+const RANGE_TOO_LONG_MESSAGE =
   "the query time range exceeds the limit (query length: 1h0m1s, limit: 1h); shorten the range or raise limits_config.max_query_length";
-const HOUR_MAX = { maxQueryLengthMs: 3_600_000, volumeEnabled: true };
+const ONE_HOUR_LIMITS = { maxQueryLengthMs: 3_600_000, volumeEnabled: true };
 /** Creates a max_query_length case for a route. The size is the range in seconds. */
 const queryLengthCase = (path: string, params = {}): Case => ({
   buildRequest: (seconds) => ({
     path,
-    limits: HOUR_MAX,
+    limits: ONE_HOUR_LIMITS,
     params: { ...params, ...endAfter(seconds) },
   }),
   maxAccepted: 3600,
   status: 400,
-  text: TOO_LONG,
+  text: RANGE_TOO_LONG_MESSAGE,
 });
-const TOTAL_BYTES = STREAMS * LINE.length;
+const TOTAL_BYTES = STREAM_COUNT * LINE.length;
 /** Returns a regex that matches the first `count` apps. */
-const apps = (count: number) => Array.from({ length: count }, (_, i) => `a${i}`).join("|");
+const appsRegex = (count: number) => Array.from({ length: count }, (_, i) => `a${i}`).join("|");
 
 const CASES: Readonly<Record<string, Case>> = {
   "max_query_length, query_range": queryLengthCase("query_range", { query: '{app="a1"}' }),
@@ -93,41 +99,42 @@ const CASES: Readonly<Record<string, Case>> = {
     query: '{app="a1"}',
   }),
   "max_query_length, a range selector": {
-    buildRequest: (seconds) => instant(`count_over_time({app="a1"}[${seconds}s])`, HOUR_MAX),
+    buildRequest: (seconds) =>
+      instantRequest(`count_over_time({app="a1"}[${seconds}s])`, ONE_HOUR_LIMITS),
     maxAccepted: 3600,
     status: 400,
-    text: `${TOO_LONG}\n`,
+    text: `${RANGE_TOO_LONG_MESSAGE}\n`,
   },
   "max_query_length, the query range plus a range selector": {
     buildRequest: (seconds) =>
-      range(
+      rangeRequest(
         `count_over_time({app="a1"}[${seconds}s])`,
-        { ...HOUR_MAX, splitQueriesByIntervalMs: 0 },
+        { ...ONE_HOUR_LIMITS, splitQueriesByIntervalMs: 0 },
         // Both bounds are multiples of the step.
         { start: String(START - 20n * SECOND), end: String(START + 1780n * SECOND) },
       ),
     maxAccepted: 1800,
     status: 400,
-    text: `${TOO_LONG}\n`,
+    text: `${RANGE_TOO_LONG_MESSAGE}\n`,
   },
   max_query_range: {
     buildRequest: (seconds) =>
-      instant(`rate({app="a1"}[${seconds}s])`, { maxQueryRangeMs: 60_000 }),
+      instantRequest(`rate({app="a1"}[${seconds}s])`, { maxQueryRangeMs: 60_000 }),
     maxAccepted: 60,
     status: 400,
     text: "[interval] value exceeds limit: [1m1s] > [1m]\n",
   },
   "max_query_series, an instant query": {
     buildRequest: (count) =>
-      instant(`count_over_time({app=~"${apps(count)}"}[1m])`, { maxQuerySeries: 5 }),
+      instantRequest(`count_over_time({app=~"${appsRegex(count)}"}[1m])`, { maxQuerySeries: 5 }),
     maxAccepted: 5,
     status: 400,
     text: "maximum of series (5) reached for a single query\n",
   },
   "max_query_series, of all steps together": {
     buildRequest: (count) =>
-      range(
-        `count_over_time({app=~"${apps(count)}"}[1s])`,
+      rangeRequest(
+        `count_over_time({app=~"${appsRegex(count)}"}[1s])`,
         { maxQuerySeries: 5 },
         { step: "1", ...endAfter(60) },
       ),
@@ -137,7 +144,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   max_entries_limit_per_query: {
     buildRequest: (limit) =>
-      range('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) }),
+      rangeRequest('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) }),
     maxAccepted: 10,
     status: 400,
     text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
@@ -145,52 +152,57 @@ const CASES: Readonly<Record<string, Case>> = {
   "max_entries_limit_per_query, ignored by metric queries": {
     buildRequest: (limit) =>
       limit > 10
-        ? range('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) })
-        : range('rate({app="a1"}[1m])', { maxEntriesLimitPerQuery: 10 }, { limit: "5000" }),
+        ? rangeRequest('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) })
+        : rangeRequest('rate({app="a1"}[1m])', { maxEntriesLimitPerQuery: 10 }, { limit: "5000" }),
     maxAccepted: 10,
     status: 400,
     text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
   },
   max_streams_matchers_per_query: {
     buildRequest: (count) =>
-      range(`{app="a1"${', zone="z"'.repeat(count - 1)}}`, { maxStreamsMatchersPerQuery: 3 }),
-    maxAccepted: 3,
-    status: 400,
-    text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
-  },
-  "max_streams_matchers_per_query, of one of two selectors": {
-    buildRequest: (count) =>
-      instant(`rate({app="a1"}[1m]) + rate({app="a1"${', zone="z"'.repeat(count - 1)}}[1m])`, {
+      rangeRequest(`{app="a1"${', zone="z"'.repeat(count - 1)}}`, {
         maxStreamsMatchersPerQuery: 3,
       }),
     maxAccepted: 3,
     status: 400,
     text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
   },
+  "max_streams_matchers_per_query, of one of two selectors": {
+    buildRequest: (count) =>
+      instantRequest(
+        `rate({app="a1"}[1m]) + rate({app="a1"${', zone="z"'.repeat(count - 1)}}[1m])`,
+        {
+          maxStreamsMatchersPerQuery: 3,
+        },
+      ),
+    maxAccepted: 3,
+    status: 400,
+    text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
+  },
   max_chunks_per_query: {
     stored: true,
-    buildRequest: (count) => range(`{app=~"${apps(count)}"}`, { maxChunksPerQuery: 3 }),
+    buildRequest: (count) => rangeRequest(`{app=~"${appsRegex(count)}"}`, { maxChunksPerQuery: 3 }),
     maxAccepted: 3,
     status: 400,
     text: "the query would fetch too many chunks (4 > max_chunks_per_query 3): narrow the time range or the selector\n",
   },
   "max_query_bytes_read, a log query": {
     buildRequest: (excessBytes) =>
-      range('{zone="z"}', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
+      rangeRequest('{zone="z"}', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
     maxAccepted: 0,
     status: 400,
     text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query",
   },
   "max_query_bytes_read, a metric query": {
     buildRequest: (excessBytes) =>
-      instant('rate({zone="z"}[5m])', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
+      instantRequest('rate({zone="z"}[5m])', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
     maxAccepted: 0,
     status: 400,
     text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query",
   },
   max_querier_bytes_read: {
     buildRequest: (excessBytes) =>
-      range('{zone="z"}', { maxQuerierBytesRead: TOTAL_BYTES - excessBytes }),
+      rangeRequest('{zone="z"}', { maxQuerierBytesRead: TOTAL_BYTES - excessBytes }),
     maxAccepted: 0,
     status: 400,
     text: "query too large to execute on a single querier: (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings",
@@ -198,7 +210,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "max_querier_bytes_read, per split of split_queries_by_interval": {
     // The query is split into 4-second intervals, and the largest split has four lines.
     buildRequest: (excessBytes) =>
-      range('{zone="z"}', {
+      rangeRequest('{zone="z"}', {
         maxQuerierBytesRead: 4 * LINE.length - excessBytes,
         splitQueriesByIntervalMs: 4000,
       }),
@@ -208,14 +220,16 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   required_labels: {
     buildRequest: (missing) =>
-      range(['{app="a1", zone="z"}', '{app="a1"}'][missing]!, { requiredLabels: ["zone", "app"] }),
+      rangeRequest(['{app="a1", zone="z"}', '{app="a1"}'][missing]!, {
+        requiredLabels: ["zone", "app"],
+      }),
     maxAccepted: 0,
     status: 400,
     text: "stream selector is missing required matchers [zone], labels present in the query were [app]",
   },
   minimum_labels_number: {
     buildRequest: (missing) =>
-      instant(`rate({app="a1"${', zone="z"'.repeat(3 - missing)}}[1m])`, {
+      instantRequest(`rate({app="a1"${', zone="z"'.repeat(3 - missing)}}[1m])`, {
         minimumLabelsNumber: 3,
       }),
     maxAccepted: 1,
@@ -223,7 +237,7 @@ const CASES: Readonly<Record<string, Case>> = {
     text: "stream selector has less label matchers than required: (present: [app, zone], number_present: 2, required_number_label_matchers: 3)",
   },
   max_query_parallelism: {
-    buildRequest: (reduction) => range('{app="a1"}', { maxQueryParallelism: 2 - reduction }),
+    buildRequest: (reduction) => rangeRequest('{app="a1"}', { maxQueryParallelism: 2 - reduction }),
     maxAccepted: 1,
     status: 429,
     text: "querying is disabled, please contact your Loki operator",
@@ -249,7 +263,8 @@ const CASES: Readonly<Record<string, Case>> = {
     text: "querying is disabled, please contact your Loki operator",
   },
   tsdb_max_query_parallelism: {
-    buildRequest: (reduction) => range('{app="a1"}', { tsdbMaxQueryParallelism: 2 - reduction }),
+    buildRequest: (reduction) =>
+      rangeRequest('{app="a1"}', { tsdbMaxQueryParallelism: 2 - reduction }),
     maxAccepted: 1,
     status: 429,
     text: "querying is disabled, please contact your Loki operator",
@@ -267,7 +282,7 @@ const CASES: Readonly<Record<string, Case>> = {
   volume_max_series: {
     buildRequest: (count) => ({
       path: "index/volume",
-      params: { query: `{app=~"${apps(count)}"}` },
+      params: { query: `{app=~"${appsRegex(count)}"}` },
       limits: { volumeEnabled: true, volumeMaxSeries: 3 },
     }),
     maxAccepted: 3,
@@ -277,7 +292,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "volume_max_series comes before the limit of the request": {
     buildRequest: (count) => ({
       path: "index/volume_range",
-      params: { query: `{app=~"${apps(count)}"}`, limit: "1", step: "60" },
+      params: { query: `{app=~"${appsRegex(count)}"}`, limit: "1", step: "60" },
       limits: { volumeEnabled: true, volumeMaxSeries: 3 },
     }),
     maxAccepted: 3,
@@ -286,7 +301,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   enable_multi_variant_queries: {
     buildRequest: (off) =>
-      instant('variants(rate({app="a1"}[1m])) of ({app="a1"}[1m])', {
+      instantRequest('variants(rate({app="a1"}[1m])) of ({app="a1"}[1m])', {
         enableMultiVariantQueries: off === 0,
       }),
     maxAccepted: 0,

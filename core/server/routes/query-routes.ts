@@ -111,13 +111,15 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
   }
 
   /** Handles `stream=true`, a lokits extension that sends NDJSON during the scan. */
-  async function stream(call: RouteCall, readRequest: ReadRequest): Promise<Response> {
+  async function handleStreaming(call: RouteCall, readRequest: ReadRequest): Promise<Response> {
     const tags = call.request.headers.get("x-query-tags");
     const request = {
       ...parseLinesRequest(readRequest.form, readRequest.now),
       ...(tags && { tags }),
     };
-    const lines = tracker.lines(call, readRequest, request, { strict: isStrict(readRequest.form) });
+    const lines = tracker.streamLines(call, readRequest, request, {
+      strict: isStrict(readRequest.form),
+    });
     const options = {
       categorize: wantsCategorizedLabels(call.request),
       cursor: request.cursor !== undefined,
@@ -127,7 +129,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
 
   async function handleRange(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
-    if (readRequest.form.get("stream") === "true") return await stream(call, readRequest);
+    if (readRequest.form.get("stream") === "true") return await handleStreaming(call, readRequest);
     return await runQuery(call, readRequest, parseRangeRequest(readRequest.form, readRequest.now));
   }
 
@@ -182,7 +184,10 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
   ];
 }
 
-/** Log and metric results differ in content type and trailing newline. */
+/**
+ * Builds the JSON response for a query result, with the exact content type that Loki uses for that
+ * kind of result.
+ */
 export function createQueryResponse(
   response: QueryOutput,
   options: EncodeOptions & { instant?: boolean } = {},
@@ -211,7 +216,10 @@ export function withStrictCheck(
   };
 }
 
-/** Whether the client wants to know where each label came from. */
+/**
+ * Whether the client asks for structured metadata and parsed labels to be listed separately from
+ * stream labels.
+ */
 export function wantsCategorizedLabels({ headers }: Request): boolean {
   const flags = headers.get(ENCODING_FLAGS) ?? "";
   return flags.split(",").some((flag) => flag.trim() === "categorize-labels");

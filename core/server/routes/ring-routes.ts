@@ -1,4 +1,9 @@
-/** Ring status routes, as HTML or JSON. */
+/**
+ * The status pages of the hash rings, as HTML or JSON. A ring lists the processes that run one
+ * role, and a member's tokens are its positions on the ring. GET shows the members, and POST
+ * removes ("forgets") one. For a ring that is not in use, the services provide a string with the
+ * reason instead.
+ */
 import { computeOwnership } from "../../cluster/ring/ownership.ts";
 import { type BodyReadDeps, readForm } from "../http/form.ts";
 import { escapeHtml, STATUS_PAGE_HEADERS } from "../http/html.ts";
@@ -11,7 +16,7 @@ import type { HttpSettings, RingMember, RingView, Services } from "../http/servi
 const FORGET = parameter("forget", "The member to remove from the ring.");
 const TOKENS = parameter("tokens", "`true` shows tokens.", { type: "boolean" });
 
-const RING: RouteDoc = {
+const RING_ROUTE_DOC: RouteDoc = {
   ...MEMBERSHIP_GROUP,
   summary: "Members of a ring, as a page or with `Accept: application/json` as JSON.",
   parameters: [TOKENS, FORGET],
@@ -23,7 +28,7 @@ const RING: RouteDoc = {
 
 export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettings): Route[] {
   return Object.entries(rings).map(([path, ring]) => ({
-    ...RING,
+    ...RING_ROUTE_DOC,
     path,
     errorsEndWithNewline: true,
     methods: {
@@ -34,7 +39,7 @@ export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettin
       POST: (call: RouteCall) =>
         typeof ring === "string"
           ? unusedRingResponse(ring)
-          : forget(ring, call, { clock, settings }),
+          : handleForget(ring, call, { clock, settings }),
     },
   }));
 }
@@ -64,8 +69,8 @@ function unusedRingResponse(reason: string): Response {
 function statusResponse(ring: RingView, request: Request, nowMs: number): Response {
   const members = ring.members();
   if (request.headers.get("accept")?.includes("application/json")) {
-    const shards = members.map(jsonMember);
-    const text = JSON.stringify({ shards, now: isoTime(nowMs) });
+    const shards = members.map(toMemberJson);
+    const text = JSON.stringify({ shards, now: formatIsoTime(nowMs) });
     return jsonResponse(text, JSON_TYPE.metric);
   }
   const withTokens = parseRequestUrl(request).searchParams.get("tokens") === "true";
@@ -79,7 +84,7 @@ function htmlResponse(body: string): Response {
   );
 }
 
-async function forget(
+async function handleForget(
   ring: RingView,
   { request }: RouteCall,
   bodyDeps: BodyReadDeps,
@@ -89,13 +94,13 @@ async function forget(
   return new Response(null, { status: 302, headers: { Location: "#" } });
 }
 
-function jsonMember(member: RingMember): Readonly<Record<string, unknown>> {
+function toMemberJson(member: RingMember): Readonly<Record<string, unknown>> {
   return {
     id: member.id,
     state: member.state,
     address: member.address,
-    timestamp: isoTime(member.heartbeatMs),
-    registered_timestamp: isoTime(member.registeredMs),
+    timestamp: formatIsoTime(member.heartbeatMs),
+    registered_timestamp: formatIsoTime(member.registeredMs),
     zone: member.zone,
     tokens: member.tokens,
   };
@@ -126,8 +131,8 @@ function renderMembers(
       member.zone,
       member.state,
       member.address,
-      isoTime(member.registeredMs),
-      isoTime(member.heartbeatMs),
+      formatIsoTime(member.registeredMs),
+      formatIsoTime(member.heartbeatMs),
       String(member.tokens.length),
       `${(shares[index]! * 100).toFixed(1)}%`,
     ].map((text) => `<td>${escapeHtml(text)}</td>`);
@@ -141,12 +146,12 @@ function renderMembers(
   });
   const head = COLUMNS.map((name) => `<th>${name}</th>`).join("");
   return (
-    `<h1>Ring Status</h1><p>Current time: ${isoTime(nowMs)}</p><form action="" method="POST">` +
+    `<h1>Ring Status</h1><p>Current time: ${formatIsoTime(nowMs)}</p><form action="" method="POST">` +
     `<table border="1"><thead><tr>${head}</tr></thead><tbody>${rows.join("")}</tbody></table></form>`
   );
 }
 
 /** Heartbeats have a resolution of one second, so a zero fraction is omitted. */
-function isoTime(ms: number): string {
+function formatIsoTime(ms: number): string {
   return new Date(ms).toISOString().replace(".000Z", "Z");
 }

@@ -15,36 +15,36 @@ import { type Handler, type Route, type RouteCall, type RouteDoc, route } from "
 import type { HttpSettings } from "../http/services.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
-const GROUP_BYTES_MAX = 1024 * 1024;
+const MAX_GROUP_BYTES = 1024 * 1024;
 
 const ACCEPTED_BODY = '{"status":"success","data":null,"errorType":"","error":""}';
 
-/** `ruler` is called for each request, so that it can be loaded lazily. */
+/** Creates the routes. The ruler is looked up on each request, so that it can be loaded lazily. */
 export function ruleRoutes(
-  ruler: () => Promise<RuleApi>,
+  getRuler: () => Promise<RuleApi>,
   { settings, clock }: { readonly settings: HttpSettings; readonly clock: Clock },
 ): Route[] {
   type Operation<T> = (api: RuleApi, call: RuleCall) => Promise<T>;
-  const handler =
+  const createHandler =
     <T>(operation: Operation<T>, respond: (value: T) => Response): Handler =>
     async (call) => {
       const tenant = resolveTenant(call.request.headers.get(TENANT_HEADER), settings);
       try {
         const [namespace, group] = [call.params["namespace"], call.params["group"]].map(decodeName);
-        return respond(await operation(await ruler(), { ...call, tenant, namespace, group }));
+        return respond(await operation(await getRuler(), { ...call, tenant, namespace, group }));
       } catch (error) {
         if (error instanceof ServerError) return textResponse(500, error.json);
         throw error;
       }
     };
   const jsonHandler = (operation: Operation<string>) =>
-    handler(operation, (text) => jsonResponse(text, JSON_TYPE.metric));
+    createHandler(operation, (text) => jsonResponse(text, JSON_TYPE.metric));
   const yamlHandler = (operation: Operation<string>) =>
-    handler(operation, (text) =>
+    createHandler(operation, (text) =>
       sizedResponse(text, { headers: { "Content-Type": "application/yaml" } }),
     );
   const mutationHandler = (operation: Operation<void>) =>
-    handler(operation, () => jsonResponse(ACCEPTED_BODY, JSON_TYPE.metric, 202));
+    createHandler(operation, () => jsonResponse(ACCEPTED_BODY, JSON_TYPE.metric, 202));
 
   const rules = jsonHandler((api, { tenant, request, signal }) =>
     api.rules(tenant, parseFilter(request), signal),
@@ -58,7 +58,7 @@ export function ruleRoutes(
     api.remove(tenant, namespace!, group),
   );
   const set = mutationHandler(async (api, { tenant, namespace, request }) => {
-    const body = await readBodyWithTimeout(request, GROUP_BYTES_MAX, {
+    const body = await readBodyWithTimeout(request, MAX_GROUP_BYTES, {
       clock,
       ms: settings.readTimeoutMs,
       tooLargeError: tooLarge,
@@ -89,7 +89,7 @@ export function ruleRoutes(
 }
 
 function tooLarge(bytes: number): BadRequest {
-  return new BadRequest(`rule group too large: ${bytes} bytes, limit ${GROUP_BYTES_MAX}`, {
+  return new BadRequest(`rule group too large: ${bytes} bytes, limit ${MAX_GROUP_BYTES}`, {
     status: 413,
   });
 }

@@ -22,6 +22,12 @@ interface Feature {
 /** Without authentication, every client has all permissions. */
 const ALL_GRANTS: Grants = { read: ["*"], write: ["*"], admin: ["*"], defaultTenant: undefined };
 
+/**
+ * Creates the route. `paths` holds the paths of the other registered routes, which show the
+ * features that this process serves. In the response, `parts` lists the features, `tenants.wanted`
+ * means that a tenant header is required, and `tenants.several` that multi-tenant queries are
+ * allowed.
+ */
 export function sessionRoutes(
   services: Services,
   settings: HttpSettings,

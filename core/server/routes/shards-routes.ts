@@ -1,4 +1,8 @@
-/** The `index/shards` route splits the fingerprint space into shards of a target size. */
+/**
+ * The `index/shards` route tells a query frontend how to split a query into parts of about a target
+ * size. Every stream has a fingerprint, the 64-bit hash of its labels, and a shard is a range of
+ * fingerprints.
+ */
 import { parseByteSize } from "../../lib/go/byte-size.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { collectSelectors } from "../../logql/syntax/visit.ts";
@@ -16,13 +20,13 @@ const TARGET_BYTES = parameter("targetBytesPerShard", "Target size of a shard, s
 });
 
 /** Loki's default of `tsdb_max_bytes_per_shard`. */
-const BYTES_DEFAULT = 600 * 2 ** 20;
+const DEFAULT_TARGET_BYTES = 600 * 2 ** 20;
 /** More shards than this would be impractical to run. */
-const SHARDS_MAX = 1 << 16;
+const MAX_SHARDS = 1 << 16;
 const FINGERPRINT_COUNT = 2n ** 64n;
 
 export function shardsRoutes(deps: ReadRouteDeps): Route[] {
-  async function shards(call: RouteCall): Promise<Response> {
+  async function handleShards(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const { form, tenants, now } = readRequest;
     const target = targetBytes(form.get("targetBytesPerShard"));
@@ -38,7 +42,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/index/shards", shards, {
+    route(["GET", "POST"], "/loki/api/v1/index/shards", handleShards, {
       errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Fingerprint ranges of a target size.",
@@ -67,7 +71,7 @@ export interface SizedShard {
  */
 export function splitIntoShards(stats: IndexStats, targetBytes: number): SizedShard[] {
   let count = 1;
-  while (count < SHARDS_MAX && stats.bytes / count > targetBytes) count *= 2;
+  while (count < MAX_SHARDS && stats.bytes / count > targetBytes) count *= 2;
   const rangeSize = FINGERPRINT_COUNT / BigInt(count);
   const perShard = (total: number) => Math.ceil(total / count);
   const share = {
@@ -83,7 +87,7 @@ export function splitIntoShards(stats: IndexStats, targetBytes: number): SizedSh
 }
 
 function targetBytes(text: string): number {
-  const bytes = text === "" ? BYTES_DEFAULT : parseByteSize(text);
+  const bytes = text === "" ? DEFAULT_TARGET_BYTES : parseByteSize(text);
   if (bytes === undefined || bytes <= 0) {
     throw new BadRequest("targetBytesPerShard must be a positive value");
   }

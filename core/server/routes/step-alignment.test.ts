@@ -11,6 +11,10 @@ interface ResponseBody {
   };
 }
 
+/**
+ * Pushes lines at seconds 1 and 70. Returns a function that runs a query from second 5 to 135 with
+ * a 60-second step, and returns the timestamps in its result.
+ */
 async function setup(alignQueries: boolean) {
   const server = await new InMemoryServer({ http: { alignQueries } }).start();
   await server.push({ app: "x" }, [
@@ -28,12 +32,16 @@ async function setup(alignQueries: boolean) {
 }
 
 test("an aligned query has no step past its end", async () => {
-  const first = Number(START / 1_000_000_000n);
-  assert.equal(first % 60, 20);
+  const startSeconds = Number(START / 1_000_000_000n);
+  assert.equal(startSeconds % 60, 20);
   const metricQuery = 'count_over_time({app="x"}[5m])';
   // Without alignment, splitting by time may put the last step past the end.
-  assert.deepEqual(await (await setup(false))(metricQuery), [first + 40, first + 100, first + 160]);
-  assert.deepEqual(await (await setup(true))(metricQuery), [first + 40, first + 100]);
+  assert.deepEqual(await (await setup(false))(metricQuery), [
+    startSeconds + 40,
+    startSeconds + 100,
+    startSeconds + 160,
+  ]);
+  assert.deepEqual(await (await setup(true))(metricQuery), [startSeconds + 40, startSeconds + 100]);
 });
 
 test("a log query keeps its requested time range", async () => {

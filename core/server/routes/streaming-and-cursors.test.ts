@@ -1,4 +1,8 @@
-/** Tests NDJSON streaming, cursors and context lines, before and after a flush. */
+/**
+ * Tests NDJSON streaming, pagination cursors and context lines (the neighbours of a match), before
+ * and after a flush. Expected context uses grep's notation: ":a005" is matching line 5 of stream a,
+ * and "-a004" is a context line.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
@@ -17,14 +21,14 @@ interface NdjsonRecord {
   readonly cursor?: string;
 }
 
-const SECONDS = 400;
+const LINES_PER_STREAM = 400;
 
 /** Pushes two streams with one line per second, at equal timestamps. */
 async function setup(flushed: boolean): Promise<InMemoryServer> {
   const server = await new InMemoryServer().start();
   for (const app of ["a", "b"]) {
     const lines = Array.from(
-      { length: SECONDS },
+      { length: LINES_PER_STREAM },
       (_, second): TestLine => [second, `${app} n=${String(second).padStart(3, "0")}`],
     );
     await server.push({ app }, lines);
@@ -43,22 +47,22 @@ async function readNdjson(response: Response): Promise<NdjsonRecord[]> {
     .map((line) => JSON.parse(line) as NdjsonRecord);
 }
 
-const PLACES = [
+const STORAGE_LOCATIONS = [
   ["memory", false],
   ["the bucket", true],
 ] as const;
 
-for (const [place, flushed] of PLACES) {
+for (const [place, flushed] of STORAGE_LOCATIONS) {
   test(`stream=true gives every line in order from ${place}`, async () => {
     const server = await setup(flushed);
     for (const direction of ["forward", "backward"]) {
       const params = { query: '{app=~".+"}', limit: "0", stream: "true", direction };
       const lines = await readNdjson(await server.get("query_range", params));
-      assert.equal(lines.length, 2 * SECONDS);
+      assert.equal(lines.length, 2 * LINES_PER_STREAM);
       const times = lines.map(({ timestamp }) => Date.parse(timestamp!));
       const sorted = times.toSorted((a, b) => (direction === "forward" ? a - b : b - a));
       assert.deepEqual(times, sorted);
-      assert.equal(new Set(lines.map(({ line }) => line)).size, 2 * SECONDS);
+      assert.equal(new Set(lines.map(({ line }) => line)).size, 2 * LINES_PER_STREAM);
     }
     const smallLimitParams = {
       query: '{app="a"}',
@@ -159,7 +163,7 @@ for (const [place, flushed] of PLACES) {
         await send(singleLineParams),
         `time=${time}`,
       );
-    const last = { query: '{app="a"}', time: timestampAt(SECONDS - 1) };
+    const last = { query: '{app="a"}', time: timestampAt(LINES_PER_STREAM - 1) };
     const [lines] = (await send(last)) as string[][];
     assert.deepEqual([lines!.length, lines![0], lines!.at(-1)], [11, "a n=389", "a n=399"]);
     assert.deepEqual(await send({ query, time: timestampAt(1000) }), [

@@ -42,13 +42,13 @@ const DEFAULT_LOOKBACK = 3600n * NS_PER_SECOND;
 export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
   const { query, services, settings } = deps;
   const { clock, limits, metrics } = services;
-  const active = new Map<Tenant, number>();
+  const tailCountByTenant = new Map<Tenant, number>();
   const tails = new TailMetrics(metrics);
 
   function adjustActive(tenant: Tenant, change: number): number {
-    const tails = (active.get(tenant) ?? 0) + change;
-    if (tails === 0) active.delete(tenant);
-    else active.set(tenant, tails);
+    const tails = (tailCountByTenant.get(tenant) ?? 0) + change;
+    if (tails === 0) tailCountByTenant.delete(tenant);
+    else tailCountByTenant.set(tenant, tails);
     return tails;
   }
 
@@ -58,12 +58,12 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
     request: TailRequest,
     signal: AbortSignal,
   ): AsyncGenerator<TailBatch> {
-    const tails = active.get(tenant) ?? 0;
-    const tailsMax = limits.of(tenant).maxConcurrentTailRequests;
-    if (tailsMax > 0 && tails > tailsMax) {
+    const tails = tailCountByTenant.get(tenant) ?? 0;
+    const maxTails = limits.of(tenant).maxConcurrentTailRequests;
+    if (maxTails > 0 && tails > maxTails) {
       throw new LimitExceeded(
         "max_concurrent_tail_requests",
-        `max concurrent tail requests limit exceeded, count > limit (${tails} > ${tailsMax})`,
+        `max concurrent tail requests limit exceeded, count > limit (${tails} > ${maxTails})`,
       );
     }
     yield* query.tail(tenant, request, signal);
@@ -182,12 +182,12 @@ export function encodeLegacyTailFrame({ entries, dropped, droppedMore = 0 }: Tai
 }
 
 /** The most distinct streams counted per tail. */
-const STREAMS_MAX = 10_000;
+const MAX_COUNTED_STREAMS = 10_000;
 
 /** Reports the number of active tails and the streams and bytes that they send. */
 class TailMetrics {
   readonly #meter: Meter;
-  readonly #tails = new Set<Set<string>>();
+  readonly #streamsPerTail = new Set<Set<string>>();
 
   constructor(meter: Meter) {
     this.#meter = meter;
@@ -195,20 +195,20 @@ class TailMetrics {
 
   begin(): { sent(frame: TailFrame): void; end(): void } {
     const streams = new Set<string>();
-    this.#tails.add(streams);
+    this.#streamsPerTail.add(streams);
     this.#updateGauges();
     return {
       sent: ({ entries }) => {
         let bytes = 0;
         for (const { labels, line } of entries) {
           bytes += utf8Size(line);
-          if (streams.size < STREAMS_MAX) streams.add(JSON.stringify(labels));
+          if (streams.size < MAX_COUNTED_STREAMS) streams.add(JSON.stringify(labels));
         }
         this.#meter.count("loki_querier_tail_bytes_total", bytes);
         this.#updateGauges();
       },
       end: () => {
-        this.#tails.delete(streams);
+        this.#streamsPerTail.delete(streams);
         this.#updateGauges();
       },
     };
@@ -216,8 +216,8 @@ class TailMetrics {
 
   #updateGauges(): void {
     let streams = 0;
-    for (const tail of this.#tails) streams += tail.size;
-    this.#meter.gauge("loki_querier_tail_active", this.#tails.size);
+    for (const tail of this.#streamsPerTail) streams += tail.size;
+    this.#meter.gauge("loki_querier_tail_active", this.#streamsPerTail.size);
     this.#meter.gauge("loki_querier_tail_active_streams", streams);
   }
 }

@@ -8,14 +8,17 @@ import { DEFAULT_HTTP_SETTINGS, type HttpSettings } from "../http/services.ts";
 
 export type ListenerSettings = HttpSettings & { readonly address: string; readonly port: number };
 
-/** Default push limits shrink to fit `memoryBytes`, the memory limit of the process. */
+/**
+ * Reads the HTTP settings. Push size limits that are not set explicitly are capped at a fraction of
+ * `memoryBytes`, the memory limit of the process.
+ */
 export function httpSettings(
   { config, target, isSet }: LoadedConfig,
   memoryBytes = Number.POSITIVE_INFINITY,
 ): ListenerSettings {
   const fitToMemory = (key: string, share: number) =>
     isSet(key) ? config.number(key) : Math.min(config.number(key), Math.floor(memoryBytes * share));
-  const inflight = fitToMemory("distributor.max_inflight_push_bytes", 1 / 2);
+  const maxInflightBytes = fitToMemory("distributor.max_inflight_push_bytes", 1 / 2);
   const isFrontend = rolesOf(target.split(",").map((name) => name.trim())).includes(
     "query-frontend",
   );
@@ -29,11 +32,11 @@ export function httpSettings(
     pushBytesMax: fitToMemory("distributor.max_recv_msg_size", 1 / 8),
     // Cap this at the in-flight limit. A larger body would be decompressed only to be rejected.
     pushDecompressedBytesMax: Math.min(
-      inflight,
+      maxInflightBytes,
       fitToMemory("distributor.max_decompressed_size", 1 / 8),
     ),
     pushesInflightMax: config.number("distributor.max_inflight_pushes"),
-    pushBytesInflightMax: inflight,
+    pushBytesInflightMax: maxInflightBytes,
     readTimeoutMs: config.ms("server.http_server_read_timeout"),
     queryBytesMax: config.number("frontend.max_body_size"),
     tailDurationMaxMs: config.ms("querier.tail_max_duration"),

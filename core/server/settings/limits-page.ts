@@ -1,4 +1,8 @@
-/** Builds the view of a tenant's limits: `limits_config` with the tenant's overrides applied. */
+/**
+ * Builds the view of a tenant's limits that the HTTP API shows: `limits_config` with the tenant's
+ * overrides applied. `of` returns all keys except those that may hold secrets, and `published`
+ * returns the subset for Grafana's Logs Drilldown app.
+ */
 import type { Config } from "../../config/config.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import { configTree } from "../../config/print.ts";
@@ -7,10 +11,10 @@ import type { LimitsPage } from "../http/services.ts";
 import type { TenantLimits } from "./tenant-limits.ts";
 
 /** Free-form blocks that may contain passwords, which tenants must not see. */
-const HIDDEN = /^ruler_remote_write_(headers|config|relabel_configs)$/;
+const HIDDEN_KEYS = /^ruler_remote_write_(headers|config|relabel_configs)$/;
 
 /** Loki's default for `tenant_limits_allow_publish`. */
-const PUBLISHED = [
+const DEFAULT_PUBLISHED_KEYS = [
   ...["discover_log_levels", "discover_service_name", "log_level_fields", "max_line_size_truncate"],
   ...["max_entries_limit_per_query", "max_query_bytes_read", "max_query_length"],
   ...["max_query_lookback", "max_query_range", "max_query_series", "metric_aggregation_enabled"],
@@ -25,7 +29,7 @@ export function createLimitsPage(loaded: LoadedConfig, limits: TenantLimits): Li
   };
   const visibleLimits = (config: Config) => {
     const all = configTree(config, "all")["limits_config"] ?? {};
-    return Object.fromEntries(Object.entries(all).filter(([name]) => !HIDDEN.test(name)));
+    return Object.fromEntries(Object.entries(all).filter(([name]) => !HIDDEN_KEYS.test(name)));
   };
   return {
     of: (tenant) => visibleLimits(tenantConfig(tenant)),
@@ -34,12 +38,13 @@ export function createLimitsPage(loaded: LoadedConfig, limits: TenantLimits): Li
       const allowed = config.list("tenant_limits_allow_publish");
       const all: Readonly<Record<string, unknown>> = {
         ...visibleLimits(config),
-        // Otherwise Drilldown would query streams that lokits never writes.
+        // Always report these two features as off. Otherwise Drilldown would query streams that
+        // lokits never writes.
         metric_aggregation_enabled: false,
         pattern_persistence_enabled: false,
         otlp_config: withOtlpDefaults(config, visibleLimits(config)["otlp_config"]),
       };
-      const names = (allowed.length > 0 ? allowed : PUBLISHED).filter((name) =>
+      const names = (allowed.length > 0 ? allowed : DEFAULT_PUBLISHED_KEYS).filter((name) =>
         Object.hasOwn(all, name),
       );
       return Object.fromEntries(names.map((name) => [name, all[name]]));

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "../../config/load.ts";
-import { frontendQueue, querierQueue } from "./queue-config.ts";
+import { readFrontendQueueConfig, readQuerierQueueConfig } from "./queue-config.ts";
 
 async function loadQueues(...args: readonly string[]) {
   const readFile = () => Promise.reject(new Error("no file is named"));
   const { config } = await loadConfig({ args, readFile, env: {}, nowMs: 0, folder: "." });
-  return [frontendQueue(config), querierQueue(config)];
+  return [readFrontendQueueConfig(config), readQuerierQueueConfig(config)];
 }
 
 test("the configured addresses select a scheduler ring, scheduler, frontend or downstream URL", async () => {

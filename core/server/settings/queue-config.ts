@@ -3,8 +3,8 @@ import type { Config } from "../../config/config.ts";
 
 export type QueueConfig =
   /**
-   * Both connect to query schedulers, which are found at these addresses or through the scheduler
-   * ring.
+   * Frontends and queriers both connect to query schedulers, which are found at these addresses or
+   * through the scheduler ring.
    */
   | { readonly kind: "scheduler"; readonly addresses: string | "ring" }
   /** Queriers connect directly to the frontend. The address is "" if none is configured. */
@@ -12,13 +12,13 @@ export type QueueConfig =
   /** The frontend forwards queries to a querier's HTTP API. */
   | { readonly kind: "http"; readonly url: string };
 
-export function frontendQueue(config: Config): QueueConfig {
+export function readFrontendQueueConfig(config: Config): QueueConfig {
   const url = config.text("frontend.downstream_url");
   if (url !== "") return { kind: "http", url };
   return selectQueue(config, config.text("frontend.scheduler_address"));
 }
 
-export function querierQueue(config: Config): QueueConfig {
+export function readQuerierQueueConfig(config: Config): QueueConfig {
   return selectQueue(config, config.text("frontend_worker.scheduler_address"));
 }
 
@@ -28,7 +28,10 @@ function selectQueue(config: Config, scheduler: string): QueueConfig {
   return { kind: "frontend", addresses: config.text("frontend_worker.frontend_address") };
 }
 
-/** The ring is also used when no address is configured. */
+/**
+ * Whether schedulers are discovered through their ring. They are if that is enabled explicitly, or
+ * if no address is configured at all.
+ */
 export function usesSchedulerRing(config: Config): boolean {
   if (config.bool("query_scheduler.use_scheduler_ring")) return true;
   return ADDRESS_KEYS.every((path) => config.text(path) === "");

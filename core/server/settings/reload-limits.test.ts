@@ -9,7 +9,7 @@ import type { Logger } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { createHttpApp } from "../routes/app.ts";
 import { Metrics } from "../telemetry/metrics.ts";
-import { reloadLimits } from "./reload-limits.ts";
+import { runLimitsReloadLoop } from "./reload-limits.ts";
 import { TenantLimits } from "./tenant-limits.ts";
 
 const CONFIG = `storage_config: {filesystem: {directory: ./data}}
@@ -39,7 +39,13 @@ async function setup(initialOverrides: string, extraConfig = "runtime_config: {f
       ),
   };
   const controller = new AbortController();
-  void reloadLimits(limits, { everyMs: 10_000, clock, logger, meter, signal: controller.signal });
+  void runLimitsReloadLoop(limits, {
+    everyMs: 10_000,
+    clock,
+    logger,
+    meter,
+    signal: controller.signal,
+  });
   await settle();
   const pushed: string[] = [];
   const pusher = {

@@ -14,31 +14,32 @@ export interface ReloadDeps {
 }
 
 /**
- * Expects the overrides to be loaded already. An invalid file changes nothing, and a persisting
- * warning is logged once.
+ * Runs the reload loop until the signal aborts. The overrides must already have been loaded once.
+ * An invalid file leaves the previous limits in effect. A warning is logged only when it first
+ * appears.
  */
-export async function reloadLimits(limits: TenantLimits, deps: ReloadDeps): Promise<void> {
+export async function runLimitsReloadLoop(limits: TenantLimits, deps: ReloadDeps): Promise<void> {
   const { everyMs, clock, logger, meter, signal } = deps;
-  let logged: readonly string[] = [];
-  let hash: string | undefined;
-  const report = () => {
+  let loggedWarnings: readonly string[] = [];
+  let reportedHash: string | undefined;
+  const reportSuccessfulLoad = () => {
     const { warnings } = limits.overrides;
-    for (const text of warnings) if (!logged.includes(text)) logger.log("warn", text);
-    logged = warnings;
+    for (const text of warnings) if (!loggedWarnings.includes(text)) logger.log("warn", text);
+    loggedWarnings = warnings;
     if (limits.sha256 === undefined) return;
     meter.gauge(SUCCESS_METRIC, 1);
-    if (limits.sha256 === hash) return;
-    if (hash !== undefined) meter.gauge(HASH_METRIC, 0, { sha256: hash });
-    hash = limits.sha256;
-    meter.gauge(HASH_METRIC, 1, { sha256: hash });
+    if (limits.sha256 === reportedHash) return;
+    if (reportedHash !== undefined) meter.gauge(HASH_METRIC, 0, { sha256: reportedHash });
+    reportedHash = limits.sha256;
+    meter.gauge(HASH_METRIC, 1, { sha256: reportedHash });
   };
-  report();
+  reportSuccessfulLoad();
   while (everyMs > 0) {
     await clock.sleep(everyMs, signal);
     if (signal.aborted) return;
     try {
       await limits.reload();
-      report();
+      reportSuccessfulLoad();
     } catch (error) {
       meter.gauge(SUCCESS_METRIC, 0);
       logger.log("warn", "overrides not reloaded", { err: error });

@@ -1,4 +1,9 @@
-/** Reads each ring's key-value store, lookup settings and lifecycler settings. */
+/**
+ * Reads the settings of the hash rings. A ring lists the processes that run one role, and each
+ * member owns tokens (positions on the ring). A ring's settings have four parts: the key-value
+ * store that holds it, `lookup` (how replicas are chosen), `lifecycler` (how this process registers
+ * and sends heartbeats) and `self` (this process's identity).
+ */
 
 import { DEFAULT_LIFECYCLER, type LifecyclerSettings } from "../../cluster/ring/lifecycler.ts";
 import { DEFAULT_RING, type RingSettings } from "../../cluster/ring/ring.ts";
@@ -7,7 +12,7 @@ import { type Role, rolesOf } from "../../config/targets.ts";
 import { RING_KEYS, type RingName } from "../../ports/ring.ts";
 
 /** The configuration block of each ring. The ingester's block has different key names. */
-const PATHS: Readonly<Record<RingName, string>> = {
+const CONFIG_BLOCKS: Readonly<Record<RingName, string>> = {
   ingester: "ingester.lifecycler",
   distributor: "distributor.ring",
   "query-scheduler": "query_scheduler.scheduler_ring",
@@ -57,8 +62,8 @@ export interface RingBackend {
 }
 
 /**
- * Returns undefined for a standalone process. A ring without its own store uses the ingester
- * ring's.
+ * Returns the store through which a ring is shared, or undefined for a standalone process. A ring
+ * without a store of its own uses that of the ingester ring.
  */
 export function findRingBackend(config: Config, name: RingName): RingBackend | undefined {
   const block = kvstorePath(name);
@@ -70,7 +75,8 @@ export function findRingBackend(config: Config, name: RingName): RingBackend | u
     return name === "ingester" ? undefined : findRingBackend(config, "ingester");
   if (!config.isDefaultBelow(`${block}.consul`)) return { store, block };
   if (name !== "ingester") return findRingBackend(config, "ingester");
-  // A local Consul is Loki's default, so it appears in many configurations that do not run one.
+  // Consul on localhost is Loki's default, so many configurations name it without running it. Use
+  // it only if this process cannot work alone.
   return isSelfContained(rolesOf(splitList(config.text("target")))) ? undefined : { store, block };
 }
 
@@ -80,7 +86,7 @@ export function ringKey(config: Config, name: RingName): string {
 }
 
 function kvstorePath(name: RingName): string {
-  return `${PATHS[name]}${PATHS[name] === PATHS.ingester ? ".ring" : ""}.kvstore`;
+  return `${CONFIG_BLOCKS[name]}${CONFIG_BLOCKS[name] === CONFIG_BLOCKS.ingester ? ".ring" : ""}.kvstore`;
 }
 
 /** Whether a process with these roles can work alone, because it both ingests and queries. */
@@ -95,29 +101,29 @@ export const NO_RING_BACKEND =
  * Explains why this process cannot find its peers. Returns undefined if it can, or if its ring is
  * in memory.
  */
-export function storeProblem(config: Config): string | undefined {
+export function findRingStoreProblem(config: Config): string | undefined {
   const { store } = ringConfig(config, "ingester");
   if (store === "inmemory" || findRingBackend(config, "ingester") !== undefined) return undefined;
   return `ingester.lifecycler.ring.kvstore.store is ${store}, and ${NO_RING_BACKEND}`;
 }
 
 export function ringConfig(config: Config, name: RingName): RingConfig {
-  if (name === "pattern-ingester") return patternRing(config);
-  return name === "ingester" ? ingesterRing(config) : standardRing(config, name);
+  if (name === "pattern-ingester") return readPatternRing(config);
+  return name === "ingester" ? readIngesterRing(config) : readStandardRing(config, name);
 }
 
 /**
  * The pattern ingester ring reuses the ingester ring's store and member identity. Its tokens are
  * not persisted across restarts.
  */
-function patternRing(config: Config): RingConfig {
+function readPatternRing(config: Config): RingConfig {
   const name = "pattern-ingester";
   const {
     store,
     self,
     lifecycler,
     lookup: { heartbeatTimeoutMs },
-  } = ingesterRing(config);
+  } = readIngesterRing(config);
   return {
     name,
     store,
@@ -134,7 +140,7 @@ function patternRing(config: Config): RingConfig {
   };
 }
 
-function ingesterRing(config: Config): RingConfig {
+function readIngesterRing(config: Config): RingConfig {
   const keyPath = (key: string) => `ingester.lifecycler.${key}`;
   const timeoutMs = config.ms(keyPath("ring.heartbeat_timeout"));
   return {
@@ -168,8 +174,8 @@ function ingesterRing(config: Config): RingConfig {
   };
 }
 
-function standardRing(config: Config, name: Exclude<RingName, "ingester">): RingConfig {
-  const keyPath = (key: string) => `${PATHS[name]}.${key}`;
+function readStandardRing(config: Config, name: Exclude<RingName, "ingester">): RingConfig {
+  const keyPath = (key: string) => `${CONFIG_BLOCKS[name]}.${key}`;
   // These rings have no zone or tokens file settings.
   const isBasicRing = name === "distributor" || name === "ruler";
   const timeoutMs = config.ms(keyPath("heartbeat_timeout"));
@@ -205,7 +211,7 @@ function standardRing(config: Config, name: Exclude<RingName, "ingester">): Ring
 function readReplicationFactor(config: Config, name: RingName): number {
   // These rings do not replicate.
   if (name === "distributor" || name === "ruler") return 1;
-  return config.number(`${PATHS[name]}.replication_factor`);
+  return config.number(`${CONFIG_BLOCKS[name]}.replication_factor`);
 }
 
 function readTokenCount(config: Config, name: RingName): number {

@@ -1,4 +1,9 @@
-/** Reads `schema_config`, finds unsupported periods and suggests migrations. */
+/**
+ * Reads `schema_config`, a list of periods. Each period gives the index type, object store and
+ * schema version for the logs from its start date until the next period begins. lokits supports the
+ * index types tsdb and boltdb-shipper. This file also finds periods with other types, and formats
+ * the YAML that operators need in order to migrate to tsdb.
+ */
 import type { Config } from "../../config/config.ts";
 import { dayMs } from "../../config/day.ts";
 import type { Item } from "../../config/value.ts";
@@ -45,8 +50,8 @@ function readPeriods(config: Config): Schema {
  */
 export function splitTablePrefix(period: Item): { folders: string; prefix: string } {
   const text = String(period["index.prefix"]);
-  const at = text.lastIndexOf("/") + 1;
-  return { folders: text.slice(0, at), prefix: text.slice(at) };
+  const prefixStart = text.lastIndexOf("/") + 1;
+  return { folders: text.slice(0, prefixStart), prefix: text.slice(prefixStart) };
 }
 
 /** The index types other than TSDB that Loki supports or once supported. */
@@ -112,7 +117,7 @@ function suggestFix(
 }
 
 /** Returns the YAML to use after the older indexes have been rewritten as TSDB. */
-export function migratedConfig(config: Config): string {
+export function formatMigratedConfig(config: Config): string {
   const periods = config.items("schema_config.configs").map((item) => {
     const schema = item["schema"] as SchemaVersion;
     const store = String(item["store"]);

@@ -101,7 +101,7 @@ runtime_config: {file: overrides.yaml}
   assert.deepEqual(a.shardStreams, { enabled: true, loggingEnabled: false, desiredRate: 2 ** 20 });
   assert.equal(a.blockIngestionUntilMs, Date.UTC(2026, 10, 23, 10));
   assert.deepEqual([a.enforcedLabels, b.enforcedLabels], [["team"], []]);
-  assert.equal(limits.queryReadyIndexDaysMax, 3);
+  assert.equal(limits.maxQueryReadyIndexDays, 3);
   overrides = "overrides: {a: {block_ingestion_until: soon}}\n";
   await assert.rejects(limits.reload(), /override for tenant a: block_ingestion_until is "soon"/);
   assert.equal(limits.of(checkTenant("a")), a, "a file that is wrong changes nothing");

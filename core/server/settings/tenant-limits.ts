@@ -44,14 +44,17 @@ export class TenantLimits implements LimitsProvider {
     return this.#byTenant.keys() as Iterable<Tenant>;
   }
 
-  /** The maximum over all tenants. */
-  get queryReadyIndexDaysMax(): number {
+  /**
+   * The largest `query_ready_index_num_days` of any tenant: the number of days of index to download
+   * in advance.
+   */
+  get maxQueryReadyIndexDays(): number {
     const all = [this.#base, ...this.#byTenant.values()];
     return all.reduce((most, { queryReadyIndexDays: days }) => Math.max(most, days), 0);
   }
 
   /** Whether any tenant has stream sharding enabled. */
-  get someShardStreams(): boolean {
+  get anyTenantShardsStreams(): boolean {
     return [this.#base, ...this.#byTenant.values()].some(
       ({ shardStreams }) => shardStreams.enabled,
     );

@@ -55,7 +55,7 @@ function readLogfmt(line: string): [name: string, value: string][] {
   ]);
 }
 
-/** Lone surrogates round-trip too, because they are written as escapes. */
+/** Runs `check` on 500 generated pairs of hostile strings. */
 const forHostileInputs = (check: (text: string, other: string) => void) =>
   fc.assert(fc.property(HOSTILE, HOSTILE, check), { seed: SEED, numRuns: 500 });
 

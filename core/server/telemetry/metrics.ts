@@ -1,13 +1,16 @@
-/** The metrics registry behind `/metrics`. A family takes its type from its first use. */
+/**
+ * The metrics registry behind `/metrics`. A family is all the series that share a metric name, one
+ * per label set. Families and series are created on first use, which also fixes the family's type.
+ */
 import type { Meter } from "../../ports/meter.ts";
 import { type Family, type Format, printFamilies, type Series } from "./exposition.ts";
 import { getBuckets } from "./metric-buckets.ts";
 import type { FamilyInfo, Kind, MetricLabels } from "./metric-family.ts";
 
 /** The limit on series per family, which bounds memory. Further series are dropped and counted. */
-const SERIES_MAX = 20_000;
+const MAX_SERIES_PER_FAMILY = 20_000;
 
-const DROPPED = "lokits_metrics_series_dropped_total";
+const DROPPED_SERIES_METRIC = "lokits_metrics_series_dropped_total";
 
 export class Metrics implements Meter {
   readonly #families = new Map<string, Family>();
@@ -18,22 +21,22 @@ export class Metrics implements Meter {
   constructor(definitions: ReadonlyMap<string, FamilyInfo> = new Map()) {
     this.#definitions = definitions;
     for (const [name, { kind, initial }] of definitions) {
-      for (const labels of initial) this.#series(name, kind, labels);
+      for (const labels of initial) this.#getOrCreateSeries(name, kind, labels);
     }
   }
 
-  count(name: string, add: number, labels?: MetricLabels): void {
-    const series = this.#series(name, "counter", labels);
-    if (series !== undefined) series.value += add;
+  count(name: string, increment: number, labels?: MetricLabels): void {
+    const series = this.#getOrCreateSeries(name, "counter", labels);
+    if (series !== undefined) series.value += increment;
   }
 
   gauge(name: string, value: number, labels?: MetricLabels): void {
-    const series = this.#series(name, "gauge", labels);
+    const series = this.#getOrCreateSeries(name, "gauge", labels);
     if (series !== undefined) series.value = value;
   }
 
   observe(name: string, value: number, labels?: MetricLabels, times = 1): void {
-    const series = this.#series(name, "histogram", labels);
+    const series = this.#getOrCreateSeries(name, "histogram", labels);
     if (series?.histogram === undefined) return;
     const { bounds, counts } = series.histogram;
     let bucket = 0;
@@ -58,7 +61,7 @@ export class Metrics implements Meter {
     return printFamilies(this.#families, format);
   }
 
-  #series(name: string, kind: Kind, labels: MetricLabels = {}): Series | undefined {
+  #getOrCreateSeries(name: string, kind: Kind, labels: MetricLabels = {}): Series | undefined {
     let family = this.#families.get(name);
     if (family === undefined) {
       const help =
@@ -68,8 +71,8 @@ export class Metrics implements Meter {
     const key = printLabels(labels);
     let series = family.series.get(key);
     if (series === undefined) {
-      if (family.series.size >= SERIES_MAX) {
-        if (name !== DROPPED) this.count(DROPPED, 1, { metric: name });
+      if (family.series.size >= MAX_SERIES_PER_FAMILY) {
+        if (name !== DROPPED_SERIES_METRIC) this.count(DROPPED_SERIES_METRIC, 1, { metric: name });
         return undefined;
       }
       family.series.set(key, (series = newSeries(name, family.kind)));

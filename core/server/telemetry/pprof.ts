@@ -1,14 +1,17 @@
 /**
- * Profiles in pprof's format (github.com/google/pprof, proto/profile.proto), which `go tool pprof` and Grafana
- * Pyroscope read: stacks of locations, each a line of a function, and a row of values for each stack.
+ * Encodes profiles in pprof's protobuf format (github.com/google/pprof, proto/profile.proto), which
+ * `go tool pprof` and Grafana Pyroscope read. A sample is a call stack with its measured values.
+ * The stack is a list of location IDs, and a location is a line in a function. Strings are stored
+ * as indexes into a table whose first entry is "".
  *
- *   Profile   1 sample_type…  2 sample…  4 location…  5 function…  6 string…  9 time  10 duration  11 period_type  12 period
- *   ValueType 1 type  2 unit
- *   Sample    1 location ids, packed  2 values, packed
- *   Location  1 id  4 line (1 function id  2 line)
- *   Function  1 id  2 name  3 system name  4 file
- *
- * Texts are indexes into the strings, of which the first is "".
+ * The protobuf field numbers used below are:
+ * - Profile: 1 sample_type, 2 sample, 4 location, 5 function, 6 string_table, 9 time, 10 duration,
+ * 11 period_type, 12 period
+ * - ValueType: 1 type, 2 unit
+ * - Sample: 1 location IDs, 2 values (both packed)
+ * - Location: 1 ID, 4 Line
+ * - Line: 1 function ID, 2 line number
+ * - Function: 1 ID, 2 name, 3 system name, 4 file
  */
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -36,14 +39,14 @@ export interface ProfileSample {
 export function encodePprof(profile: Profile): Uint8Array<ArrayBuffer> {
   const tables = new Tables();
   const out = new ProtoWriter();
-  for (const type of profile.types) out.message(1, tables.valueType(type));
+  for (const type of profile.types) out.message(1, tables.encodeValueType(type));
   for (const { frames, values } of profile.samples) {
-    const ids = frames.map((frame) => tables.location(frame));
+    const ids = frames.map((frame) => tables.internLocation(frame));
     out.message(2, new ProtoWriter().bytes(1, encodePacked(ids)).bytes(2, encodePacked(values)));
   }
   for (const location of tables.locations) out.message(4, location);
   for (const message of tables.functions) out.message(5, message);
-  const periodType = profile.period && tables.valueType(profile.period.type);
+  const periodType = profile.period && tables.encodeValueType(profile.period.type);
   for (const text of tables.strings) out.string(6, text);
   out.int64(9, profile.time);
   if (profile.durationNs !== undefined) out.uint(10, profile.durationNs);
@@ -62,26 +65,29 @@ class Tables {
     return this.#strings.keys();
   }
 
-  valueType([type, unit]: ValueType): ProtoWriter {
-    return new ProtoWriter().uint(1, this.#string(type)).uint(2, this.#string(unit));
+  encodeValueType([type, unit]: ValueType): ProtoWriter {
+    return new ProtoWriter().uint(1, this.#internString(type)).uint(2, this.#internString(unit));
   }
 
-  location({ name, file, line }: Frame): number {
+  internLocation({ name, file, line }: Frame): number {
     return this.#intern(`line ${line} ${file}\n${name}`, this.locations, (id) => {
-      const lineMessage = new ProtoWriter().uint(1, this.#function(name, file)).uint(2, line);
+      const lineMessage = new ProtoWriter().uint(1, this.#internFunction(name, file)).uint(2, line);
       return new ProtoWriter().uint(1, id).message(4, lineMessage);
     });
   }
 
-  #function(name: string, file: string): number {
+  #internFunction(name: string, file: string): number {
     return this.#intern(`function ${file}\n${name}`, this.functions, (id) => {
-      const text = this.#string(name);
+      const text = this.#internString(name);
       const writer = new ProtoWriter().uint(1, id).uint(2, text).uint(3, text);
-      return writer.uint(4, this.#string(file));
+      return writer.uint(4, this.#internString(file));
     });
   }
 
-  /** Ids count from 1 in each list. */
+  /**
+   * Returns the ID for `key`, which is its 1-based position in `list`. For a new key, the message
+   * from `make` is appended first.
+   */
   #intern(key: string, list: ProtoWriter[], make: (id: number) => ProtoWriter): number {
     const existing = this.#ids.get(key);
     if (existing !== undefined) return existing;
@@ -91,7 +97,7 @@ class Tables {
     return id;
   }
 
-  #string(text: string): number {
+  #internString(text: string): number {
     const existing = this.#strings.get(text);
     if (existing !== undefined) return existing;
     this.#strings.set(text, this.#strings.size);

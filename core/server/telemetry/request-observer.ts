@@ -11,6 +11,10 @@ import type { Tracer } from "../../ports/tracer.ts";
 export interface RequestObserver {
   /** Wraps a response to record the size of its body. If absent, sizes are not recorded. */
   sized?(response: Response, labels: { readonly method: string; readonly route: string }): Response;
+  /**
+   * Records the start of a request. Call the returned function once, when the response status is
+   * known.
+   */
   begin(request: Request, route: string): (status: number, failure?: Failure) => void;
 }
 
@@ -30,7 +34,7 @@ export interface ObserverOptions {
 }
 
 /** The limit on characters of the path and query in the log. */
-const LOGGED_MAX = 2048;
+const MAX_LOGGED_URL_CHARS = 2048;
 
 const METHODS: ReadonlySet<string> = new Set([
   ...["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"],
@@ -106,7 +110,7 @@ function formatStackTop({ stack = "" }: Error): string {
 
 function pathAndQuery(request: Request): string {
   const path = request.url.replace(/^https?:\/\/[^/?#]*|#.*/g, "");
-  return maskParameters(path).slice(0, LOGGED_MAX);
+  return maskParameters(path).slice(0, MAX_LOGGED_URL_CHARS);
 }
 
 /**

@@ -11,15 +11,18 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 
 export class EntryList {
   readonly #bytes = new ByteWriter(64 * 1024);
-  /** Where each key and each value starts; the next key starts where a value ends. */
+  /**
+   * Offsets in `#bytes`. Entry i has its key at `[2i]` and its value at `[2i + 1]`, and ends at
+   * `[2i + 2]`.
+   */
   #starts = new Uint32Array(2049);
   /**
-   * For each entry: the number assigned to its row key (0 if it has none), and the size of that
-   * prefix.
+   * For each entry, the number assigned to its row key (0 if it has none), and the bytes that the
+   * row key and its separator take.
    */
-  #rows = new Uint32Array(1024);
-  #rowSizes = new Uint32Array(1024);
-  readonly #rowNumbers = new Map<string, number>();
+  #rowKeyIds = new Uint32Array(1024);
+  #rowKeySizes = new Uint32Array(1024);
+  readonly #idsByRowKey = new Map<string, number>();
   #count = 0;
   #order = new Uint32Array();
 
@@ -34,9 +37,9 @@ export class EntryList {
     rangeKey: (out: ByteWriter) => void,
     value: (out: ByteWriter) => void,
   ): void {
-    let number = this.#rowNumbers.get(row);
-    if (number === undefined) this.#rowNumbers.set(row, (number = this.#rowNumbers.size + 1));
-    this.#add(number, row, rangeKey, value);
+    let rowKeyId = this.#idsByRowKey.get(row);
+    if (rowKeyId === undefined) this.#idsByRowKey.set(row, (rowKeyId = this.#idsByRowKey.size + 1));
+    this.#add(rowKeyId, row, rangeKey, value);
   }
 
   /**
@@ -48,7 +51,7 @@ export class EntryList {
   }
 
   #add(
-    number: number,
+    rowKeyId: number,
     row: string,
     rangeKey: (out: ByteWriter) => void,
     value: (out: ByteWriter) => void,
@@ -56,15 +59,15 @@ export class EntryList {
     const entry = this.#count++;
     const at = 2 * entry;
     if (at + 2 >= this.#starts.length) this.#starts = growArray(this.#starts);
-    if (entry === this.#rows.length) {
-      this.#rows = growArray(this.#rows);
-      this.#rowSizes = growArray(this.#rowSizes);
+    if (entry === this.#rowKeyIds.length) {
+      this.#rowKeyIds = growArray(this.#rowKeyIds);
+      this.#rowKeySizes = growArray(this.#rowKeySizes);
     }
-    this.#rows[entry] = number;
-    if (number > 0) {
+    this.#rowKeyIds[entry] = rowKeyId;
+    if (rowKeyId > 0) {
       this.#bytes.text(row);
       this.#bytes.u8(0);
-      this.#rowSizes[entry] = this.#bytes.size - this.#starts[at]!;
+      this.#rowKeySizes[entry] = this.#bytes.size - this.#starts[at]!;
     }
     rangeKey(this.#bytes);
     this.#starts[at + 1] = this.#bytes.size;
@@ -98,16 +101,16 @@ export class EntryList {
    * Returns an order-preserving prefix of each key: the rank of its row and the next four bytes.
    */
   #buildSortPrefixes(bytes: Uint8Array): Float64Array {
-    const ranks = new Float64Array(this.#rowNumbers.size + 1);
-    const rows = [...this.#rowNumbers].sort(([a], [b]) => compareText(a, b));
-    rows.forEach(([, number], rank) => {
-      ranks[number] = rank;
+    const ranks = new Float64Array(this.#idsByRowKey.size + 1);
+    const rows = [...this.#idsByRowKey].sort(([a], [b]) => compareText(a, b));
+    rows.forEach(([, rowKeyId], rank) => {
+      ranks[rowKeyId] = rank;
     });
     const prefixes = new Float64Array(this.#count);
     for (let entry = 0; entry < prefixes.length; entry++) {
       const end = this.#starts[2 * entry + 1]!;
-      let at = this.#starts[2 * entry]! + this.#rowSizes[entry]!;
-      let prefix = ranks[this.#rows[entry]!]!;
+      let at = this.#starts[2 * entry]! + this.#rowKeySizes[entry]!;
+      let prefix = ranks[this.#rowKeyIds[entry]!]!;
       for (const last = at + 4; at < last; at++)
         prefix = 256 * prefix + (at < end ? bytes[at]! : 0);
       prefixes[entry] = prefix;
@@ -115,25 +118,28 @@ export class EntryList {
     return prefixes;
   }
 
-  /** Returns the size in bytes of the key at sorted position `at`. */
-  keySize(at: number): number {
-    const entry = 2 * this.#order[at]!;
+  /**
+   * Returns the size in bytes of a key. Here and below, `position` is an index into the sorted
+   * entries.
+   */
+  keySize(position: number): number {
+    const entry = 2 * this.#order[position]!;
     return this.#starts[entry + 1]! - this.#starts[entry]!;
   }
 
-  valueSize(at: number): number {
-    const entry = 2 * this.#order[at]!;
+  valueSize(position: number): number {
+    const entry = 2 * this.#order[position]!;
     return this.#starts[entry + 2]! - this.#starts[entry + 1]!;
   }
 
-  writeKey(at: number, out: ByteWriter): void {
-    const entry = 2 * this.#order[at]!;
+  writeKey(position: number, out: ByteWriter): void {
+    const entry = 2 * this.#order[position]!;
     out.slice(this.#bytes.view(), this.#starts[entry]!, this.#starts[entry + 1]!);
   }
 
   /** Writes the key, followed by the value. */
-  write(at: number, out: ByteWriter): void {
-    const entry = 2 * this.#order[at]!;
+  write(position: number, out: ByteWriter): void {
+    const entry = 2 * this.#order[position]!;
     out.slice(this.#bytes.view(), this.#starts[entry]!, this.#starts[entry + 2]!);
   }
 }

@@ -23,11 +23,11 @@ export const IS_BUCKET = 1;
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
 /** The bytes of a meta page that its checksum covers. The checksum follows them. */
-const CHECKED_BYTES = 56;
-const PAGE_SIZE_MIN = 512;
-const PAGE_SIZE_MAX = 65_536;
+const CHECKSUMMED_BYTES = 56;
+const MIN_PAGE_SIZE = 512;
+const MAX_PAGE_SIZE = 65_536;
 /** This many bytes contain both meta pages at any page size. */
-export const HEAD_BYTES = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + CHECKED_BYTES + 8;
+export const HEAD_BYTES = MAX_PAGE_SIZE + PAGE_HEADER_BYTES + CHECKSUMMED_BYTES + 8;
 
 export interface Meta {
   readonly pageSize: number;
@@ -59,16 +59,19 @@ function isNewer(meta: Meta | undefined, than: Meta): boolean {
 
 function allPageSizes(): number[] {
   const sizes: number[] = [];
-  for (let size = PAGE_SIZE_MIN; size <= PAGE_SIZE_MAX; size *= 2) sizes.push(size);
+  for (let size = MIN_PAGE_SIZE; size <= MAX_PAGE_SIZE; size *= 2) sizes.push(size);
   return sizes;
 }
 
 function parseMetaPage(head: Uint8Array, pageOffset: number): Meta | undefined {
   const at = pageOffset + PAGE_HEADER_BYTES;
-  if (at + CHECKED_BYTES + 8 > head.length) return undefined;
-  const view = new DataView(head.buffer, head.byteOffset + at, CHECKED_BYTES + 8);
+  if (at + CHECKSUMMED_BYTES + 8 > head.length) return undefined;
+  const view = new DataView(head.buffer, head.byteOffset + at, CHECKSUMMED_BYTES + 8);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return undefined;
-  if (view.getBigUint64(CHECKED_BYTES, true) !== checksum(head.subarray(at, at + CHECKED_BYTES))) {
+  if (
+    view.getBigUint64(CHECKSUMMED_BYTES, true) !==
+    checksum(head.subarray(at, at + CHECKSUMMED_BYTES))
+  ) {
     return undefined;
   }
   const pageSize = view.getUint32(8, true);

@@ -1,6 +1,11 @@
 /**
- * Reads a bolt file page by page, holding only its branch pages in memory. It takes two passes,
- * because freed pages keep their old content and only the tree identifies the live ones.
+ * Reads a BoltDB file without loading all of it into memory. The file holds named key-value
+ * collections ("buckets"). Each is a B+ tree whose branch pages point to leaf pages, which hold the
+ * entries.
+ *
+ * Freed pages keep their old content, so only the trees show which leaves are in use. The first
+ * pass therefore loads the pages that point to other pages, and the second visits the leaves that
+ * they reach.
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -33,7 +38,7 @@ export async function readBoltFile(
   const meta = readMeta(await readHead(source));
   const tree = new Tree(meta, await readTreePages(source, meta));
   const entry: BoltEntry = { bytes: new Uint8Array(), keyAt: 0, valueAt: 0, end: 0 };
-  const buckets = tree.buckets();
+  const buckets = tree.readBuckets();
   for (const { name, inline } of buckets) {
     if (inline !== undefined)
       forEachEntry(inline, entry, (isBucket) => void (isBucket || visit(name, entry)));
@@ -92,7 +97,10 @@ interface Bucket {
 }
 
 class Tree {
-  /** Maps each data leaf's page number to the index of its bucket in `buckets()`. */
+  /**
+   * Maps the page number of each leaf to the index of its bucket. It is filled when the buckets are
+   * read.
+   */
   readonly leaves = new Map<number, number>();
   readonly #meta: Meta;
   readonly #treePages: ReadonlyMap<number, Uint8Array>;
@@ -103,10 +111,11 @@ class Tree {
     this.#treePages = treePages;
   }
 
-  buckets(): readonly Bucket[] {
+  /** Returns the file's buckets and records their leaf pages in `leaves`. Call it only once. */
+  readBuckets(): readonly Bucket[] {
     const buckets: Bucket[] = [];
     const entry: BoltEntry = { bytes: new Uint8Array(), keyAt: 0, valueAt: 0, end: 0 };
-    for (const number of this.#leavesBelow(this.#meta.root)) {
+    for (const number of this.#findLeaves(this.#meta.root)) {
       const page = this.#treePages.get(number);
       if (page === undefined) throw new Corrupt(`page ${number} has no buckets`);
       forEachEntry(page, entry, (isBucket) => {
@@ -120,14 +129,17 @@ class Tree {
           return;
         }
         const bucketIndex = buckets.push({ name }) - 1;
-        for (const leaf of this.#leavesBelow(root)) this.leaves.set(leaf, bucketIndex);
+        for (const leaf of this.#findLeaves(root)) this.leaves.set(leaf, bucketIndex);
       });
     }
     return buckets;
   }
 
-  /** Rejects a page that is reached twice, since a cycle would never end. */
-  #leavesBelow(root: number): number[] {
+  /**
+   * Returns the page numbers of the leaves under `root`. Throws Corrupt if a page is reached twice,
+   * which could be a cycle.
+   */
+  #findLeaves(root: number): number[] {
     const leaves: number[] = [];
     const stack = [root];
     while (stack.length > 0) {
@@ -147,13 +159,14 @@ class Tree {
 
 function readChildren(page: Uint8Array): number[] {
   const { count } = readPageHeader(page);
-  checkCount(page, count);
+  checkElementCount(page, count);
   const view = new DataView(page.buffer, page.byteOffset, page.length);
   return Array.from({ length: count }, (_, index) =>
     Number(view.getBigUint64(PAGE_HEADER_BYTES + ELEMENT_BYTES * index + 8, true)),
   );
 }
 
+/** Points `entry` at each element of a leaf page in turn, and calls `visit`. */
 function forEachEntry(
   page: Uint8Array,
   entry: BoltEntry,
@@ -161,7 +174,7 @@ function forEachEntry(
 ): void {
   if (page.length < PAGE_HEADER_BYTES) throw new Corrupt(`a page has ${page.length} bytes`);
   const { count } = readPageHeader(page);
-  checkCount(page, count);
+  checkElementCount(page, count);
   const view = new DataView(page.buffer, page.byteOffset, page.length);
   entry.bytes = page;
   for (let index = 0; index < count; index++) {
@@ -176,7 +189,7 @@ function forEachEntry(
   }
 }
 
-function checkCount(page: Uint8Array, count: number): void {
+function checkElementCount(page: Uint8Array, count: number): void {
   if (PAGE_HEADER_BYTES + ELEMENT_BYTES * count <= page.length) return;
   throw new Corrupt(`${count} entries claimed in a page of ${page.length} bytes`);
 }

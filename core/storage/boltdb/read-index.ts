@@ -33,7 +33,7 @@ export interface ConvertedIndex {
  * tenant's series, without the tenant label. Throws Corrupt.
  */
 export async function readBoltIndex(source: ByteSource, tenant?: string): Promise<ConvertedIndex> {
-  const converter = new IndexConverter();
+  const converter = new BoltIndexConverter();
   await readBoltFile(source, (bucket, entry) => converter.add(bucket, entry));
   return { bytes: await converter.write(tenant), schema: converter.schema };
 }
@@ -46,9 +46,9 @@ const NAMES = 0x39;
 const COLON = 0x3a;
 const SLASH = 0x2f;
 /** The length of a series id. */
-const ID_SIZE = 43;
+const SERIES_ID_LENGTH = 43;
 
-class IndexConverter {
+class BoltIndexConverter {
   readonly #series = new SeriesInterner();
   readonly #tenants: string[] = [];
   /** One row per label, with the columns: series number, interned name, interned value. */
@@ -63,21 +63,24 @@ class IndexConverter {
   readonly #columns = new ChunkColumns();
   /** Scratch space for the labels of the series being written. */
   #pairs = new Uint32Array(64);
-  /** The row, value and tenant of the previous entry, which the next one usually repeats. */
+  /**
+   * These detect whether an entry repeats the row key, label value or tenant of the previous entry.
+   * If so, the parsed form in the fields below is reused.
+   */
   readonly #lastRow = new RepeatDetector();
   readonly #lastValue = new RepeatDetector();
   readonly #lastTenant = new RepeatDetector();
   #row = { tenant: 0, name: 0 };
   #value = 0;
   #tenant = 0;
-  #hasShards = false;
-  #hasNames = false;
-  #hasFolders = false;
+  #hasRowShards = false;
+  #hasLabelNameEntries = false;
+  #hasV12ChunkKeys = false;
 
   get schema(): SchemaVersion {
-    if (this.#hasFolders) return "v12";
-    if (this.#hasNames) return "v11";
-    return this.#hasShards ? "v10" : "v9";
+    if (this.#hasV12ChunkKeys) return "v12";
+    if (this.#hasLabelNameEntries) return "v11";
+    return this.#hasRowShards ? "v10" : "v9";
   }
 
   add(bucket: string, { bytes, keyAt, valueAt, end }: BoltEntry): void {
@@ -87,7 +90,7 @@ class IndexConverter {
     }
     if (kind === SERIES) return;
     if (kind === NAMES) {
-      this.#hasNames = true;
+      this.#hasLabelNameEntries = true;
       return;
     }
     const rowEnd = bytes.indexOf(0, keyAt);
@@ -102,13 +105,13 @@ class IndexConverter {
    */
   #addLabel(
     bytes: Uint8Array,
-    at: { keyAt: number; rowEnd: number; valueAt: number; end: number },
+    offsets: { keyAt: number; rowEnd: number; valueAt: number; end: number },
   ): void {
-    const hashEnd = bytes.indexOf(0, at.rowEnd + 1);
-    const isSameRow = this.#lastRow.isSame(bytes, at.keyAt, at.rowEnd);
-    if (!isSameRow) this.#row = this.#parseLabelRow(fromUtf8(bytes, at.keyAt, at.rowEnd));
-    if (!this.#lastValue.isSame(bytes, at.rowEnd, hashEnd) || !isSameRow) {
-      this.#value = this.#internText(fromUtf8(bytes, at.valueAt, at.end));
+    const hashEnd = bytes.indexOf(0, offsets.rowEnd + 1);
+    const isSameRow = this.#lastRow.isSame(bytes, offsets.keyAt, offsets.rowEnd);
+    if (!isSameRow) this.#row = this.#parseLabelRow(fromUtf8(bytes, offsets.keyAt, offsets.rowEnd));
+    if (!this.#lastValue.isSame(bytes, offsets.rowEnd, hashEnd) || !isSameRow) {
+      this.#value = this.#internText(fromUtf8(bytes, offsets.valueAt, offsets.end));
     }
     const { tenant, name } = this.#row;
     this.#labels.add(this.#series.intern(tenant, bytes, hashEnd + 1), name, this.#value);
@@ -117,20 +120,21 @@ class IndexConverter {
   /**
    * Adds a chunk entry. Its key is `<tenant>:d<day>:<series ID> \0 <time offset> \0\0 <chunk key>`.
    */
-  #addChunk(bytes: Uint8Array, at: { keyAt: number; rowEnd: number; end: number }): void {
-    const tenantEnd = bytes.indexOf(COLON, at.keyAt);
-    if (!this.#lastTenant.isSame(bytes, at.keyAt, tenantEnd)) {
-      this.#tenant = this.#internTenant(fromUtf8(bytes, at.keyAt, tenantEnd));
+  #addChunk(bytes: Uint8Array, offsets: { keyAt: number; rowEnd: number; end: number }): void {
+    const tenantEnd = bytes.indexOf(COLON, offsets.keyAt);
+    if (!this.#lastTenant.isSame(bytes, offsets.keyAt, tenantEnd)) {
+      this.#tenant = this.#internTenant(fromUtf8(bytes, offsets.keyAt, tenantEnd));
     }
-    const series = this.#series.intern(this.#tenant, bytes, at.rowEnd - ID_SIZE);
-    const nameAt = bytes.indexOf(0, at.rowEnd + 1) + 2;
-    const key = new ChunkKeyReader(bytes, nameAt + tenantEnd - at.keyAt + 1, at.end);
-    const [high, low] = key.fingerprint();
-    if (key.separator === SLASH) this.#hasFolders = true;
-    const fromMs = key.number();
-    const throughMs = key.number();
-    const checksum = key.number();
-    if (!key.isValid) throw new Corrupt(`${fromUtf8(bytes, nameAt, at.end)} is not a chunk key`);
+    const series = this.#series.intern(this.#tenant, bytes, offsets.rowEnd - SERIES_ID_LENGTH);
+    const nameAt = bytes.indexOf(0, offsets.rowEnd + 1) + 2;
+    const key = new ChunkKeyReader(bytes, nameAt + tenantEnd - offsets.keyAt + 1, offsets.end);
+    const [high, low] = key.readFingerprint();
+    if (key.separator === SLASH) this.#hasV12ChunkKeys = true;
+    const fromMs = key.readNumber();
+    const throughMs = key.readNumber();
+    const checksum = key.readNumber();
+    if (!key.isValid)
+      throw new Corrupt(`${fromUtf8(bytes, nameAt, offsets.end)} is not a chunk key`);
     this.#chunks.add(series, high, low, fromMs, throughMs, checksum);
   }
 
@@ -138,7 +142,7 @@ class IndexConverter {
     const match = /^(?:(\d+):)?([^:]+):d-?\d+:logs:(.+)$/s.exec(text);
     if (match === null) throw new Corrupt(`${text} is not a label row`);
     const [, shard, tenant, name] = match;
-    if (shard !== undefined) this.#hasShards = true;
+    if (shard !== undefined) this.#hasRowShards = true;
     return { tenant: this.#internTenant(tenant!), name: this.#internText(name!) };
   }
 
@@ -183,8 +187,8 @@ class IndexConverter {
   }
 
   /**
-   * Returns name and value numbers, sorted by name and deduplicated: a label has a row for each
-   * day.
+   * Returns a series' labels as alternating interned names and values, sorted by name. Repeats are
+   * dropped, since the index lists each label once per day.
    */
   #buildLabelPairs(rows: Uint32Array, tenant: readonly [number, number] | undefined): Uint32Array {
     if (2 * rows.length + 2 > this.#pairs.length) this.#pairs = new Uint32Array(4 * rows.length);
@@ -253,11 +257,11 @@ class ChunkKeyReader {
     return !this.#isInvalid && this.separator === 0;
   }
 
-  /** Returns the two 32-bit halves. */
-  fingerprint(): readonly [high: number, low: number] {
+  /** Reads the 64-bit fingerprint as two 32-bit halves. */
+  readFingerprint(): readonly [high: number, low: number] {
     let high = 0;
     let low = 0;
-    for (let digit = this.#digit(); digit >= 0; digit = this.#digit()) {
+    for (let digit = this.#readDigit(); digit >= 0; digit = this.#readDigit()) {
       high = ((high << 4) | (low >>> 28)) >>> 0;
       low = ((low << 4) | digit) >>> 0;
     }
@@ -265,16 +269,17 @@ class ChunkKeyReader {
   }
 
   /** Reads a number below 2^53. Timestamps before 1970 are negative. */
-  number(): number {
+  readNumber(): number {
     const isNegative = this.#bytes[this.#offset] === 0x2d;
     if (isNegative) this.#offset++;
     let value = 0;
-    for (let digit = this.#digit(); digit >= 0; digit = this.#digit()) value = value * 16 + digit;
+    for (let digit = this.#readDigit(); digit >= 0; digit = this.#readDigit())
+      value = value * 16 + digit;
     return isNegative ? -value : value;
   }
 
   /** Reads one hex digit. Returns -1 at the end of a number. */
-  #digit(): number {
+  #readDigit(): number {
     if (this.#offset >= this.#end) {
       this.separator = 0;
       return -1;

@@ -1,6 +1,8 @@
 /**
- * Writes a bolt file in one pass: the leaves, their branches, and finally the root page that lists
- * the buckets. The file has no free pages, and bbolt can continue writing to it.
+ * Writes a BoltDB file. Each bucket (a named key-value collection) becomes a B+ tree. All pages are
+ * planned first, so that their numbers are known, and then written in order: each bucket's leaves
+ * and branches, and finally the root page that lists the buckets. The file has no free pages, and
+ * bbolt can continue writing to it.
  */
 import { compareText, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -22,7 +24,7 @@ const PAGE_SIZE = 4096;
 /** Pages 0 and 1 are the meta pages, and page 2 is the free list. */
 const FIRST_PAGE = 3;
 /** A page's element count has 16 bits. */
-const ELEMENTS_MAX = 0xffff;
+const MAX_PAGE_ELEMENTS = 0xffff;
 
 export interface NewBucket {
   readonly name: string;
@@ -116,7 +118,7 @@ function splitIntoPages(
   let size = PAGE_HEADER_BYTES;
   for (let at = 0; at < count; at++) {
     const elementBytes = elementSize(at);
-    const isFull = size + elementBytes > PAGE_SIZE || at - first === ELEMENTS_MAX;
+    const isFull = size + elementBytes > PAGE_SIZE || at - first === MAX_PAGE_ELEMENTS;
     if (isFull && at - first >= minElements && count - at >= minElements) {
       pages.push({ first, end: at, size });
       [first, size] = [at, PAGE_HEADER_BYTES];

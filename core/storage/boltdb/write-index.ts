@@ -1,4 +1,10 @@
-/** Converts a TSDB index to a BoltDB index file, for schema periods that use that format. */
+/**
+ * Converts a TSDB index to a BoltDB index file, for schema periods that use that format.
+ *
+ * Each BoltDB key consists of a row key and a range key, which ends with the kind of the entry. For
+ * every day on which a stream has chunks, it gets one series entry, one entry per label and one per
+ * chunk. From schema v11 on, a further entry lists its label names.
+ */
 
 import { sha256 } from "../../lib/bytes/sha256.ts";
 import { toBase64, utf8 } from "../../lib/bytes/text.ts";
@@ -123,9 +129,9 @@ export class IndexEntries {
     this.#add(id, `\0\0\0${NAMES}\0`, (out) => out.text(JSON.stringify(names)));
   }
 
-  #addLabels(day: string, id: string, labels: Labels): void {
+  #addLabels(dayKey: string, id: string, labels: Labels): void {
     const { schema, rowShards } = this.#options;
-    const row = schema === "v9" ? day : `${computeRowShard(id, rowShards)}:${day}`;
+    const row = schema === "v9" ? dayKey : `${computeRowShard(id, rowShards)}:${dayKey}`;
     this.#add(row, `${id}\0\0\0${SERIES}\0`, writeDashValue);
     for (const [name, value] of labels) {
       if (name === METRIC_NAME) continue;

@@ -25,7 +25,7 @@ test("append() cuts a block when the head reaches the block size", async () => {
     [4n, "123456789012"],
     [5n, ""],
   ]);
-  assert.deepEqual(bounds(builder), [
+  assert.deepEqual(summarizeBlocks(builder), [
     [1n, 3n, 3],
     [4n, 4n, 1],
     [5n, 5n, 1],
@@ -85,7 +85,7 @@ test("close() reorders only the blocks that overlap in time", async () => {
     [15n, "z"],
   ];
   const builder = createBuilder(late);
-  assert.deepEqual(bounds(builder), [
+  assert.deepEqual(summarizeBlocks(builder), [
     [10n, 10n, 1],
     [20n, 20n, 1],
     [15n, 15n, 2],
@@ -100,7 +100,7 @@ test("close() reorders only the blocks that overlap in time", async () => {
     [[20n, "1234567890"]],
   ];
   assert.deepEqual(await readRows(chunk), expected);
-  assert.deepEqual(bounds(builder), [
+  assert.deepEqual(summarizeBlocks(builder), [
     [10n, 10n, 1],
     [15n, 15n, 2],
     [20n, 20n, 1],
@@ -111,7 +111,7 @@ test("close() reorders only the blocks that overlap in time", async () => {
 test("rows of one timestamp share a block and are deduplicated, up to a size limit", async () => {
   const rows = (...lines: string[]) => lines.map((line): TestRow => [1n, line]);
   const sent = rows("1234567890", "abcdefghij", "x");
-  assert.deepEqual(bounds(createBuilder([...sent, ...sent, [2n, "y"]])), [
+  assert.deepEqual(summarizeBlocks(createBuilder([...sent, ...sent, [2n, "y"]])), [
     [1n, 1n, 3],
     [2n, 2n, 1],
   ]);
@@ -124,7 +124,7 @@ test("rows of one timestamp share a block and are deduplicated, up to a size lim
 
   const many = Array.from({ length: 9 }, (_, index): TestRow => [1n, `123456789${index}`]);
   const large = createBuilder([...many, ...many]);
-  assert.deepEqual(bounds(large)[0], [1n, 1n, 4]);
+  assert.deepEqual(summarizeBlocks(large)[0], [1n, 1n, 4]);
   assert.deepEqual((await readRows(await large.close())).flat(), many);
 });
 
@@ -298,7 +298,8 @@ function createBuilder(
   return builder;
 }
 
-function bounds(builder: ChunkBuilder) {
+/** Returns `[minTime, maxTime, rows]` for each block of the builder, including the head. */
+function summarizeBlocks(builder: ChunkBuilder) {
   return builder.handles().map(({ minTime, maxTime, rows }) => [minTime, maxTime, rows]);
 }
 

@@ -1,7 +1,9 @@
 /**
- * Builds a chunk in memory. Rows are appended to an open block, the head. A full head is "cut": it
- * becomes an immutable, compressed block. Appending is synchronous; with an asynchronous codec, a
- * cut block keeps its uncompressed bytes until compression ends.
+ * Builds a chunk in memory. Rows (log entries) are appended to an open block, the head. A full head
+ * is "cut": it becomes an immutable, compressed block. Appending is synchronous; with an
+ * asynchronous codec, a cut block keeps its uncompressed bytes until compression ends. The names
+ * and values of structured metadata ("symbols") are stored once per chunk, and rows refer to them
+ * by index.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -13,7 +15,7 @@ import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.t
 import type { BlockFormat, CutBlock } from "./cut-block.ts";
 import { CutBlocks } from "./cut-block.ts";
 import { HeadBlock } from "./head.ts";
-import { BLOCK_ROWS_MAX, BLOCKS_WITHOUT_TARGET } from "./layout.ts";
+import { BLOCKS_WITHOUT_TARGET, MAX_BLOCK_ROWS } from "./layout.ts";
 import { computeTimeBounds, mergeBlocks, overlappingRuns } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SmallHead } from "./small-head.ts";
@@ -33,7 +35,7 @@ export interface ChunkOptions extends BlockFormat {
 type MaybeYield = () => Promise<void> | undefined;
 
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
-const SAME_TIMESTAMP_BLOCKS_MAX = 4;
+const MAX_BLOCK_GROWTH_FACTOR = 4;
 
 /** A shared table that always stays empty. */
 const NO_SYMBOLS = new SymbolTable();
@@ -45,7 +47,7 @@ export class ChunkBuilder {
   #head: HeadBlock | SmallHead = SmallHead.EMPTY;
   #blocks = new CutBlocks();
   /** The head has reached the block size; the next row with another timestamp cuts it. */
-  #isFull = false;
+  #isHeadFull = false;
   /** Size of the chunk as it was last written; undefined when it has grown since. */
   #closedSize: number | undefined;
 
@@ -65,8 +67,8 @@ export class ChunkBuilder {
     const builder = new ChunkBuilder({ ...options, ...blockFormat });
     builder.#symbols = new SymbolTable(symbols);
     for (const block of blocks) builder.#blocks.add(block);
-    for (let row = 0; row < (headRows?.rows ?? 0); row++) builder.#append(headRows!, row);
-    builder.#updateIsFull();
+    for (let row = 0; row < (headRows?.rows ?? 0); row++) builder.#appendToHead(headRows!, row);
+    builder.#updateIsHeadFull();
     return builder;
   }
 
@@ -116,7 +118,7 @@ export class ChunkBuilder {
   /** Whether the row fits. If not, the caller starts a new chunk. */
   hasSpaceFor(rows: Block, row: number): boolean {
     const { format, targetSize } = this.#options;
-    if (this.#isFull) this.#cutBefore(rows, row);
+    if (this.#isHeadFull) this.#cutBefore(rows, row);
     if (targetSize <= 0) return this.#blocks.list.length < BLOCKS_WITHOUT_TARGET;
     let size = this.#blocks.compressedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
     if (format >= 4)
@@ -126,19 +128,19 @@ export class ChunkBuilder {
 
   /** Copies a row into the head, cutting a full head first. */
   append(rows: Block, row: number): "appended" | "duplicate" {
-    if (this.#isFull) this.#cutBefore(rows, row);
+    if (this.#isHeadFull) this.#cutBefore(rows, row);
     this.#closedSize = undefined;
-    const appended = this.#append(rows, row);
-    this.#updateIsFull();
+    const appended = this.#appendToHead(rows, row);
+    this.#updateIsHeadFull();
     return appended;
   }
 
-  #updateIsFull(): void {
+  #updateIsHeadFull(): void {
     const { size, rows } = this.#head;
-    this.#isFull = size >= this.#options.blockSize || rows >= BLOCK_ROWS_MAX;
+    this.#isHeadFull = size >= this.#options.blockSize || rows >= MAX_BLOCK_ROWS;
   }
 
-  #append(rows: Block, row: number): "appended" | "duplicate" {
+  #appendToHead(rows: Block, row: number): "appended" | "duplicate" {
     const previousHead = this.#head;
     // Fast path: a head block never reverts to a small head.
     if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
@@ -166,7 +168,7 @@ export class ChunkBuilder {
   #cutBefore(rows: Block, row: number): void {
     const { size, rows: count, maxTime } = this.#head;
     const isSmall =
-      size < SAME_TIMESTAMP_BLOCKS_MAX * this.#options.blockSize && count < BLOCK_ROWS_MAX;
+      size < MAX_BLOCK_GROWTH_FACTOR * this.#options.blockSize && count < MAX_BLOCK_ROWS;
     if (!isSmall || rows.times[row] !== maxTime) this.cut();
   }
 
@@ -175,7 +177,7 @@ export class ChunkBuilder {
    * empty.
    */
   cut(): void {
-    this.#isFull = false;
+    this.#isHeadFull = false;
     const head = this.#head;
     if (head.rows === 0) return;
     const block = this.#blocks.cut(head, this.#options);
@@ -259,7 +261,7 @@ export class ChunkBuilder {
       const { block } = mergeBlocks(blocks);
       for (let row = 0; row < block.rows; row++) {
         rebuilt.append(block, row);
-        if (rebuilt.#isFull) await maybeYield?.();
+        if (rebuilt.#isHeadFull) await maybeYield?.();
       }
       if (this.#options.encoding !== ENCODINGS.none)
         for (const { text } of [...blocks, block]) release(text);
@@ -281,7 +283,10 @@ export class ChunkBuilder {
     return chunk instanceof Promise ? chunk.then(recordSize) : recordSize(chunk);
   }
 
-  /** Blocks cut by the caller may share a boundary timestamp. */
+  /**
+   * Whether the blocks are in time order without overlap. If the caller cuts them (infinite block
+   * size), they may share a boundary timestamp.
+   */
   #isOrdered(): boolean {
     return this.#blocks.areOrdered(!Number.isFinite(this.#options.blockSize));
   }

@@ -1,4 +1,8 @@
-/** Encodes and decodes a chunk and its head block for WAL checkpoints. See FORMAT.md. */
+/**
+ * Encodes and decodes an in-memory chunk for WAL checkpoints. The finished ("cut") blocks are saved
+ * in the chunk format. The open block ("head") is saved separately, as a format byte, a row count
+ * and the uncompressed rows. See FORMAT.md.
+ */
 
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -80,9 +84,9 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
 }
 
 function writeRows(out: ByteWriter, { rows, times, text, starts, ends, metadata }: Block): void {
-  const lanes = toLanes(times);
+  const timeWords = toLanes(times);
   for (let row = 0; row < rows; row++) {
-    out.varint64From(lanes, row);
+    out.varint64From(timeWords, row);
     out.uvarint(ends[row]! - starts[row]!);
     out.slice(text, starts[row]!, ends[row]!);
     const first = metadata?.firsts[row] ?? 0;

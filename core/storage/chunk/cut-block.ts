@@ -1,7 +1,10 @@
 /**
- * The finished ("cut") blocks of an in-memory chunk. A `CutBlock` is immutable and holds its raw
- * payload until compression, which may be asynchronous, completes. `CutBlocks` is a chunk's list of
- * them.
+ * The finished ("cut") blocks of an in-memory chunk. A `CutBlock` is made from the chunk's open
+ * block, the head, and holds its raw payload until compression, which may be asynchronous,
+ * completes. `CutBlocks` is a chunk's list of them.
+ *
+ * Buffers come from a pool. A query holds a lease (`ReadLease`) on the buffers that it reads, which
+ * delays their reuse until the lease ends.
  */
 import { isPooled, returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import type { Block } from "../../model/block.ts";
@@ -23,7 +26,7 @@ export interface BlockFormat {
   readonly codecs: Codecs;
 }
 
-type Bounds = Omit<CompressedBlock, "packed">;
+type BlockSummary = Omit<CompressedBlock, "packed">;
 
 /** A payload that waits to be compressed. */
 interface PendingCompression {
@@ -50,15 +53,15 @@ export class CutBlock {
 
   /** The bytes are already compressed unless `pending` is given. */
   constructor(
-    bounds: Bounds,
+    summary: BlockSummary,
     bytes: Uint8Array,
     blockFormat: BlockFormat,
     pending?: PendingCompression,
   ) {
-    this.rows = bounds.rows;
-    this.minTime = bounds.minTime;
-    this.maxTime = bounds.maxTime;
-    this.uncompressedSize = bounds.uncompressedSize;
+    this.rows = summary.rows;
+    this.minTime = summary.minTime;
+    this.maxTime = summary.maxTime;
+    this.uncompressedSize = summary.uncompressedSize;
     this.#blockFormat = blockFormat;
     this.#bytes = bytes;
     this.#pending = pending;
@@ -89,6 +92,7 @@ export class CutBlock {
     return pending.inFlight;
   }
 
+  /** Returns the compressed bytes with the block's metadata. Compression must have finished. */
   packed(): CompressedBlock {
     assert(this.isCompressed, "a block is still being compressed");
     assert(this.#ownership !== "returned", "a block was already released");
@@ -150,7 +154,7 @@ export class CutBlocks {
   /** Compressed bytes of all blocks, estimated for those still being compressed. */
   compressedSize = 0;
   /** The compression ratio of the last block. */
-  #ratio = 1;
+  #compressionRatio = 1;
 
   get rows(): number {
     return this.list.reduce((sum, { rows }) => sum + rows, 0);
@@ -184,14 +188,14 @@ export class CutBlocks {
   /** Turns a head into a block, which the caller must compress. */
   cut(head: HeadBlock | SmallHead, blockFormat: BlockFormat): CutBlock {
     const payload = head.payload();
-    const estimatedSize = Math.ceil(this.#ratio * payload.length);
+    const estimatedSize = Math.ceil(this.#compressionRatio * payload.length);
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
     const bufferOwner = head instanceof HeadBlock ? head : undefined;
     const block = new CutBlock({ rows, minTime, maxTime, uncompressedSize }, payload, blockFormat, {
       head: bufferOwner,
       onCompressed: (size) => {
         this.compressedSize += size - estimatedSize;
-        this.#ratio = size / payload.length;
+        this.#compressionRatio = size / payload.length;
       },
     });
     this.list.push(block);

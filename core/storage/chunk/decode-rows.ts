@@ -1,13 +1,17 @@
 /**
- * Splits the bytes of a block or checkpointed head into columns without copying lines. This is the
- * hottest query loop after decompression, so it allocates nothing per row and reads common widths
- * (9-byte timestamp, 1- or 2-byte length) without a loop.
+ * Splits the bytes of a decompressed block into columns without copying lines. An encoded row
+ * consists of a zigzag varint timestamp, a varint length, the line and, depending on the format, a
+ * "tail" of structured metadata. The metadata pairs are indexes into the chunk's string table
+ * (`symbols`).
+ *
+ * This is the hottest query loop after decompression, so it allocates nothing per row and reads
+ * common widths (9-byte timestamp, 1- or 2-byte length) without a loop.
  */
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { LINE_SIZE_LIMIT, ROW_SIZE_MIN } from "./layout.ts";
+import { LINE_SIZE_LIMIT, MIN_ROW_SIZE } from "./layout.ts";
 import { sortedByTime } from "./sort.ts";
 
 /**
@@ -30,7 +34,7 @@ export interface RowsOptions {
 export function splitRows(text: Uint8Array, options: RowsOptions): Block {
   const { tail, symbols } = options;
   // Cap the count by the input size, so that a corrupt count cannot cause a huge allocation.
-  const rowsMax = Math.min(options.rowsMax, Math.floor(text.length / ROW_SIZE_MIN));
+  const rowsMax = Math.min(options.rowsMax, Math.floor(text.length / MIN_ROW_SIZE));
   const times = new BigInt64Array(rowsMax);
   const columns = {
     lanes: new Uint32Array(times.buffer),
@@ -77,7 +81,7 @@ function readRowsFast(
   view: DataView,
   cursor: ByteCursor,
   columns: Columns,
-  from: number,
+  firstRow: number,
   tail: RowTail,
 ): number {
   const { lanes, starts, ends } = columns;
@@ -86,7 +90,7 @@ function readRowsFast(
   const size = view.byteLength | 0;
   const hasTail = tail !== "none";
   const isSized = tail === "sized-pairs";
-  let row = from;
+  let row = firstRow;
   for (let at = cursor.at | 0; at + ROW_HEADER_SIZE <= size && row < starts.length; ) {
     const first = view.getInt32(at, true);
     const second = view.getInt32(at + 4, true);
@@ -129,12 +133,12 @@ function readRow(cursor: ByteCursor, { lanes, starts, ends }: Columns, row: numb
   ends[row] = cursor.at;
 }
 
-const SIGN = 1 << 31;
+const SIGN_BIT = 1 << 31;
 
 function isAscending(lanes: Int32Array, rows: number): boolean {
   for (let at = 2; at < 2 * rows; at += 2) {
     // Subtract with borrow. Flipping the sign bit compares the low halves as unsigned numbers.
-    const borrow = (lanes[at]! ^ SIGN) < (lanes[at - 2]! ^ SIGN) ? 1 : 0;
+    const borrow = (lanes[at]! ^ SIGN_BIT) < (lanes[at - 2]! ^ SIGN_BIT) ? 1 : 0;
     if (lanes[at + 1]! - borrow < lanes[at - 1]!) return false;
   }
   return true;
@@ -145,13 +149,13 @@ function isAscending(lanes: Int32Array, rows: number): boolean {
  * metadata.
  */
 class MetadataCollector {
-  readonly #rowsMax: number;
-  #firsts: Uint32Array | undefined;
+  readonly #maxRows: number;
+  #firstPairByRow: Uint32Array | undefined;
   #pairs = new Uint32Array(0);
   #count = 0;
 
   constructor(rowsMax: number) {
-    this.#rowsMax = rowsMax;
+    this.#maxRows = rowsMax;
   }
 
   /** Reads the metadata that follows the line of `row`. */
@@ -162,29 +166,29 @@ class MetadataCollector {
     // A pair takes two bytes at least.
     if (2 * count > cursor.left) throw new Corrupt(`${count} pairs in ${cursor.left} bytes`);
     if (count > 0) this.#readPairs(cursor, count | 0);
-    if (this.#firsts !== undefined) this.#firsts[row + 1] = this.#count;
+    if (this.#firstPairByRow !== undefined) this.#firstPairByRow[row + 1] = this.#count;
   }
 
   /** Records that the rows [first, end) have no metadata. */
   addEmptyRows(first: number, end: number): void {
-    if (first < end) this.#firsts?.fill(this.#count, first + 1, end + 1);
+    if (first < end) this.#firstPairByRow?.fill(this.#count, first + 1, end + 1);
   }
 
   column(rows: number, symbols: readonly string[]): MetadataColumn | undefined {
-    if (this.#firsts === undefined) return undefined;
+    if (this.#firstPairByRow === undefined) return undefined;
     return {
       symbols,
-      firsts: this.#firsts.subarray(0, rows + 1),
+      firsts: this.#firstPairByRow.subarray(0, rows + 1),
       pairs: this.#pairs.subarray(0, 2 * this.#count),
     };
   }
 
   #readPairs(cursor: ByteCursor, count: number): void {
-    this.#firsts ??= new Uint32Array(this.#rowsMax + 1);
+    this.#firstPairByRow ??= new Uint32Array(this.#maxRows + 1);
     const size = 2 * (this.#count + count);
     if (size > this.#pairs.length) {
       // Estimate the capacity from this row's pair count, capped by the remaining input.
-      const expected = Math.min(2 * (count + 1) * this.#rowsMax, cursor.left);
+      const expected = Math.min(2 * (count + 1) * this.#maxRows, cursor.left);
       this.#pairs = growArray(this.#pairs, Math.max(size, 2 * this.#pairs.length, expected));
     }
     const { bytes, end } = cursor;

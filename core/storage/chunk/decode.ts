@@ -1,4 +1,8 @@
-/** Decodes stored chunks: first the block table, then each block independently. See FORMAT.md. */
+/**
+ * Decodes stored chunks. A chunk holds independently compressed blocks of log entries ("rows"), a
+ * table that locates them and, from format 4 on, a table of metadata strings ("symbols"). Call
+ * `readTable` and `readSymbols` first, then `readBlock` for each block needed. See FORMAT.md.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Block } from "../../model/block.ts";
@@ -6,17 +10,17 @@ import { Corrupt } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
 import { type RowTail, splitRows } from "./decode-rows.ts";
 import {
-  BLOCK_BYTES_LIMIT_MIN,
-  BLOCK_BYTES_MAX,
   CHECKSUM_SIZE,
   FOOTER_SECTION_SIZE,
   HEADER_SIZE,
   HEADER_SIZE_V1,
   MAGIC,
+  MAX_BLOCK_BYTES_LIMIT,
+  MAX_SYMBOL_BYTES,
+  MIN_BLOCK_BYTES_LIMIT,
   NEWEST_FORMAT,
   OFFSET_SIZE,
   OLDEST_FORMAT,
-  SYMBOL_BYTES_MAX,
 } from "./layout.ts";
 import type { RowBytes } from "./prefilter.ts";
 import { decodeSymbols, symbolLookup } from "./symbols.ts";
@@ -86,7 +90,7 @@ export function readSymbols(
   if (table.symbols === undefined) return [];
   const { count, packed } = readCompressedSymbols(chunk, table.symbols);
   const encoding = options.plain ? ENCODINGS.none : table.encoding;
-  const text = codecs.decompress(encoding, packed, { sizeMax: SYMBOL_BYTES_MAX });
+  const text = codecs.decompress(encoding, packed, { sizeMax: MAX_SYMBOL_BYTES });
   return text instanceof Promise
     ? text.then((bytes) => decodeSymbols(bytes, count))
     : decodeSymbols(text, count);
@@ -97,7 +101,7 @@ export async function openSymbols(chunk: Uint8Array, table: ChunkTable, codecs: 
   if (table.symbols === undefined) return undefined;
   const { count, packed } = readCompressedSymbols(chunk, table.symbols);
   return symbolLookup(
-    await codecs.decompress(table.encoding, packed, { sizeMax: SYMBOL_BYTES_MAX }),
+    await codecs.decompress(table.encoding, packed, { sizeMax: MAX_SYMBOL_BYTES }),
     count,
   );
 }
@@ -147,7 +151,7 @@ export function decodeBlock(
 ): Block | Promise<Block> {
   const { format, encoding, symbols, codecs } = options;
   const text = codecs.decompress(encoding, packed, {
-    sizeMax: decodedSizeMax(meta),
+    sizeMax: maxDecodedSize(meta),
     sizeHint: meta.uncompressedSize + ROW_OVERHEAD * meta.rows,
   });
   const tail = format >= 4 ? "sized-pairs" : "none";
@@ -167,7 +171,9 @@ export function blockBytes(chunk: Uint8Array, table: ChunkTable, meta: BlockMeta
   const bytes = tryReadVerified(chunk, meta.offset, meta.size);
   if (bytes !== undefined) return bytes;
   const previous = table.blocks[table.blocks.indexOf(meta) - 1];
-  const start = previous ? previous.offset + previous.size + CHECKSUM_SIZE : firstOffset(table);
+  const start = previous
+    ? previous.offset + previous.size + CHECKSUM_SIZE
+    : firstBlockOffset(table);
   const moved = start === meta.offset ? undefined : tryReadVerified(chunk, start, meta.size);
   if (moved !== undefined) return moved;
   throw new Corrupt(`block of ${meta.size} bytes at ${meta.offset} is damaged`);
@@ -182,15 +188,15 @@ const ROW_OVERHEAD = 12;
  * The limit on a block's decoded size: its declared size plus the widest timestamps, lengths and
  * indexes.
  */
-export function decodedSizeMax({
+export function maxDecodedSize({
   rows,
   uncompressedSize,
 }: Pick<BlockMeta, "rows" | "uncompressedSize">): number {
   const claimed = 25 * rows + 3 * uncompressedSize;
-  return Math.min(Math.max(claimed, BLOCK_BYTES_LIMIT_MIN), BLOCK_BYTES_MAX);
+  return Math.min(Math.max(claimed, MIN_BLOCK_BYTES_LIMIT), MAX_BLOCK_BYTES_LIMIT);
 }
 
-function firstOffset({ format, symbols }: ChunkTable): number {
+function firstBlockOffset({ format, symbols }: ChunkTable): number {
   if (symbols !== undefined) return symbols.offset + symbols.size + CHECKSUM_SIZE;
   return format === 1 ? HEADER_SIZE_V1 : HEADER_SIZE;
 }

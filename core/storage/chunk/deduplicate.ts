@@ -9,7 +9,7 @@ import type { Block, MetadataColumn } from "../../model/block.ts";
 import { identityOrder } from "./sort.ts";
 
 /** Up to this many rows with one timestamp are compared pairwise; more are hashed. */
-const TIES_MAX = 16;
+const MAX_PAIRWISE_ROWS = 16;
 
 /**
  * Scans the rows in time order (`order`, or row order if undefined). Returns the unique rows and,
@@ -39,7 +39,7 @@ export function withoutDuplicates(
       tieStart = count;
       index = undefined;
     } else {
-      if (index === undefined && count - tieStart > TIES_MAX) {
+      if (index === undefined && count - tieStart > MAX_PAIRWISE_ROWS) {
         index = new RowIndex();
         for (let other = tieStart; other < count; other++) {
           const keptRow = rowAt(kept ?? order, other);
@@ -206,7 +206,10 @@ function hashPairs(pairs: Uint32Array, start: number, end: number): number {
   return hash;
 }
 
-/** An index past the table reads as "". */
+/**
+ * Returns the name or value at position `at` of an entry's metadata, or "" if its symbol index is
+ * out of range.
+ */
 function textAt({ symbols, pairs, start }: Pairs, at: number): string {
   return symbols[pairs[start + at]!] ?? "";
 }
@@ -242,7 +245,7 @@ export class DuplicateDetector {
   /** While undefined, all rows are in time order. */
   #index: RowIndex | undefined;
   /** The length of the sorted prefix that is not in the index. */
-  #unindexed = 0;
+  #sortedPrefixLength = 0;
 
   /**
    * Whether the hash table is in use, in which case the caller must `add` every row that it keeps.
@@ -256,8 +259,8 @@ export class DuplicateDetector {
   }
 
   /**
-   * Whether an earlier row is the same entry. `isLatest` means the row ties with the newest
-   * timestamp.
+   * Whether `row`, the row being appended, duplicates an earlier one. `pairs` is its metadata, and
+   * `isLatest` is true if its timestamp equals the newest so far.
    */
   has({ columns, pairsOf }: HeadRows, row: number, pairs: Pairs, isLatest: boolean): boolean {
     const { lanes } = columns;
@@ -265,18 +268,18 @@ export class DuplicateDetector {
       sameTimeAndLine(columns, row, other) && samePairs(pairs, pairsOf(other));
     // Fast path: rows of the latest time lie together at the end.
     const isAtEnd = isLatest && this.#index === undefined;
-    const sortedCount = this.#index === undefined ? row : this.#unindexed;
+    const sortedCount = this.#index === undefined ? row : this.#sortedPrefixLength;
     const after = isAtEnd ? row : firstRowAfter(lanes, sortedCount, row);
     let other = after - 1;
-    for (; other >= 0 && after - other <= TIES_MAX; other--) {
+    for (; other >= 0 && after - other <= MAX_PAIRWISE_ROWS; other--) {
       if (compareTimes(lanes, row, lanes, other) !== 0) break;
       if (same(other)) return true;
     }
-    const hasFewTies = after - other <= TIES_MAX;
+    const hasFewTies = after - other <= MAX_PAIRWISE_ROWS;
     if (hasFewTies && isAtEnd) return false;
     this.#index ??= new RowIndex();
-    this.#unindexed = hasFewTies ? sortedCount : 0;
-    for (let earlier = this.#unindexed; earlier < sortedCount; earlier++)
+    this.#sortedPrefixLength = hasFewTies ? sortedCount : 0;
+    for (let earlier = this.#sortedPrefixLength; earlier < sortedCount; earlier++)
       this.add(columns, earlier, pairsOf(earlier));
     return this.#index.find(hashEntry(columns, row, pairs), same) !== NO_ROW;
   }
@@ -287,14 +290,14 @@ export class DuplicateDetector {
 
 export const NO_ROW = -1;
 
-const SLOTS_MIN = 64;
+const MIN_SLOTS = 64;
 
 class RowIndex {
   /**
    * Open addressing with linear probing. A slot holds the row number plus one, or 0 if it is free.
    */
-  #slots = new Int32Array(SLOTS_MIN);
-  #hashes = new Int32Array(SLOTS_MIN);
+  #slots = new Int32Array(MIN_SLOTS);
+  #hashes = new Int32Array(MIN_SLOTS);
   #count = 0;
 
   add(hash: number, row: number): void {

@@ -1,4 +1,8 @@
-/** Compares HeadBlock with a naive list of entries, for any arrival order. */
+/**
+ * Tests HeadBlock, the open block of a chunk, against a naive list of entries for any arrival
+ * order. A test row is `[timestamp, line, metadata?]`. Expected results such as "adaada" have one
+ * letter per row: "a" for appended and "d" for duplicate.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,8 +1,13 @@
 /**
- * The open block of a chunk. Rows are encoded on arrival, so an in-order block is cut without
- * touching its lines again, and queries read the head through views.
+ * The open block ("head") of a chunk, to which log entries ("rows") are appended. Rows are encoded
+ * on arrival into one text buffer, so a block that arrived in order can be compressed as is.
+ * Columns record each row's timestamp and line offsets, which lets queries read the head without
+ * copying.
  *
- * Rows may arrive in any order, and duplicates are dropped. Format 3 stores no metadata.
+ * Rows may arrive in any order, and duplicates are dropped. Format 4 stores structured metadata as
+ * pairs of indexes into the chunk's symbol table; format 3 stores none. "Lanes" are the 64-bit
+ * timestamps viewed as two 32-bit words each, low then high, which avoids BigInt arithmetic. A
+ * query's lease keeps the pooled text buffer from being reused while it reads.
  */
 
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -23,7 +28,7 @@ interface Capacity {
   readonly pairs: number;
 }
 
-const CAPACITY_MIN: Capacity = { textSize: 256, rows: 4, pairs: 32 };
+const MIN_CAPACITY: Capacity = { textSize: 256, rows: 4, pairs: 32 };
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_TIMES: BigInt64Array = new BigInt64Array(0);
@@ -51,14 +56,14 @@ export class HeadBlock {
   #pairs: HeadPairs | undefined;
 
   /** The row numbers of the earliest and the latest timestamp. */
-  #earliest = 0;
-  #latest = 0;
-  #ascending = true;
+  #earliestRow = 0;
+  #latestRow = 0;
+  #isAscending = true;
   #duplicates: DuplicateDetector | undefined;
   /** The cached result of block(), valid until the next append. */
   #snapshot: Block | undefined;
 
-  constructor(format: WrittenFormat, symbols: SymbolTable, capacity = CAPACITY_MIN) {
+  constructor(format: WrittenFormat, symbols: SymbolTable, capacity = MIN_CAPACITY) {
     this.#format = format;
     this.#symbols = symbols;
     this.initialCapacity = capacity;
@@ -95,11 +100,11 @@ export class HeadBlock {
 
   /** The earliest timestamp, in Unix nanoseconds. The head must not be empty. */
   get minTime(): bigint {
-    return this.#times[this.#earliest]!;
+    return this.#times[this.#earliestRow]!;
   }
 
   get maxTime(): bigint {
-    return this.#times[this.#latest]!;
+    return this.#times[this.#latestRow]!;
   }
 
   /** Copies a row into the head, unless it is a duplicate. Format 3 drops the row's metadata. */
@@ -130,7 +135,7 @@ export class HeadBlock {
         : this.#symbols.internRow(rows.metadata, row);
 
     // A row newer than all others cannot be a duplicate.
-    const order = newRow === 0 ? 1 : compareTimes(lanes, newRow, lanes, this.#latest);
+    const order = newRow === 0 ? 1 : compareTimes(lanes, newRow, lanes, this.#latestRow);
     if (order <= 0 && this.#isDuplicate(newRow, order, pairs)) {
       text.size = textSize;
       return "duplicate";
@@ -154,7 +159,7 @@ export class HeadBlock {
    * and had to be sorted.
    */
   payload(): Uint8Array {
-    if (this.#ascending) return this.#text.written();
+    if (this.#isAscending) return this.#text.written();
     const capacity = {
       textSize: this.#text.bytes.length,
       rows: this.#rows,
@@ -175,13 +180,17 @@ export class HeadBlock {
     this.#text.release();
   }
 
-  /** Commits a row whose bytes are already written. */
+  /**
+   * Commits a row whose line is already written. `order` is negative, zero or positive as its
+   * timestamp is before, at or after the latest so far.
+   */
   #commitRow(row: number, order: number, pairs: Uint32Array, lineSize: number): void {
     if (this.#format >= 4) this.#writePairs(row, pairs);
-    if (order >= 0) this.#latest = row;
+    if (order >= 0) this.#latestRow = row;
     else {
-      this.#ascending = false;
-      if (compareTimes(this.#lanes, row, this.#lanes, this.#earliest) < 0) this.#earliest = row;
+      this.#isAscending = false;
+      if (compareTimes(this.#lanes, row, this.#lanes, this.#earliestRow) < 0)
+        this.#earliestRow = row;
     }
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
@@ -269,7 +278,7 @@ function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView 
 
 const NO_VIEW = toDataView(NO_BYTES);
 /** Maximum bytes of a row's timestamp and length. */
-const VARINTS_MAX = 16;
+const MAX_ROW_HEADER_BYTES = 16;
 
 class HeadText {
   /** Growing replaces the buffer and invalidates earlier views, unless `share` protected them. */
@@ -295,7 +304,7 @@ class HeadText {
     highLane: number,
   ): number {
     const size = end - start;
-    this.#reserve(size + VARINTS_MAX);
+    this.#reserve(size + MAX_ROW_HEADER_BYTES);
     const { bytes } = this;
     const at = writeUvarint(
       bytes,
@@ -308,7 +317,7 @@ class HeadText {
   }
 
   writePairs(pairs: Uint32Array): void {
-    this.#reserve(pairsBytesMax(pairs));
+    this.#reserve(maxPairsBytes(pairs));
     this.size = writePairs(this.bytes, this.size, pairs);
   }
 
@@ -393,7 +402,7 @@ class HeadPairs {
 }
 
 /** Bytes that `writePairs` takes at most. */
-function pairsBytesMax(pairs: Uint32Array): number {
+function maxPairsBytes(pairs: Uint32Array): number {
   return 16 + 5 * pairs.length;
 }
 

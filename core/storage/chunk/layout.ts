@@ -24,7 +24,7 @@ export const FOOTER_SECTION_SIZE = 16;
 export const LINE_SIZE_LIMIT = 2 ** 30;
 
 /** The smallest possible row: one byte for the timestamp and one for the line length. */
-export const ROW_SIZE_MIN = 2;
+export const MIN_ROW_SIZE = 2;
 
 /** A chunk without a target size is full at this many blocks. */
 export const BLOCKS_WITHOUT_TARGET = 10;
@@ -36,17 +36,17 @@ export const PAIR_SIZE = 8;
  * A block is cut at this many rows regardless of size. Loki has no such limit, but a stream of
  * empty lines would otherwise never be cut. Non-empty lines do not reach it.
  */
-export const BLOCK_ROWS_MAX = 1 << 20;
+export const MAX_BLOCK_ROWS = 1 << 20;
 
 /**
  * To guard against decompression bombs, a block may expand only to a limit derived from its
  * declared size. That limit is clamped to this range.
  */
-export const BLOCK_BYTES_LIMIT_MIN = 64 * 1024 * 1024;
-export const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
+export const MIN_BLOCK_BYTES_LIMIT = 64 * 1024 * 1024;
+export const MAX_BLOCK_BYTES_LIMIT = 256 * 1024 * 1024;
 
 /** The decompression limit for a chunk's symbols. */
-export const SYMBOL_BYTES_MAX = 64 * 1024 * 1024;
+export const MAX_SYMBOL_BYTES = 64 * 1024 * 1024;
 
 /** Format bytes of a checkpointed head block. Values up to 3 denote Loki's legacy ordered head. */
 export const HEAD_ORDERED_LAST = 3;

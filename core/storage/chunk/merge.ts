@@ -1,4 +1,11 @@
-/** Merges and deduplicates the blocks of one stream. */
+/**
+ * Merges and deduplicates the decoded blocks of one stream. The blocks are concatenated, their rows
+ * are stably sorted by time, and repeated entries are dropped.
+ *
+ * A block is columnar: row i has the timestamp `times[i]`, the line `text[starts[i], ends[i])` and
+ * the metadata pairs from `firsts[i]` up to `firsts[i + 1]`. `lanes` is a view of the timestamps as
+ * two 32-bit words each.
+ */
 
 import { compareTimes, firstRowAt, timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -161,8 +168,8 @@ export interface ReplicaRows {
 }
 
 /**
- * Fills `kept` with the unique rows. They form a backward-linked list, so a run moves in constant
- * time.
+ * Overwrites `kept` with the unique rows in their final order. The rows are held in a linked list
+ * (`previous`), so that a run of rows can be moved in front of a shared entry in constant time.
  */
 function orderByReplicas(
   { lanes, order, duplicateOf, replicaByRow }: ReplicaRows,

@@ -1,6 +1,8 @@
 /**
- * Measures a row's structured metadata. Symbol sizes are cached, since rows share symbols and one
- * may be 64 kB long.
+ * Measures the UTF-8 size of a log entry's structured metadata. In a metadata column, a row owns
+ * the pairs from `firsts[row]` up to `firsts[row + 1]`, and each pair is two indexes into the
+ * string table `symbols`. If the column does not supply the sizes of its symbols, they are cached
+ * here, since rows share symbols and one may be 64 kB long.
  */
 import { utf8Size } from "../../lib/bytes/text.ts";
 import type { MetadataColumn } from "../../model/block.ts";
@@ -13,14 +15,14 @@ let cachedCount = 0;
 /** Bytes of the names and values of a row's metadata. */
 export function metadataBytes(column: MetadataColumn, row: number): number {
   const { symbolSizes, firsts, pairs } = column;
-  if (symbolSizes === undefined) return measure(column, row);
+  if (symbolSizes === undefined) return measureWithCache(column, row);
   let bytes = 0;
   for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++)
     bytes += symbolSizes[pairs[at]!]!;
   return bytes;
 }
 
-function measure({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
+function measureWithCache({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
   if (symbols !== cachedSymbols || symbols.length > cachedCount) resetCache(symbols);
   let bytes = 0;
   for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++) {

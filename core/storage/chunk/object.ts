@@ -40,11 +40,11 @@ const OLD_LOG_CHUNK = 128;
 
 const UINT32_SIZE = 4;
 /** The decompression limit for the metadata, which normally holds at most a few dozen labels. */
-const METADATA_SIZE_MAX = 1 << 20;
+const MAX_METADATA_SIZE = 1 << 20;
 
 /** Encodes an object. The checksum in its key is the CRC-32C of the returned bytes. */
 export function encodeObject(object: ChunkObject): Uint8Array {
-  const metadata = snappyFrame(utf8(`${metadataJson(object)}\n`));
+  const metadata = snappyFrame(utf8(`${formatMetadataJson(object)}\n`));
   const out = new ByteWriter(2 * UINT32_SIZE + metadata.length + object.chunk.length);
   out.u32(UINT32_SIZE + metadata.length);
   out.raw(metadata);
@@ -72,14 +72,14 @@ export function decodeObject(
  * have their own checksums, so a corrupt block loses only that block.
  */
 export function openObject(bytes: Uint8Array): ChunkObject {
-  const [metadata, chunk] = split(bytes);
-  const text = fromUtf8(snappyUnframe(metadata, METADATA_SIZE_MAX));
+  const [metadata, chunk] = splitObject(bytes);
+  const text = fromUtf8(snappyUnframe(metadata, MAX_METADATA_SIZE));
   return { ...parseMetadata(text), chunk };
 }
 
 /** A view of the chunk, for a caller that does not need the metadata parsed. */
 export function chunkInObject(bytes: Uint8Array): Uint8Array {
-  return split(bytes)[1];
+  return splitObject(bytes)[1];
 }
 
 /**
@@ -101,7 +101,7 @@ export function locateChunk(head: Uint8Array): { offset: number; size: number } 
  * Splits an object into metadata and chunk. The metadata length normally includes its own four
  * bytes, but old writers excluded them, so both are tried.
  */
-function split(bytes: Uint8Array): [metadata: Uint8Array, chunk: Uint8Array] {
+function splitObject(bytes: Uint8Array): [metadata: Uint8Array, chunk: Uint8Array] {
   const size = new ByteCursor(bytes).u32();
   for (const end of [size, size + UINT32_SIZE]) {
     const start = end + UINT32_SIZE;
@@ -113,7 +113,13 @@ function split(bytes: Uint8Array): [metadata: Uint8Array, chunk: Uint8Array] {
   throw new Corrupt(`object of ${bytes.length} bytes does not end with its chunk`);
 }
 
-function metadataJson({ tenant, fingerprint, fromMs, throughMs, labels }: ChunkObject): string {
+function formatMetadataJson({
+  tenant,
+  fingerprint,
+  fromMs,
+  throughMs,
+  labels,
+}: ChunkObject): string {
   const metric = createLabels([...labels, [METRIC_NAME, METRIC]])
     .map(([name, value]) => `${quoteChunkJson(name)}:${quoteChunkJson(value)}`)
     .join(",");

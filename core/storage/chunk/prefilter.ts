@@ -1,6 +1,8 @@
 /**
- * Reduces an encoded block to the rows that contain a search string, so that other rows are never
- * decoded or passed to stages.
+ * Extracts rows from a decompressed block without decoding the others: either the rows that contain
+ * a search string, or those at given positions. An encoded row is a varint timestamp, a varint
+ * length, the line and its metadata, whose encoding `tail` names. The result has the same encoding
+ * as the input.
  */
 import { copyBytes, toDataView } from "../../lib/bytes/copy.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -15,7 +17,9 @@ export interface RowBytes {
 export interface RowPrefilter {
   /** Returns the offset of the next match, or -1. */
   find(from: number): number;
-  /** Above this many matching rows, copying costs too much. */
+  /**
+   * The prefilter gives up above this many matching rows, because copying them would cost too much.
+   */
   readonly rowsMax: number;
   readonly tail: RowTail;
 }
@@ -32,7 +36,7 @@ export function prefilterRows(
   const bounds: number[] = [];
   for (let hit = find(0), end = 0; hit >= 0; hit = find(end)) {
     let start = end;
-    while (end <= hit) end = rowEnd(text, (start = end), tail);
+    while (end <= hit) end = findRowEnd(text, (start = end), tail);
     if (end > text.length || bounds.length >= 2 * rowsMax) return undefined;
     bounds.push(start, end);
   }
@@ -48,13 +52,14 @@ export function takeRows(text: Uint8Array, positions: readonly number[], tail: R
   let end = 0;
   for (const position of positions) {
     let start = end;
-    for (; row <= position && end < text.length; row++) end = rowEnd(text, (start = end), tail);
+    for (; row <= position && end < text.length; row++) end = findRowEnd(text, (start = end), tail);
     if (row <= position || end > text.length) throw new Corrupt(`block has no row ${position}`);
     bounds.push(start, end);
   }
   return copyRanges(toDataView(text), bounds);
 }
 
+/** Concatenates the rows whose alternating start and end offsets are in `bounds`. */
 function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
   let size = 0;
   for (let index = 0; index < bounds.length; index += 2)
@@ -69,7 +74,7 @@ function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
 }
 
 /** Where the row that starts at `start` ends. Past the end of the text if the row is truncated. */
-function rowEnd(text: Uint8Array, start: number, tail: RowTail): number {
+function findRowEnd(text: Uint8Array, start: number, tail: RowTail): number {
   const lengthOffset = skipVarints(text, start, 1);
   const lineEnd = skipVarints(text, lengthOffset, 1) + readCount(text, lengthOffset);
   if (tail === "none") return lineEnd;

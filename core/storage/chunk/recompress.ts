@@ -9,14 +9,14 @@ import {
   type BlockMeta,
   blockBytes,
   type ChunkTable,
-  decodedSizeMax,
+  maxDecodedSize,
   readBlock,
   readCompressedSymbols,
   readSymbols,
   readTable,
 } from "./decode.ts";
 import { type CompressedBlock, writeChunk } from "./encode.ts";
-import { SYMBOL_BYTES_MAX } from "./layout.ts";
+import { MAX_SYMBOL_BYTES } from "./layout.ts";
 
 const HIGH_COMPRESSION = { hard: true } as const;
 
@@ -46,7 +46,7 @@ async function recompressBlock(
   meta: BlockMeta,
   codecs: Codecs,
 ): Promise<CompressedBlock> {
-  const sizeMax = decodedSizeMax(meta);
+  const sizeMax = maxDecodedSize(meta);
   const packed = await recompress(blockBytes(chunk, table, meta), { table, sizeMax, codecs });
   const { rows, minTime, maxTime, uncompressedSize } = meta;
   return { rows, minTime, maxTime, uncompressedSize, packed };
@@ -55,7 +55,7 @@ async function recompressBlock(
 async function recompressSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
   if (table.symbols === undefined) return { count: 0, packed: new Uint8Array(0) };
   const { count, packed } = readCompressedSymbols(chunk, table.symbols);
-  const sizeMax = SYMBOL_BYTES_MAX;
+  const sizeMax = MAX_SYMBOL_BYTES;
   return { count, packed: await recompress(packed, { table, sizeMax, codecs }) };
 }
 

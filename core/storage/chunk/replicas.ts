@@ -1,6 +1,7 @@
 /**
- * Slices and merges the blocks of replicas, which hold mostly the same entries but are cut at
- * different rows.
+ * Slices and merges the decoded blocks that several ingesters hold for one stream. These replicas
+ * have mostly the same entries, but their block boundaries differ. A block is `scattered` if its
+ * lines are not in row order within its text.
  */
 
 import { toDataView } from "../../lib/bytes/copy.ts";
@@ -70,15 +71,15 @@ function compact(block: Block): Block {
 function isSliceOf(part: Block, whole: Block): boolean {
   const { first, end } = rowsWithin(whole, part.times[0]!, part.times[part.rows - 1]! + 1n);
   if (end - first !== part.rows) return false;
-  const lanes = toLanes(part.times);
-  const wholeLanes = toLanes(whole.times);
+  const partTimeWords = toLanes(part.times);
+  const wholeTimeWords = toLanes(whole.times);
   const text = toDataView(part.text);
   const wholeText = toDataView(whole.text);
   const hasPairs = part.metadata !== undefined || whole.metadata !== undefined;
   for (let row = 0, other = first; other < end; row++, other++) {
     const size = part.ends[row]! - part.starts[row]!;
     const isSame =
-      compareTimes(lanes, row, wholeLanes, other) === 0 &&
+      compareTimes(partTimeWords, row, wholeTimeWords, other) === 0 &&
       whole.ends[other]! - whole.starts[other]! === size &&
       sameBytes(text, part.starts[row]!, wholeText, whole.starts[other]!, size) &&
       (!hasPairs || samePairs(getRowPairs(part.metadata, row), getRowPairs(whole.metadata, other)));

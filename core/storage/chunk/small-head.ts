@@ -1,5 +1,6 @@
 /**
- * Holds a chunk's first rows as encoded bytes, without columns. At high cardinality most streams
+ * A compact, immutable alternative to `HeadBlock` (the open block of a chunk) for a chunk's first
+ * few rows. It holds only their encoded bytes, without columns. At high cardinality most streams
  * have one or two lines, for which a HeadBlock would need ten times the memory.
  */
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -11,11 +12,11 @@ import type { WrittenFormat } from "./layout.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** Above these limits a HeadBlock is used. */
-const ROWS_MAX = 4;
-const SIZE_MAX = 1024;
+const MAX_ROWS = 4;
+const MAX_SIZE = 1024;
 
 /** A scratch buffer, copied after each use. */
-const out = new ByteWriter(2 * SIZE_MAX);
+const scratch = new ByteWriter(2 * MAX_SIZE);
 
 export class SmallHead {
   /** The initial head of every chunk. */
@@ -35,8 +36,9 @@ export class SmallHead {
   readonly #symbols: SymbolTable;
 
   /**
-   * Returns `before` plus one row, if the row is newer, has no metadata and fits the limits. This
-   * avoids a temporary HeadBlock, which would dominate the cost of a burst of new streams.
+   * Returns a new head with the rows of `before` and the given row. Returns undefined unless the
+   * row is the newest, has no metadata and fits the limits. This avoids a temporary HeadBlock,
+   * which would dominate the cost of a burst of new streams.
    */
   static tryAppend(
     before: SmallHead,
@@ -47,18 +49,18 @@ export class SmallHead {
     const lineSize = ends[row]! - starts[row]!;
     const size = before.size + lineSize;
     const rows = before.rows + 1;
-    if (rows > ROWS_MAX || size > SIZE_MAX) return undefined;
+    if (rows > MAX_ROWS || size > MAX_SIZE) return undefined;
     if (metadata !== undefined && headFormat.format >= 4) return undefined;
     const maxTime = times[row]!;
     if (rows > 1 && maxTime <= before.maxTime) return undefined;
-    out.reset();
-    out.raw(before.#payload);
-    out.varint64From(toLanes(times), row);
-    out.uvarint(lineSize);
-    out.slice(text, starts[row]!, ends[row]!);
-    if (headFormat.format >= 4) out.u16(EMPTY_TAIL);
+    scratch.reset();
+    scratch.raw(before.#payload);
+    scratch.varint64From(toLanes(times), row);
+    scratch.uvarint(lineSize);
+    scratch.slice(text, starts[row]!, ends[row]!);
+    if (headFormat.format >= 4) scratch.u16(EMPTY_TAIL);
     const minTime = rows > 1 ? before.minTime : maxTime;
-    return new SmallHead({ rows, size, minTime, maxTime }, out.take(), headFormat);
+    return new SmallHead({ rows, size, minTime, maxTime }, scratch.take(), headFormat);
   }
 
   /**
@@ -69,7 +71,7 @@ export class SmallHead {
     headFormat: HeadFormat,
     expected: number,
   ): SmallHead | HeadBlock {
-    if (head.rows + expected > ROWS_MAX || head.size > SIZE_MAX) return head;
+    if (head.rows + expected > MAX_ROWS || head.size > MAX_SIZE) return head;
     return new SmallHead(head, head.payload().slice(), headFormat);
   }
 

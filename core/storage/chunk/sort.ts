@@ -1,4 +1,10 @@
-/** Sorts, selects and copies the rows of a decoded block. */
+/**
+ * Sorts, selects and copies the rows of a decoded block.
+ *
+ * A block is columnar: row i has the timestamp `times[i]`, the line `text[starts[i], ends[i])` and
+ * the metadata pairs from `firsts[i]` up to `firsts[i + 1]`. Each pair is two indexes into
+ * `symbols`. A block is `scattered` if its lines are not in row order within the text.
+ */
 
 import { timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -13,17 +19,17 @@ export function sortedByTime(block: Block): Block {
 export function pickRows(block: Block, order: Uint32Array): Block {
   const rows = order.length;
   const times = new BigInt64Array(rows);
-  const source = toLanes(block.times);
-  const lanes = toLanes(times);
+  const sourceTimeWords = toLanes(block.times);
+  const timeWords = toLanes(times);
   const starts = new Uint32Array(rows);
   const ends = new Uint32Array(rows);
   let scattered = false;
   for (let row = 0; row < rows; row++) {
-    const from = order[row]!;
-    lanes[2 * row] = source[2 * from]!;
-    lanes[2 * row + 1] = source[2 * from + 1]!;
-    starts[row] = block.starts[from]!;
-    ends[row] = block.ends[from]!;
+    const sourceRow = order[row]!;
+    timeWords[2 * row] = sourceTimeWords[2 * sourceRow]!;
+    timeWords[2 * row + 1] = sourceTimeWords[2 * sourceRow + 1]!;
+    starts[row] = block.starts[sourceRow]!;
+    ends[row] = block.ends[sourceRow]!;
     if (row > 0 && starts[row]! < ends[row - 1]!) scattered = true;
   }
   const metadata = block.metadata && pickMetadata(block.metadata, order);
@@ -72,7 +78,10 @@ export function copyRows(block: Block, rows = identityOrder(block.rows)): Block 
   });
 }
 
-/** Reduces the symbol list to the symbols that the rows use. */
+/**
+ * Reduces the symbol list to the symbols that the rows use. If `lookup` is given, it supplies the
+ * strings instead of the block's own list.
+ */
 export function compactSymbols(picked: Block, lookup?: (index: number) => string): Block {
   if (picked.metadata === undefined) return picked;
   const { symbols, firsts, pairs } = picked.metadata;
@@ -99,8 +108,8 @@ function pickMetadata(
     pickedFirsts[row + 1] = pickedFirsts[row]! + firsts[order[row]! + 1]! - firsts[order[row]!]!;
   const pickedPairs = new Uint32Array(2 * pickedFirsts[order.length]!);
   for (let row = 0, size = 0; row < order.length; row++) {
-    const from = order[row]!;
-    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++)
+    const sourceRow = order[row]!;
+    for (let at = 2 * firsts[sourceRow]!; at < 2 * firsts[sourceRow + 1]!; at++)
       pickedPairs[size++] = pairs[at]!;
   }
   return { symbols, firsts: pickedFirsts, pairs: pickedPairs };

@@ -78,12 +78,12 @@ const translation = {
   generation: 0,
   slots: new Int32Array(0),
 };
-const GENERATION_MAX = 2 ** 30;
+const MAX_GENERATION = 2 ** 30;
 
 function startTranslation(source: readonly string[], target: readonly string[]): void {
   translation.source = source;
   translation.target = target;
-  if (++translation.generation < GENERATION_MAX && translation.slots.length >= 2 * source.length)
+  if (++translation.generation < MAX_GENERATION && translation.slots.length >= 2 * source.length)
     return;
   translation.generation = 1;
   translation.slots = new Int32Array(4 * source.length);

@@ -29,15 +29,15 @@ const vectors = readJsonFixture<{
 }>("vectors.json");
 
 const SECOND = 1_000_000_000n;
-const E1: TestRow = [1_700_000_000n * SECOND + 1n, "hello"];
-const E2_PAIRS = [
+const FIRST_ROW: TestRow = [1_700_000_000n * SECOND + 1n, "hello"];
+const SECOND_ROW_METADATA = [
   ["traceID", "abc"],
   ["user", "abc"],
 ] as const;
-const E2: TestRow = [1_700_000_000n * SECOND + 2n, "world", E2_PAIRS];
-const E3: TestRow = [1_700_000_001n * SECOND, "hello", [["user", "bob"]]];
-const ROWS = [E1, E2, E3];
-const PLAIN_ROWS = ROWS.map(([time, line]): TestRow => [time, line]);
+const SECOND_ROW: TestRow = [1_700_000_000n * SECOND + 2n, "world", SECOND_ROW_METADATA];
+const THIRD_ROW: TestRow = [1_700_000_001n * SECOND, "hello", [["user", "bob"]]];
+const ROWS = [FIRST_ROW, SECOND_ROW, THIRD_ROW];
+const ROWS_WITHOUT_METADATA = ROWS.map(([time, line]): TestRow => [time, line]);
 
 const OPTIONS = { blockSize: 262_144, targetSize: 0, codecs: portableCodecs };
 
@@ -47,9 +47,9 @@ test("chunks of every format are read", async () => {
     assert.equal(readTable(chunk).format, format, name);
     assert.deepEqual((await readRows(chunk)).flat(), expected, name);
   };
-  await check("v1 chunk (gzip implied)", 1, PLAIN_ROWS);
-  await check("v2 chunk, encoding none", 2, PLAIN_ROWS);
-  await check("v3 chunk, encoding none", 3, PLAIN_ROWS);
+  await check("v1 chunk (gzip implied)", 1, ROWS_WITHOUT_METADATA);
+  await check("v2 chunk, encoding none", 2, ROWS_WITHOUT_METADATA);
+  await check("v3 chunk, encoding none", 3, ROWS_WITHOUT_METADATA);
   await check("v4 chunk, encoding none", 4, ROWS);
 });
 
@@ -60,7 +60,14 @@ test("readTable() returns the known layout of the format 4 vector", () => {
     encoding: 0,
     symbols: { offset: 6, size: 22 },
     blocks: [
-      { rows: 3, minTime: E1[0], maxTime: E3[0], offset: 32, uncompressedSize: 39, size: 57 },
+      {
+        rows: 3,
+        minTime: FIRST_ROW[0],
+        maxTime: THIRD_ROW[0],
+        offset: 32,
+        uncompressedSize: 39,
+        size: 57,
+      },
     ],
   });
 });
@@ -122,8 +129,8 @@ test("heads of every format are read", () => {
     const block = decodeHead(fromHex(vectors.byVersion[name]!), symbols);
     assert.deepEqual(block && blockToRows(block), expected, name);
   };
-  check("ordered head (also for v2), format byte 3", PLAIN_ROWS);
-  check("unordered head, format 4", PLAIN_ROWS);
+  check("ordered head (also for v2), format byte 3", ROWS_WITHOUT_METADATA);
+  check("unordered head, format 4", ROWS_WITHOUT_METADATA);
   check("head format 5", ROWS);
 });
 
@@ -184,13 +191,13 @@ test("empty lines and timestamps before 1970 are preserved where Loki drops them
   ];
   assert.deepEqual((await readRows(await builder.close())).flat(), expected);
 
-  const quirk = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: 0, blockSize: 8 });
-  appendAll(quirk, [
+  const endsWithEmptyLine = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: 0, blockSize: 8 });
+  appendAll(endsWithEmptyLine, [
     [1n, "aaaaaaaa"],
     [2n, "bbbbbbbb"],
     [3n, ""],
   ]);
-  assert.deepEqual((await readRows(await quirk.close())).flat().at(-1), [3n, ""]);
+  assert.deepEqual((await readRows(await endsWithEmptyLine.close())).flat().at(-1), [3n, ""]);
 
   const empty = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: 0 });
   appendAll(empty, [

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Inbox, inboxBarrier } from "../../ingest/inbox/inbox.ts";
-import { PUSHES } from "../../ingest/inbox/push-object.ts";
+import { PUSHES_PREFIX } from "../../ingest/inbox/push-object.ts";
 import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { DAY_MS } from "../../model/schema.ts";
@@ -92,7 +92,7 @@ test("a delete request waits for earlier pushes to an edge worker", async () => 
   await env.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });
   await env.clock.advance(2 * DAY_MS);
   assert.equal((await runPass({ ...options, deletes })).retention?.finished.length, 0);
-  for await (const { key } of objects.list(PUSHES)) await objects.delete(key);
+  for await (const { key } of objects.list(PUSHES_PREFIX)) await objects.delete(key);
   await push();
   assert.equal((await runPass({ ...options, deletes })).retention?.finished.length, 1);
 });

@@ -1,6 +1,10 @@
 /**
- * Runs a job once on each tenant's index file in old tables. Completion is recorded after the job;
- * if the record is lost, the job runs again and changes nothing.
+ * The shared driver for jobs that rewrite old chunks, such as merging and recompression. A table
+ * (the index of one time range, usually a day) is "cold" once its range ended long enough ago.
+ *
+ * The driver runs a job on each tenant's compacted index file in every cold table. It then stores
+ * the file's key in a per-table completion record, so that later passes skip the file. Losing a
+ * record is harmless: the job runs again and changes nothing.
  */
 
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
@@ -16,7 +20,7 @@ import { listSchemaTables } from "./compact-table.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { listTable } from "./index-io.ts";
 
-export interface ColdOptions extends IndexDeps {
+export interface ColdJobOptions extends IndexDeps {
   readonly schema: Schema;
   /** Holds the chunks and the compactor's own records. */
   readonly objects: ObjectStore;
@@ -55,18 +59,18 @@ export interface TableFailure {
  */
 export async function visitColdIndexes(
   job: ColdJob,
-  options: ColdOptions,
+  options: ColdJobOptions,
 ): Promise<TableFailure[]> {
   const { prefix, clock, logger, signal, dryRun, untilMs = Infinity } = options;
   const tables = await listSchemaTables(options);
-  const records = job.recordPrefix + prefix.replaceAll("/", "-");
-  if (!dryRun) await deleteObsoleteRecords(records, tables, options);
+  const recordPrefix = job.recordPrefix + prefix.replaceAll("/", "-");
+  if (!dryRun) await deleteObsoleteRecords(recordPrefix, tables, options);
   const failures: TableFailure[] = [];
   for (const table of tables) {
     if (table.throughMs >= clock.nowMs() - job.afterMs) continue;
     if (clock.ticksMs() >= untilMs) break;
     try {
-      await visitTable(table, records + table.name, job, options);
+      await visitTable(table, recordPrefix + table.name, job, options);
     } catch (error) {
       if (signal?.aborted || !(error instanceof Corrupt || error instanceof Unavailable))
         throw error;
@@ -80,11 +84,14 @@ export async function visitColdIndexes(
   return failures;
 }
 
-/** A listing may omit a table, so its record is deleted only if a second listing agrees. */
+/**
+ * Deletes the completion records of tables that no longer exist. A listing may omit a table, so a
+ * record is deleted only if two listings agree.
+ */
 async function deleteObsoleteRecords(
   prefix: string,
   tables: readonly Table[],
-  options: ColdOptions,
+  options: ColdJobOptions,
 ): Promise<void> {
   const obsolete = new Set(await listKeys(options.objects, prefix));
   for (const { name } of tables) obsolete.delete(prefix + name);
@@ -97,20 +104,24 @@ async function visitTable(
   table: Table,
   recordKey: string,
   job: ColdJob,
-  options: ColdOptions,
+  options: ColdJobOptions,
 ): Promise<void> {
   const { store, prefix, logger, clock, objects, dryRun, untilMs = Infinity } = options;
   const { multiTenantFiles, tenantFiles } = await listTable(store, prefix, table.name, logger);
-  // The table must be compacted first.
+  // Skip the table until it has been compacted.
   if (multiTenantFiles.length > 0) return;
-  const done = await readRecord(objects, recordKey);
+  const completedFiles = await readRecord(objects, recordKey);
   for (const [tenant, files] of tenantFiles) {
-    if (files.length !== 1 || done.get(tenant) === files[0] || clock.ticksMs() >= untilMs) continue;
+    if (files.length !== 1 || completedFiles.get(tenant) === files[0] || clock.ticksMs() >= untilMs)
+      continue;
     if (options.isBusy?.(tenant)) continue;
     const file = await job.visit(table, tenant, files[0]!);
     if (dryRun) continue;
-    done.set(tenant, file);
-    await objects.put(recordKey, encodeVersionedJson({ files: Object.fromEntries(done) }));
+    completedFiles.set(tenant, file);
+    await objects.put(
+      recordKey,
+      encodeVersionedJson({ files: Object.fromEntries(completedFiles) }),
+    );
   }
 }
 

@@ -32,10 +32,10 @@ test("compactTable() writes the same files as Loki's compactor", async () => {
   const report = await compactTable(createOptions(store, { table: TABLE }));
   const expected = new Map(
     ["team-a", "team-b"].map((tenant) => {
-      const [file] = readdirSync(join(RECORDED, tenant));
+      const [singleTenantFile] = readdirSync(join(RECORDED, tenant));
       return [
-        `index/${TABLE}/${tenant}/${file}`,
-        gunzipSync(readFileSync(join(RECORDED, tenant, file!))),
+        `index/${TABLE}/${tenant}/${singleTenantFile}`,
+        gunzipSync(readFileSync(join(RECORDED, tenant, singleTenantFile!))),
       ];
     }),
   );
@@ -55,10 +55,10 @@ test("compactTable() writes the same files as Loki's compactor", async () => {
 });
 
 test("compactAll() matches Loki's compactor on the recorded bucket", async () => {
-  const store = new TestStore(bucket("multi-tenant"));
+  const store = new TestStore(recordedBucketIndex("multi-tenant"));
   await compactAll(createOptions(store));
   // The recording ends before Loki deleted the multi-tenant files.
-  const expected = [...bucket("multi-tenant-compacted")].filter(([key]) =>
+  const expected = [...recordedBucketIndex("multi-tenant-compacted")].filter(([key]) =>
     key.includes("-compactor-"),
   );
   assert.equal(expected.length, 8);
@@ -91,9 +91,12 @@ test("compactAll() skips tables that are already compacted", async () => {
 
 test("without multi-tenant files, compactTable() only rewrites tenants that have several files", async () => {
   const store = new TestStore([
-    [`index/${TABLE}/one/1-a.tsdb.gz`, file([entry({ app: "x" }, 1)])],
-    [`index/${TABLE}/two/1-a.tsdb.gz`, file([entry({ app: "x" }, 1), entry({ app: "y" }, 2)])],
-    [`index/${TABLE}/two/2-a.tsdb`, gunzipSync(file([entry({ app: "x" }, 3)]))],
+    [`index/${TABLE}/one/1-a.tsdb.gz`, singleTenantFile([entry({ app: "x" }, 1)])],
+    [
+      `index/${TABLE}/two/1-a.tsdb.gz`,
+      singleTenantFile([entry({ app: "x" }, 1), entry({ app: "y" }, 2)]),
+    ],
+    [`index/${TABLE}/two/2-a.tsdb`, gunzipSync(singleTenantFile([entry({ app: "x" }, 3)]))],
     [`index/${TABLE}/two/notes.txt`, new Uint8Array()],
   ]);
   const before = readIndexContents(store);
@@ -122,7 +125,10 @@ test("a new file never takes the name of an old one", async () => {
   ]);
   await compactAll(createOptions(store));
   const [old] = store.objects.keys();
-  store.objects.set(`index/${TABLE}/t/2-a.tsdb.gz`, file([entry(low!, 1)], { checksum: 77 }));
+  store.objects.set(
+    `index/${TABLE}/t/2-a.tsdb.gz`,
+    singleTenantFile([entry(low!, 1)], { checksum: 77 }),
+  );
   const before = readIndexContents(store);
   await compactAll(createOptions(store));
   assert.deepEqual(readIndexContents(store), before);
@@ -164,9 +170,9 @@ test("a crash between any two operations preserves the index, and the next run f
       ]),
     ],
     [`index/${TABLE}/1-b.tsdb.gz`, multiTenantFile([["t", entry({ app: "x" }, 3)]])],
-    [`index/${TABLE}/t/1-compactor-1-2-3.tsdb.gz`, file([entry({ app: "z" }, 4)])],
-    [`index/${TABLE}/v/1-a.tsdb.gz`, file([entry({ app: "z" }, 5)])],
-    [`index/${TABLE}/v/2-a.tsdb.gz`, file([entry({ app: "z" }, 6)])],
+    [`index/${TABLE}/t/1-compactor-1-2-3.tsdb.gz`, singleTenantFile([entry({ app: "z" }, 4)])],
+    [`index/${TABLE}/v/1-a.tsdb.gz`, singleTenantFile([entry({ app: "z" }, 5)])],
+    [`index/${TABLE}/v/2-a.tsdb.gz`, singleTenantFile([entry({ app: "z" }, 6)])],
     ["index/loki_index_19659/1-a.tsdb.gz", multiTenantFile([["t", entry({ app: "x" }, 7)]])],
   ]);
 });
@@ -192,7 +198,7 @@ test("compaction preserves the contents of random tables", async () => {
         ]),
         ...tenantFiles.map(([name, list], index): [string, Uint8Array] => [
           `index/${TABLE}/${name}/${index}-a.tsdb.gz`,
-          file(list.map(([app, number]) => entry({ app }, number))),
+          singleTenantFile(list.map(([app, number]) => entry({ app }, number))),
         ]),
       ]);
       const before = readIndexContents(store);
@@ -211,7 +217,7 @@ test("a damaged file leaves its table untouched and the others compacted", async
   const check = async (key: string, damaged: Uint8Array) => {
     const store = new TestStore([
       ...recordedTable(),
-      [`index/${TABLE}/team-a/1-a.tsdb.gz`, file([entry({ app: "x" }, 1)])],
+      [`index/${TABLE}/team-a/1-a.tsdb.gz`, singleTenantFile([entry({ app: "x" }, 1)])],
       [`index/${other}/1-a.tsdb.gz`, multiTenantFile([["t", entry({ app: "x" }, 1)]])],
     ]);
     store.objects.set(key, damaged);
@@ -233,14 +239,14 @@ test("a damaged file leaves its table untouched and the others compacted", async
   await check(key, new Uint8Array());
   await check(key, gzipSync(gunzipSync(stored).subarray(0, 4000)));
   // A flipped bit in a series, which opening the file does not read.
-  const intact = gunzipSync(file([entry({ app: "x" }, 1), entry({ app: "y" }, 2)]));
-  for (const at of seriesBytes(intact)) {
+  const intact = gunzipSync(singleTenantFile([entry({ app: "x" }, 1), entry({ app: "y" }, 2)]));
+  for (const at of seriesByteOffsets(intact)) {
     const bytes = intact.slice();
     bytes[at]! ^= 4;
     await check(`index/${TABLE}/team-a/1-a.tsdb.gz`, gzipSync(bytes));
   }
   // Series that no tenant owns would be lost with the file.
-  await check(key, file([entry({ app: "x" }, 1)]));
+  await check(key, singleTenantFile([entry({ app: "x" }, 1)]));
 });
 
 test("an operation that fails once leaves the table for the next run", async () => {
@@ -346,12 +352,19 @@ interface TestEntry {
   readonly number: number;
 }
 
+/**
+ * Describes one chunk of a series. `number` sets the chunk's end time and checksum, so different
+ * numbers give different chunks.
+ */
 function entry(labels: Record<string, string>, number: number): TestEntry {
   return { labels, number };
 }
 
 /** Builds a single-tenant index file. Each entry's number determines its chunk. */
-function file(entries: readonly TestEntry[], options: { checksum?: number } = {}): Uint8Array {
+function singleTenantFile(
+  entries: readonly TestEntry[],
+  options: { checksum?: number } = {},
+): Uint8Array {
   const writer = new IndexWriter({ version: 2 });
   for (const { labels, number } of entries) {
     const set = createLabels(labels);
@@ -375,8 +388,11 @@ function createChunkRef(number: number, checksum = number) {
   return { fromMs: 1000, throughMs: 1000 + number, checksum, kb: 1, entries: 1 };
 }
 
-/** Offsets of bytes inside the series of a file without a tenant label. */
-function seriesBytes(bytes: Uint8Array): number[] {
+/**
+ * Returns two offsets inside the series section of an index file. The section's bounds come from
+ * the table of contents in the last 76 bytes.
+ */
+function seriesByteOffsets(bytes: Uint8Array): number[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const series = Number(view.getBigUint64(bytes.length - 76 + 8));
   const labelIndices = Number(view.getBigUint64(bytes.length - 76 + 16));
@@ -390,7 +406,7 @@ function recordedTable(): [string, Uint8Array][] {
     .map((name) => [`index/${TABLE}/${name}`, new Uint8Array(readFileSync(join(RECORDED, name)))]);
 }
 
-function bucket(name: string): [string, Uint8Array][] {
+function recordedBucketIndex(name: string): [string, Uint8Array][] {
   const root = join(BUCKETS, name);
   return readdirSync(join(root, "index"), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".gz"))

@@ -1,10 +1,11 @@
 /**
- * Index compaction: merges the files that ingesters uploaded for a table into one file per tenant.
+ * Index compaction. A table is the index of one time range, usually a day. Ingesters upload many
+ * multi-tenant files to a table, and compaction merges them into one file per tenant.
  *
- * It is crash-safe. All inputs are read and verified before any write, a tenant's new file is
- * uploaded before its old ones are deleted, and multi-tenant files are deleted last. Meanwhile an
- * old and a new file may reference the same chunk, which readers and the next run deduplicate. This
- * relies on uploaded files being immutable.
+ * Compaction is crash-safe. All inputs are read and verified before any write, a tenant's new file
+ * is uploaded before its old ones are deleted, and multi-tenant files are deleted last. Meanwhile
+ * an old and a new file may reference the same chunk, which readers and the next run deduplicate.
+ * This relies on uploaded files being immutable.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -39,6 +40,7 @@ export interface IndexLocation {
   /** The store of the index, which may differ from that of the chunks. */
   readonly store: ObjectStore;
   readonly prefix: string;
+  /** The store of the chunks and of the compactor's state. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
   /** Whether a table of the schema is stored at this location. If omitted, every table is. */
@@ -52,13 +54,13 @@ export interface CompactOptions extends TableOptions {
   /** Also verifies the files that need no merging. */
   readonly verifyAllIndexes?: boolean;
   readonly tableSelection?: TableSelection;
-  readonly onTable?: OnTable;
+  readonly onTable?: TableProgressCallback;
   /** Called for each table that had files to merge. */
   readonly onMerged?: ((table: string) => void) | undefined;
 }
 
 /** Reports progress after each table. */
-export type OnTable = (
+export type TableProgressCallback = (
   done: number,
   total: number,
   phase: "compacted" | "retention" | "indexed",
@@ -211,7 +213,7 @@ const EMPTY_REPORT: CompactReport = {
 
 const CONCURRENT_DOWNLOADS = 4;
 
-const LOGGED_TENANTS_MAX = 5;
+const MAX_LOGGED_TENANTS = 5;
 
 class TableMerger {
   readonly #table: Table;
@@ -280,7 +282,7 @@ class TableMerger {
     this.#options.logger.log("warn", "skipped series whose tenant is not a valid folder name", {
       "table-name": table.name,
       series: invalidTenantSeries.seriesCount,
-      tenants: invalidTenants.slice(0, LOGGED_TENANTS_MAX).join(", "),
+      tenants: invalidTenants.slice(0, MAX_LOGGED_TENANTS).join(", "),
     });
     if (multiTenantFiles.length === 1 && this.#hasOnlyInvalidTenants) return true;
     if (this.#options.dryRun) return false;
@@ -317,7 +319,10 @@ class TableMerger {
   }
 }
 
-/** The file is a subset of the merge result, so equal counts mean equal contents. */
+/**
+ * Whether a tenant's existing file already equals the merge result. The file is a subset of the
+ * result, so equal counts mean equal contents.
+ */
 function isAlreadyMerged(file: AddedFile | undefined, all: WrittenIndex, version: 2 | 3): boolean {
   return file?.version === version && file.series === all.series && file.chunks === all.chunks;
 }

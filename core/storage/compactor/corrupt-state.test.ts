@@ -13,7 +13,7 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 41 * DAY_MS;
 
-async function pass(
+async function runPassCollectingErrors(
   env: CompactorTestEnv,
   retention: { enabled?: boolean; confirmed?: boolean } = {},
 ) {
@@ -27,7 +27,7 @@ async function pass(
   return { errors, retention: report.retention! };
 }
 
-const line = (day: number, text: string) => ({
+const oneLineChunk = (day: number, text: string) => ({
   tenant: "t",
   labels: { app: "x" },
   lines: [{ timeMs: DAY_0 + day * DAY_MS + HOUR_MS, line: text }],
@@ -36,8 +36,8 @@ const line = (day: number, text: string) => ({
 /** Applies 30 days of retention, then configures 10 days. */
 async function setUpReducedRetention(): Promise<CompactorTestEnv> {
   const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
-  await env.store([line(20, "old"), line(39, "secret"), line(40, "new")]);
-  await pass(env);
+  await env.store([oneLineChunk(20, "old"), oneLineChunk(39, "secret"), oneLineChunk(40, "new")]);
+  await runPassCollectingErrors(env);
   return env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
 }
 
@@ -67,7 +67,7 @@ test("an unreadable policy record suspends retention until confirmed, while dele
       endMs: NOW,
     });
     await env.clock.advance(25 * HOUR_MS);
-    const { errors, retention } = await pass(env);
+    const { errors, retention } = await runPassCollectingErrors(env);
     assert.equal(errors.length, 1, text);
     assert.match(errors[0]!, reason);
     assert.equal(retention.unconfirmed.total.lines, 1);
@@ -75,7 +75,7 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     assert.equal((await env.lines()).length, 2);
     assert.equal(fromUtf8((await env.objects.get(RETENTION_POLICY_KEY))!), text);
 
-    const { errors: errorsAfterConfirm } = await pass(env, { confirmed: true });
+    const { errors: errorsAfterConfirm } = await runPassCollectingErrors(env, { confirmed: true });
     assert.equal(errorsAfterConfirm.length, reason === NEWER_VERSION ? 1 : 0);
     assert.equal((await env.lines()).length, reason === NEWER_VERSION ? 2 : 1);
   }
@@ -89,7 +89,7 @@ test("deletes continue if their progress is corrupt, and wait if a later release
     [DELETE_BATCH_KEY, '{"version":2,"runs":[]}', 0],
   ] as const) {
     const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
-    await env.store([line(1, "old"), line(39, "secret"), line(40, "new")]);
+    await env.store([oneLineChunk(1, "old"), oneLineChunk(39, "secret"), oneLineChunk(40, "new")]);
     await env.delete({
       tenant: "t",
       id: "1",
@@ -99,7 +99,7 @@ test("deletes continue if their progress is corrupt, and wait if a later release
     });
     await env.clock.advance(25 * HOUR_MS);
     await env.objects.put(key, utf8(text));
-    const { errors, retention } = await pass(env);
+    const { errors, retention } = await runPassCollectingErrors(env);
     assert.ok(errors.length > 0);
     assert.equal(retention.finished.length, expectedFinished, text);
     // Retention is not blocked.

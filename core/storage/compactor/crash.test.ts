@@ -13,9 +13,10 @@ import { runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 20 * DAY_MS + HOUR_MS;
-const DELAY_MS = 2 * HOUR_MS;
+const SWEEP_DELAY_MS = 2 * HOUR_MS;
 const LIMITS = { retentionPeriodMs: 10 * DAY_MS };
 
+/** Returns `count` numbered lines, one minute apart. */
 function lines(fromMs: number, count: number, text: string): Line[] {
   return Array.from({ length: count }, (_, index) => ({
     timeMs: fromMs + index * 60_000,
@@ -73,11 +74,15 @@ function restart(env: CompactorTestEnv): CompactorTestEnv {
   return new CompactorTestEnv({ nowMs: clock.nowMs(), objects }).limit("t", LIMITS);
 }
 
-function pass(env: CompactorTestEnv) {
-  return runPass(env.options({}, { sweepSettings: { delayMs: DELAY_MS, workers: 3 } }));
+function runCompactorPass(env: CompactorTestEnv) {
+  return runPass(env.options({}, { sweepSettings: { delayMs: SWEEP_DELAY_MS, workers: 3 } }));
 }
 
-async function receipts(env: CompactorTestEnv): Promise<unknown> {
+/**
+ * Returns `[id, status, lines matched, lines removed, chunks removed, chunks rewritten]` for each
+ * delete request.
+ */
+async function readReceipts(env: CompactorTestEnv): Promise<unknown> {
   const requests = await env.requests.list();
   return requests.map(({ id, status, receipt }) => [
     ...[id, status, receipt?.linesMatched, receipt?.linesRemoved],
@@ -89,11 +94,11 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
   const origin = await setUp();
   const reference = await cloneEnv(origin);
   const before = new Set(await reference.lines());
-  await pass(reference);
+  await runCompactorPass(reference);
   const retainedLines = await reference.lines();
-  await reference.clock.advance(DELAY_MS + HOUR_MS);
-  await pass(reference);
-  const expected = await receipts(reference);
+  await reference.clock.advance(SWEEP_DELAY_MS + HOUR_MS);
+  await runCompactorPass(reference);
+  const expected = await readReceipts(reference);
   assert.ok(retainedLines.length < before.size);
   assert.deepEqual(expected, [
     ["00000001", "processed", 2, 2, 0, 2],
@@ -105,7 +110,8 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
   const calls = await recordCalls(origin);
   assert.ok(calls.length > 100, `only ${calls.length} calls`);
   const crashPoints = calls.flatMap((op, index) => {
-    // An interrupted put is tested both as stored and as lost.
+    // An interrupted put is tested twice: with nothing stored (`part` 0) and with the whole object
+    // stored (`part` 1).
     const fractions = op === "put" ? [0, 1] : [0];
     return fractions.map((part) => ({ nth: index + 1, part }));
   });
@@ -121,17 +127,17 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
     assert.deepEqual(await restarted.orphans(), [], `killed at ${nth}: chunks nobody knows of`);
 
     await restarted.clock.advance(60_000);
-    await pass(restarted);
+    await runCompactorPass(restarted);
     assert.deepEqual(
       await restarted.lines(),
       retainedLines,
       `killed at ${nth}: after the next run`,
     );
     // After the delay and another run, no unindexed chunk remains.
-    await restarted.clock.advance(DELAY_MS + 60_000);
-    await pass(restarted);
+    await restarted.clock.advance(SWEEP_DELAY_MS + 60_000);
+    await runCompactorPass(restarted);
     assert.deepEqual(await restarted.lines(), retainedLines, `killed at ${nth}: after the sweep`);
-    assert.deepEqual(await receipts(restarted), expected, `killed at ${nth}: receipts`);
+    assert.deepEqual(await readReceipts(restarted), expected, `killed at ${nth}: receipts`);
     assert.equal(
       (await restarted.chunkKeys()).length,
       objectsLeft,
@@ -160,10 +166,10 @@ async function recordCalls(origin: CompactorTestEnv): Promise<string[]> {
  */
 async function runTwice(env: CompactorTestEnv): Promise<void> {
   // Table failures are reported in the result instead of being thrown.
-  const report = await pass(env);
+  const report = await runCompactorPass(env);
   if (report.retention!.failures.length + report.compaction.failures.length > 0) {
     throw new Unavailable("stopped in a table");
   }
-  await env.clock.advance(DELAY_MS + 1000);
-  await pass(env);
+  await env.clock.advance(SWEEP_DELAY_MS + 1000);
+  await runCompactorPass(env);
 }

@@ -1,13 +1,15 @@
 /**
- * Tracks one batch of delete requests from selection to receipts.
+ * A delete run applies one batch of delete requests. `begin` selects the requests that are due. The
+ * compactor then visits every table, and calls `record` and `save` for the chunks it changes.
+ * Finally, `finish` gives each request a receipt: the numbers of lines and chunks that it removed.
  *
  * Receipts stay exact across crashes. The batch is persisted first and does not change until it is
  * finished, so a chunk is always filtered by the same requests. Deleted line counts are persisted
  * under the chunk's name before an index drops the chunk. A chunk seen twice, in two tables or two
  * runs, is counted once, and its replacement has no matching lines.
  *
- * A request that selects an unreadable chunk stays pending: the chunk may be repaired, so queries
- * must keep filtering it. The request is retried in the next batch.
+ * A request that selects an unreadable chunk is "blocked". It stays pending, because the chunk may
+ * be repaired and queries must keep filtering it, and is retried in the next batch.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -189,8 +191,8 @@ export class DeleteRun {
   }
 
   /**
-   * Records the receipts of the unblocked requests once every table has been visited. The sweep
-   * completes them.
+   * Records the receipts of the unblocked requests. Call it once every table has been visited. The
+   * requests become "processed" later, when the old chunks have been deleted from the store.
    */
   async finish(): Promise<FinishedRequest[]> {
     const { store, requests, clock, dryRun } = this.#deps;

@@ -1,9 +1,10 @@
 /**
  * Applies retention and deletes to one tenant's index in one table. Each chunk is kept, dropped, or
- * rewritten without the deleted lines.
+ * rewritten without the deleted lines. Chunks are not deleted here, only "marked": a later sweep
+ * deletes each marked chunk that no index references.
  *
  * The write order is crash-safe: mark the dropped and the new chunks, save the delete progress,
- * upload the new chunks, upload the new index file, delete the old ones. An index therefore
+ * upload the new chunks, upload the new index file, delete the old index files. An index therefore
  * references only existing chunks, and every unreferenced chunk has a mark. If an old index file
  * survives, it is merged in again and the work is repeated.
  */
@@ -25,7 +26,7 @@ import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { compressIndexFile, type IndexDeps, removeIndex, uploadIndex } from "./index-io.ts";
-import { MARKS_MAX, type Marker } from "./marks.ts";
+import { MAX_MARKS_PER_OBJECT, type Marker } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { rewriteChunk } from "./rewrite-chunk.ts";
 
@@ -46,6 +47,7 @@ interface ExpireDeps extends IndexDeps {
 interface TenantTable {
   readonly table: Table;
   readonly tenant: Tenant;
+  /** Gives, for each stream, the time before which its chunks have expired. */
   readonly cutoffs: Cutoffs;
   /**
    * The cutoffs of a policy awaiting confirmation. Chunks that they would expire are only counted.
@@ -56,7 +58,10 @@ interface TenantTable {
   readonly reader: IndexReader;
 }
 
-/** The action is `none` if every chunk was kept. */
+/**
+ * What happened to the tenant's index. `action` is "none" if every chunk was kept, and "deleted" if
+ * no chunk was.
+ */
 export interface ExpireResult {
   readonly action: "none" | "modified" | "deleted";
   /** The number of chunks removed from the index. */
@@ -66,11 +71,11 @@ export interface ExpireResult {
 }
 
 /** New chunks are buffered up to this size, because they must be marked before upload. */
-const PENDING_BYTES_MAX = 16 << 20;
+const MAX_PENDING_BYTES = 16 << 20;
 const CONCURRENT_UPLOADS = 8;
 
 export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<ExpireResult> {
-  const run = new TenantRun(job, deps);
+  const run = new TenantIndexRewriter(job, deps);
   for (const series of job.reader.wholeSeries()) {
     deps.signal?.throwIfAborted();
     deps.checkTime?.();
@@ -81,7 +86,7 @@ export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<
   return await run.finish();
 }
 
-class TenantRun {
+class TenantIndexRewriter {
   readonly #job: TenantTable;
   readonly #deps: ExpireDeps;
   readonly #filter: DeleteFilter | undefined;
@@ -103,7 +108,10 @@ class TenantRun {
     this.#writer = new IndexWriter({ version: getIndexVersion(table.period) });
   }
 
-  /** Returns a promise only if chunks must be read or marks written. */
+  /**
+   * Keeps, drops or rewrites each chunk of a series. Returns a promise only if chunks must be read
+   * or marks written.
+   */
   processSeries(
     labels: Labels,
     fingerprint: bigint,
@@ -124,7 +132,7 @@ class TenantRun {
     }
     if (matched.length > 0) return this.#applyDeletes(labels, fingerprint, kept, matched);
     this.#keep(labels, fingerprint, kept);
-    return this.#marks.length >= MARKS_MAX ? this.#flush() : undefined;
+    return this.#marks.length >= MAX_MARKS_PER_OBJECT ? this.#flush() : undefined;
   }
 
   /** Replaces the index when something changed. */
@@ -165,9 +173,9 @@ class TenantRun {
     matched: readonly ChunkRef[],
   ): Promise<void> {
     for (const ref of matched) {
-      const rest = await this.#withoutDeleted(labels, fingerprint, ref);
-      if (rest !== undefined) kept.push(rest);
-      if (this.#pendingBytes >= PENDING_BYTES_MAX || this.#marks.length >= MARKS_MAX)
+      const replacement = await this.#withoutDeleted(labels, fingerprint, ref);
+      if (replacement !== undefined) kept.push(replacement);
+      if (this.#pendingBytes >= MAX_PENDING_BYTES || this.#marks.length >= MAX_MARKS_PER_OBJECT)
         await this.#flush();
     }
     this.#keep(labels, fingerprint, kept);

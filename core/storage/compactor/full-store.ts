@@ -24,17 +24,17 @@ export function isStoreFull(error: unknown): boolean {
  */
 export async function acquireLeaseOnFullStore(
   deps: LeaseDeps,
-  sweepSettings: SweepOptions,
+  sweepOptions: SweepOptions,
 ): Promise<{ readonly lease: Lease | LeaseHolder; readonly deleted: number }> {
   // Skip the marks of a compactor whose lease has only just expired.
-  const delayMs = Math.max(sweepSettings.delayMs, 2 * TERM_MS);
+  const delayMs = Math.max(sweepOptions.delayMs, 2 * TERM_MS);
   let deletions: AsyncGenerator<() => Promise<void>> | undefined;
   for (let deleted = 0; ; deleted++) {
     try {
       return { lease: await Lease.take(deps), deleted };
     } catch (error) {
       if (!isStoreFull(error)) throw error;
-      deletions ??= safeDeletions({ ...sweepSettings, delayMs });
+      deletions ??= safeDeletions({ ...sweepOptions, delayMs });
       const next = await deletions.next();
       if (next.done === true) {
         throw new Unavailable("store is full, and no space can be freed: no marked chunk is due", {
@@ -46,8 +46,11 @@ export async function acquireLeaseOnFullStore(
   }
 }
 
-async function* safeDeletions(sweepSettings: SweepOptions): AsyncGenerator<() => Promise<void>> {
-  const { objects } = sweepSettings;
+/**
+ * Yields one function per object that is safe to delete. Calling the function deletes the object.
+ */
+async function* safeDeletions(sweepOptions: SweepOptions): AsyncGenerator<() => Promise<void>> {
+  const { objects } = sweepOptions;
   for (const key of await listObsoleteTerms(objects)) yield () => objects.delete(key);
-  for await (const chunk of dueChunks(sweepSettings)) yield () => deleteChunk(chunk, sweepSettings);
+  for await (const chunk of dueChunks(sweepOptions)) yield () => deleteChunk(chunk, sweepOptions);
 }

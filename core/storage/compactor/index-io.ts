@@ -122,7 +122,10 @@ export interface CompressedIndex {
   };
 }
 
-/** Writes a single gzip member, because some readers stop after the first. */
+/**
+ * Serializes and compresses a tenant's merged series. The output is a single gzip member, because
+ * some readers stop after the first.
+ */
 export async function compressMergedIndex(
   merged: MergedTenant,
   target: BoltTable,
@@ -157,6 +160,7 @@ export async function compressIndexFile(
 interface Replacement {
   readonly table: Table;
   readonly tenant?: Tenant;
+  /** The keys of the files being replaced. */
   readonly tenantFiles: readonly string[];
   readonly packed: CompressedIndex;
 }
@@ -167,7 +171,7 @@ interface Replacement {
  */
 export async function uploadIndex(file: Replacement, deps: IndexDeps): Promise<string> {
   const { signal } = deps;
-  const key = unusedKey(file, deps);
+  const key = createUnusedKey(file, deps);
   await deps.store.put(key, file.packed.stored, signal && { signal });
   return key;
 }
@@ -200,7 +204,7 @@ export function withFileContext<T>(key: string, read: () => T): T {
  * is reused. The checksum in a name is not enough to make it unique, because it covers only the
  * table of contents.
  */
-function unusedKey(
+function createUnusedKey(
   { table, tenant, tenantFiles, packed }: Replacement,
   { clock, prefix }: IndexDeps,
 ): string {
@@ -243,13 +247,13 @@ export async function listTable(
 
   const tenantFiles = new Map<Tenant, string[]>();
   tenants.forEach((tenant, index) => {
-    const keys = indexFiles(listings[index]!.objects, warn);
+    const keys = filterIndexKeys(listings[index]!.objects, warn);
     if (keys.length > 0) tenantFiles.set(tenant, keys);
   });
-  return { multiTenantFiles: indexFiles(objects, warn), tenantFiles };
+  return { multiTenantFiles: filterIndexKeys(objects, warn), tenantFiles };
 }
 
-function indexFiles(objects: readonly ObjectInfo[], warn: (key: string) => void): string[] {
+function filterIndexKeys(objects: readonly ObjectInfo[], warn: (key: string) => void): string[] {
   return objects
     .map(({ key }) => key)
     .filter((key) => parseFileName(key.slice(key.lastIndexOf("/") + 1)) !== undefined || warn(key));

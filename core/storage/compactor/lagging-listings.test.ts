@@ -24,6 +24,7 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 
+/** A store whose listings leave out the objects for which `omits` returns true. */
 class LaggingStore extends MemoryObjectStore {
   omits: (object: ObjectInfo) => boolean = () => false;
   /** The next listing of each of these folders is empty. */
@@ -40,6 +41,7 @@ class LaggingStore extends MemoryObjectStore {
   }
 }
 
+/** Stores three one-line chunks of a stream, which the first compactor pass merges into one. */
 async function setUp() {
   const objects: LaggingStore = new LaggingStore({ nowMs: () => env.clock.nowMs() });
   const env: CompactorTestEnv = new CompactorTestEnv({ nowMs: NOW, objects });
@@ -54,7 +56,7 @@ async function setUp() {
     },
   );
   /** Runs under the lease while time passes. */
-  const run = async (work: (options: PassOptions) => Promise<unknown> = runPass) => {
+  const runUnderLease = async (work: (options: PassOptions) => Promise<unknown> = runPass) => {
     let isDone = false;
     const result = withLease(
       { ...options, holder: "a" },
@@ -64,11 +66,11 @@ async function setUp() {
     while (!isDone) await env.clock.advance(100);
     assert.equal(await result, undefined);
   };
-  const lag = (prefix: string) => {
+  const delayListings = (prefix: string) => {
     objects.omits = ({ key, modifiedMs }) =>
       key.startsWith(prefix) && env.clock.nowMs() - modifiedMs! < 20_000;
   };
-  const request = () =>
+  const requestDelete = () =>
     env.delete({
       tenant: "t",
       id: "00000001",
@@ -76,65 +78,73 @@ async function setUp() {
       startMs: 0,
       endMs: NOW,
     });
-  return { env, objects, options, store, run, lag, request };
+  return {
+    env,
+    objects,
+    options,
+    store,
+    run: runUnderLease,
+    lag: delayListings,
+    request: requestDelete,
+  };
 }
 
 test("a merged chunk survives the sweep when listings lag behind the index upload", async () => {
-  const { env, store, run, lag } = await setUp();
-  await run();
+  const { env, store, run: runUnderLease, lag: delayListings } = await setUp();
+  await runUnderLease();
   await store("late", "four");
   await env.clock.advance(HOUR_MS);
-  lag("index/");
-  await run();
+  delayListings("index/");
+  await runUnderLease();
   assert.equal((await env.lines()).length, 4);
   assert.equal((await env.chunkKeys()).length, 2);
 });
 
 test("a merged chunk survives when one listing omits an old index file", async () => {
-  const { env, objects, run } = await setUp();
-  await run();
+  const { env, objects, run: runUnderLease } = await setUp();
+  await runUnderLease();
   await env.clock.advance(HOUR_MS);
   let listings = 0;
   objects.omits = ({ key }) => key.startsWith("index/") && listings++ === 0;
-  await run(runSweep);
+  await runUnderLease(runSweep);
   assert.equal((await env.lines()).length, 3);
 });
 
 test("a merged chunk survives when a new index file is listed once and then omitted", async () => {
-  const { env, objects, store, run } = await setUp();
-  await run();
+  const { env, objects, store, run: runUnderLease } = await setUp();
+  await runUnderLease();
   await store("late", "four");
   await env.clock.advance(HOUR_MS);
   let listings = 0;
   objects.omits = ({ key, modifiedMs }) =>
     key.startsWith("index/") && modifiedMs! >= NOW + HOUR_MS && listings++ > 0;
-  await run();
+  await runUnderLease();
   objects.omits = () => false;
   assert.equal((await env.lines()).length, 4);
 });
 
 test("a request is not processed while its marks are missing from listings", async () => {
-  const { env, run, lag, request } = await setUp();
-  await request();
+  const { env, run: runUnderLease, lag: delayListings, request: requestDelete } = await setUp();
+  await requestDelete();
   await env.clock.advance(2 * DAY_MS);
-  lag("lokits/marks/");
-  await run();
+  delayListings("lokits/marks/");
+  await runUnderLease();
   assert.equal((await env.requests.list())[0]!.status, "received");
 });
 
 test("a cancelled request deletes nothing when the cancellation is not listed", async () => {
-  const { env, objects, run, request } = await setUp();
-  await request();
+  const { env, objects, run: runUnderLease, request: requestDelete } = await setUp();
+  await requestDelete();
   await env.clock.advance(2 * DAY_MS);
   await env.requests.cancel(literalTenant("t"), "00000001");
   objects.omits = ({ key }) => key.endsWith("cancelled.json");
-  await run();
+  await runUnderLease();
   assert.equal((await env.lines()).length, 3);
 });
 
 test("the lease has exactly one holder when its terms are not listed", async () => {
-  const { env, objects, lag } = await setUp();
-  lag("");
+  const { env, objects, lag: delayListings } = await setUp();
+  delayListings("");
   const take = (holder: string) => Lease.take({ store: objects, clock: env.clock, holder });
   for (let round = 0; round < 12; round++) {
     const lease = await take("a");
@@ -175,8 +185,8 @@ for (const folder of ["index/", "index/index_19658/", "index/index_19658/t/"]) {
 }
 
 test("the record of a completed chunk merge survives one listing that omits its table", async () => {
-  const { objects, options, run } = await setUp();
-  await run();
+  const { objects, options, run: runUnderLease } = await setUp();
+  await runUnderLease();
   objects.emptyOnce.add("index/");
   await runChunkMerge(options);
   assert.equal((await listKeys(objects, MERGED_PREFIX)).length, 1);
@@ -212,10 +222,10 @@ test("a query warns while the replacement of a compacted file is not listed", as
 });
 
 test("a query does not warn about files that retention removed", async () => {
-  const { env, run } = await setUp();
+  const { env, run: runUnderLease } = await setUp();
   const query = createReader(env);
   await query();
   env.limit("t", { retentionPeriodMs: DAY_MS });
-  await run();
+  await runUnderLease();
   assert.deepEqual(await query(), { streams: 0, warnings: [] });
 });

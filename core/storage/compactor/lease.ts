@@ -30,9 +30,8 @@ import type {
 } from "../../ports/object-store.ts";
 import { LEASE_PREFIX } from "./keys.ts";
 
-/** The renewal interval and the tolerated clock skew. */
-const RENEW_MS = 15_000;
-const SKEW_MS = 5_000;
+const RENEW_INTERVAL_MS = 15_000;
+const MAX_CLOCK_SKEW_MS = 5_000;
 
 const TERMS_KEPT = 8;
 
@@ -62,7 +61,7 @@ export class Lease {
     const highest = (await findTerms(deps.store)).at(-1) ?? 0;
     const last = await readCurrentTerm(deps, highest);
     const nowMs = deps.clock.nowMs();
-    if (last !== undefined && last.endMs > 0 && nowMs < last.endMs + SKEW_MS) return last;
+    if (last !== undefined && last.endMs > 0 && nowMs < last.endMs + MAX_CLOCK_SKEW_MS) return last;
     if (last?.endMs === 0 && last.holder !== deps.holder) {
       const endMs = last.atMs + (deps.reservationMs ?? 0);
       if (nowMs < endMs) return { holder: last.holder, endMs };
@@ -73,7 +72,7 @@ export class Lease {
       return other ?? { holder: "another", endMs: nowMs };
     }
     const lease = new Lease(deps, highest + 1, startMs + TERM_MS);
-    lease.#renewing = lease.#renew();
+    lease.#renewing = lease.#runRenewalLoop();
     return lease;
   }
 
@@ -115,10 +114,10 @@ export class Lease {
     }
   }
 
-  async #renew(): Promise<void> {
+  async #runRenewalLoop(): Promise<void> {
     const { clock, store } = this.#deps;
     for (;;) {
-      await clock.sleep(RENEW_MS, this.#done.signal);
+      await clock.sleep(RENEW_INTERVAL_MS, this.#done.signal);
       if (this.#done.signal.aborted) return;
       const startMs = clock.ticksMs();
       try {
@@ -206,7 +205,10 @@ export interface LeaseDeps {
 
 type TermTime = Pick<Term, "atMs" | "endMs">;
 
-/** Returns false if another process owns this number or a higher term exists. */
+/**
+ * Tries to write the term with this number. Returns false if another process owns the number or a
+ * higher term exists.
+ */
 async function createTerm(
   { store, holder }: LeaseDeps,
   number: number,

@@ -11,15 +11,14 @@ const REQUEST_DETAILS_KEY =
   /^2:((.+?):([0-9a-f]{8})(?::(\d{1,7}))?)\0([0-9a-f]+):(-?[0-9a-f]+):(-?[0-9a-f]+)$/;
 
 /**
- * Each part of a request, named `<tenant>:<id>[:<part>]`, has two entries; times are hex milliseconds:
+ * Decodes Loki's file of delete requests, or throws Corrupt. Loki splits a long request into parts,
+ * named `<tenant>:<id>[:<part>]`. Each part has two entries, with times in hex milliseconds:
  *
- *     1 NUL <name>                           the status
- *     2:<name> NUL <created>:<start>:<end>   the query
- *
- * Throws Corrupt.
+ * - The key `1 NUL <name>` holds the status.
+ * - The key `2:<name> NUL <created>:<start>:<end>` holds the query.
  */
 export async function decodeLokiRequests(file: Uint8Array): Promise<DeleteRequest[]> {
-  const entries = new Map(await textEntries(file, "index"));
+  const entries = new Map(await readBucketEntries(file, "index"));
   const requests: DeleteRequest[] = [];
   for (const [key, query] of entries) {
     if (!key.startsWith("2:")) continue;
@@ -37,14 +36,17 @@ export async function decodeLokiRequests(file: Uint8Array): Promise<DeleteReques
 
 /** Returns the chunks listed in one of Loki's deletion marker files. Throws Corrupt. */
 export async function decodeLokiMarkers(file: Uint8Array): Promise<ChunkName[]> {
-  return (await textEntries(file, "chunks")).map(([, key]) => {
+  return (await readBucketEntries(file, "chunks")).map(([, key]) => {
     const name = parseChunkKey(key);
     if (name === undefined) throw new Corrupt(`${JSON.stringify(key)} is not a chunk key`);
     return name;
   });
 }
 
-async function textEntries(file: Uint8Array, bucketName: string): Promise<[string, string][]> {
+async function readBucketEntries(
+  file: Uint8Array,
+  bucketName: string,
+): Promise<[string, string][]> {
   const entries: [string, string][] = [];
   await readBoltFile(
     () => [file],

@@ -1,8 +1,10 @@
 /**
- * Deletion marks: objects that list chunks which may be obsolete. A mark is written before an index
- * drops a chunk and before a new chunk is uploaded, so a crash never leaves an unindexed chunk
- * without one. A marked chunk may still be in use, so the sweep checks the index before deleting
- * it.
+ * Reads and writes deletion marks: objects that list chunks which may be obsolete. A later step,
+ * the sweep, deletes each marked chunk that no index references. A chunk is marked before an index
+ * drops it, and a new chunk is marked before its upload, so a compactor crash never leaks a chunk.
+ *
+ * A marks object is text: the header `lokits-marks <version> <count> <CRC32C of the body>`, then
+ * one chunk key per line.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -14,7 +16,7 @@ import { type ChunkName, chunkKey, parseChunkKey } from "../chunk/keys.ts";
 import { createTimestampedKey, MARKS_PREFIX } from "./keys.ts";
 
 /** The maximum number of chunks per marks object. */
-export const MARKS_MAX = 100_000;
+export const MAX_MARKS_PER_OBJECT = 100_000;
 
 const HEADER = /^lokits-marks 1 (\d{1,6}) ([0-9a-f]{8})\n/;
 const ANY_VERSION_HEADER = /^lokits-marks (\d+) /;
@@ -73,8 +75,8 @@ export class Marker {
 
   /** The marks are durable when this resolves. */
   async mark(chunks: readonly ChunkName[], atMs = this.#clock.nowMs()): Promise<void> {
-    for (let first = 0; first < chunks.length; first += MARKS_MAX) {
-      const batch = chunks.slice(first, first + MARKS_MAX);
+    for (let first = 0; first < chunks.length; first += MAX_MARKS_PER_OBJECT) {
+      const batch = chunks.slice(first, first + MAX_MARKS_PER_OBJECT);
       const key = createTimestampedKey(MARKS_PREFIX, atMs, this.#random);
       await this.#store.put(key, encodeMarks(batch));
     }

@@ -20,13 +20,20 @@ import { runChunkMerge, runCompaction, runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
-const DELAY_MS = 2 * HOUR_MS;
+const SWEEP_DELAY_MS = 2 * HOUR_MS;
 const MERGE_SETTINGS = { afterMs: HOUR_MS, blockSize: 200, targetSize: 1 << 20 };
 
-function options(env: CompactorTestEnv, overrides: Partial<PassOptions> = {}): PassOptions {
+function createPassOptions(
+  env: CompactorTestEnv,
+  overrides: Partial<PassOptions> = {},
+): PassOptions {
   return env.options(
     { enabled: false },
-    { chunkMerge: MERGE_SETTINGS, sweepSettings: { delayMs: DELAY_MS, workers: 1 }, ...overrides },
+    {
+      chunkMerge: MERGE_SETTINGS,
+      sweepSettings: { delayMs: SWEEP_DELAY_MS, workers: 1 },
+      ...overrides,
+    },
   );
 }
 
@@ -48,7 +55,7 @@ async function setUp(): Promise<CompactorTestEnv> {
     chunk("x", 86_399, 86_401),
     chunk("y", 1),
   ]);
-  await runCompaction(options(env));
+  await runCompaction(createPassOptions(env));
   return env;
 }
 
@@ -87,7 +94,7 @@ async function runQueries(querier: QueryService): Promise<unknown[]> {
 test("small chunks are merged once if enabled, and the originals are deleted after the delay", async () => {
   const env = await setUp();
   const run = async (overrides: Partial<PassOptions> = {}) =>
-    (await runPass(options(env, overrides))).joined;
+    (await runPass(createPassOptions(env, overrides))).joined;
   assert.equal(await run({ chunkMerge: { ...MERGE_SETTINGS, afterMs: 0 } }), undefined);
   assert.equal(
     (await run({ chunkMerge: { ...MERGE_SETTINGS, afterMs: 3 * DAY_MS } }))?.chunksBefore,
@@ -97,7 +104,7 @@ test("small chunks are merged once if enabled, and the originals are deleted aft
   assert.equal((await env.chunkKeys()).length, 5);
   assert.deepEqual(await run(), { chunksBefore: 3, chunksAfter: 1, duplicates: 2, failures: [] });
   assert.equal((await env.chunkKeys()).length, 6);
-  await env.clock.advance(DELAY_MS);
+  await env.clock.advance(SWEEP_DELAY_MS);
   assert.equal((await run())?.chunksBefore, 0);
   assert.equal((await env.chunkKeys()).length, 3);
 });
@@ -127,13 +134,13 @@ test("merging generated replicas with equal timestamps and metadata preserves qu
         });
       await env.store(chunks);
     }
-    await runCompaction(options(env));
+    await runCompaction(createPassOptions(env));
     const before = await runQueries(newQuerier(env));
     const chunkMerge = {
       ...MERGE_SETTINGS,
       targetSize: seed % 2 ? 1500 : MERGE_SETTINGS.targetSize,
     };
-    const { joined } = await runPass(options(env, { chunkMerge }));
+    const { joined } = await runPass(createPassOptions(env, { chunkMerge }));
     assert.equal(joined!.chunksAfter > 1, seed % 2 === 1, `seed ${seed}`);
     assert.equal((await env.indexedChunks()).length, joined!.chunksAfter, `seed ${seed}`);
     assert.deepEqual(await runQueries(newQuerier(env)), before, `seed ${seed}`);
@@ -141,32 +148,37 @@ test("merging generated replicas with equal timestamps and metadata preserves qu
 });
 
 test("a crash at any store call of a merge loses and duplicates nothing, for new and running readers", async () => {
-  let kills = 0;
-  for (; ; kills++) {
+  let crashPoint = 0;
+  for (; ; crashPoint++) {
     const env = await setUp();
     const running = newQuerier(env);
     const before = await runQueries(running);
     // Each crash point is tried twice: once with an interrupted put lost, and once with it stored.
-    env.objects.faults.add({ op: "*", nth: 1 + (kills >> 1), part: kills % 2, stop: true });
-    const report = await runChunkMerge(options(env)).catch((error) =>
+    env.objects.faults.add({
+      op: "*",
+      nth: 1 + (crashPoint >> 1),
+      part: crashPoint % 2,
+      stop: true,
+    });
+    const report = await runChunkMerge(createPassOptions(env)).catch((error) =>
       assert.ok(error instanceof Unavailable),
     );
     if (report?.failures.length === 0) break;
     env.objects.faults.clear();
     env.objects.restart();
-    assert.deepEqual(await env.orphans(), [], `kill ${kills}`);
-    assert.deepEqual(await runQueries(newQuerier(env)), before, `kill ${kills}`);
+    assert.deepEqual(await env.orphans(), [], `kill ${crashPoint}`);
+    assert.deepEqual(await runQueries(newQuerier(env)), before, `kill ${crashPoint}`);
     // After the delay, the pass that repeats the merge also sweeps the crashed run's deletion
     // marks.
     for (let pass = 0; pass < 2; pass++) {
-      await env.clock.advance(DELAY_MS);
-      assert.deepEqual(await runQueries(running), before, `kill ${kills}`);
-      await runPass(options(env));
-      assert.deepEqual(await runQueries(running), before, `kill ${kills}`);
+      await env.clock.advance(SWEEP_DELAY_MS);
+      assert.deepEqual(await runQueries(running), before, `kill ${crashPoint}`);
+      await runPass(createPassOptions(env));
+      assert.deepEqual(await runQueries(running), before, `kill ${crashPoint}`);
     }
-    assert.equal((await env.chunkKeys()).length, 3, `kill ${kills}`);
+    assert.equal((await env.chunkKeys()).length, 3, `kill ${crashPoint}`);
   }
-  assert.ok(kills > 30, `only ${kills} kills`);
+  assert.ok(crashPoint > 30, `only ${crashPoint} kills`);
 });
 
 test("a delete request pending during a merge removes its lines from the merged chunk", async () => {
@@ -179,11 +191,11 @@ test("a delete request pending during a merge removes its lines from the merged 
     startMs: 0,
     endMs: NOW,
   });
-  assert.equal((await runPass(options(env))).joined?.chunksAfter, 1);
+  assert.equal((await runPass(createPassOptions(env))).joined?.chunksAfter, 1);
   await env.clock.advance(25 * HOUR_MS);
   env.objects.faults.add({ op: "put", nth: 4 });
-  assert.equal((await runPass(options(env))).retention?.failures.length, 1);
-  const { retention } = await runPass(options(env));
+  assert.equal((await runPass(createPassOptions(env))).retention?.failures.length, 1);
+  const { retention } = await runPass(createPassOptions(env));
   assert.equal(retention?.finished[0]?.receipt.linesRemoved, 1);
   assert.deepEqual(await env.lines(), kept);
 });
@@ -192,7 +204,7 @@ test("a corrupt chunk is kept and the others are merged", async () => {
   const env = await setUp();
   const { key } = (await env.indexedChunks()).find(({ name }) => name.fromMs === DAY_0 + 70_000)!;
   await env.objects.put(key, (await env.objects.get(key))!.slice(0, -9));
-  assert.equal((await runChunkMerge(options(env)))?.chunksBefore, 2);
+  assert.equal((await runChunkMerge(createPassOptions(env)))?.chunksBefore, 2);
   assert.ok((await env.indexedChunks()).some((chunk) => chunk.key === key));
 });
 
@@ -200,24 +212,24 @@ test("a merged chunk that fails verification does not replace the originals", as
   const env = await setUp();
   const before = await env.indexedChunks();
   const codecs: Codecs = {
-    ...options(env).codecs,
+    ...createPassOptions(env).codecs,
     compress: (_, bytes) => bytes.map((byte) => (byte === 0x6e ? 0x6d : byte)),
   };
   assert.match(
-    String((await runChunkMerge(options(env, { codecs })))?.failures[0]?.error),
+    String((await runChunkMerge(createPassOptions(env, { codecs })))?.failures[0]?.error),
     /lacks an entry/,
   );
   const put = env.objects.put.bind(env.objects);
   env.objects.put = (key, bytes) => put(key, key.startsWith("t/") ? bytes.slice(1) : bytes);
   assert.match(
-    String((await runChunkMerge(options(env)))?.failures[0]?.error),
+    String((await runChunkMerge(createPassOptions(env)))?.failures[0]?.error),
     /does not read back/,
   );
   assert.deepEqual(await env.indexedChunks(), before);
 });
 
 test("planChunkMerges() ends a group at a large non-overlapping chunk or at the size limit", () => {
-  const sizes = (...chunks: (readonly [fromMs: number, kb: number])[]) => {
+  const planGroupSizes = (...chunks: (readonly [fromMs: number, kb: number])[]) => {
     const refs = chunks.map(([fromMs, kb]) => ({
       fromMs,
       throughMs: fromMs + 10,
@@ -229,11 +241,11 @@ test("planChunkMerges() ends a group at a large non-overlapping chunk or at the 
       ({ length }) => length,
     );
   };
-  assert.deepEqual(sizes([0, 1], [10, 1], [20, 5000], [30, 1], [40, 1]), [2, 2]);
-  assert.deepEqual(sizes([0, 5000], [9, 5000]), []);
-  assert.deepEqual(sizes([0, 5000], [5, 5000], [12, 5000]), [3]);
+  assert.deepEqual(planGroupSizes([0, 1], [10, 1], [20, 5000], [30, 1], [40, 1]), [2, 2]);
+  assert.deepEqual(planGroupSizes([0, 5000], [9, 5000]), []);
+  assert.deepEqual(planGroupSizes([0, 5000], [5, 5000], [12, 5000]), [3]);
   assert.deepEqual(
-    sizes(...Array.from({ length: 30 }, (_, at) => [10 * at, 1000] as const)),
+    planGroupSizes(...Array.from({ length: 30 }, (_, at) => [10 * at, 1000] as const)),
     [12, 12, 6],
   );
 });

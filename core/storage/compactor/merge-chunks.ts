@@ -1,5 +1,8 @@
 /**
  * Merges the small chunks of each stream in old tables. Settings and logs call this "joining".
+ * Groups of chunks are chosen from the index; each group is then decoded, deduplicated, encoded as
+ * fewer chunks and verified. Chunks are not deleted here, only "marked": a later sweep deletes each
+ * marked chunk that no index references.
  *
  * The write order is crash-safe: mark the new chunks, upload and read them back, mark the
  * originals, upload the new index file, delete the old one. An index references only existing
@@ -29,7 +32,7 @@ import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
+import { type ColdJobOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
 import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
 import { MERGED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
@@ -45,7 +48,7 @@ export interface ChunkMergeSettings {
   readonly targetSize: number;
 }
 
-export interface ChunkMergeOptions extends ColdOptions {
+export interface ChunkMergeOptions extends ColdJobOptions {
   readonly chunkMerge: ChunkMergeSettings;
   /** Reports how many chunks of a tenant and table have been merged so far. */
   readonly onChunksMerged?: (table: string, chunks: number) => void;
@@ -61,12 +64,12 @@ export interface ChunkMergeReport {
 }
 
 const CONCURRENT_STREAMS = 4;
-const DECODED_BYTES_MAX = 16 << 20;
+const MAX_DECODED_BYTES = 16 << 20;
 const CONCURRENT_REQUESTS = 8;
 /**
  * New chunks are buffered up to this size, so that one deletion mark object covers many of them.
  */
-const PENDING_BYTES_MAX = 16 << 20;
+const MAX_PENDING_BYTES = 16 << 20;
 const PROGRESS_MS = 10_000;
 
 /** Merges the small chunks of all old tables, and adds the counts to `report`. */
@@ -123,7 +126,7 @@ class TenantChunkMerger {
     };
     await forEachConcurrent(reader.wholeSeries(), visit, {
       width: CONCURRENT_STREAMS,
-      bytesMax: DECODED_BYTES_MAX,
+      bytesMax: MAX_DECODED_BYTES,
       sizeOf: ({ chunks }) => chunks.reduce((sum, ref) => sum + decodedBytes(ref), 0),
       signal,
     });
@@ -173,7 +176,7 @@ class TenantChunkMerger {
     }
     this.#written += merged.length;
     this.#duplicates += duplicates;
-    if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.#uploadPending();
+    if (this.#pendingBytes >= MAX_PENDING_BYTES) await this.#uploadPending();
     this.#logProgress();
   }
 
@@ -233,8 +236,8 @@ class TenantChunkMerger {
  * Size limits for a group, which is decoded in memory. Past the first limit, a group ends at the
  * next chunk that does not overlap it. At the second, it ends regardless.
  */
-const GROUP_BYTES = 12 << 20;
-const GROUP_BYTES_MAX = 48 << 20;
+const TARGET_GROUP_BYTES = 12 << 20;
+const MAX_GROUP_BYTES = 48 << 20;
 
 /** Roughly the memory that a decoded chunk takes. */
 function decodedBytes({ kb, entries }: ChunkRef): number {
@@ -257,23 +260,23 @@ export function planChunkMerges(
     .filter((ref) => ref.fromMs >= day.fromMs && ref.throughMs <= day.throughMs && ref.entries > 0)
     .sort((a, b) => a.fromMs - b.fromMs);
   const groups: ChunkRef[][] = [];
-  let bytes = Infinity;
+  let groupBytes = Infinity;
   let endMs = -Infinity;
-  for (const [at, ref] of sorted.entries()) {
+  for (const [index, ref] of sorted.entries()) {
     // Bounds are rounded outward, so neighbours may seem to share a millisecond.
     const overlapsEarlier = ref.fromMs + 1 < endMs;
-    const overlapsLater = (sorted[at + 1]?.fromMs ?? Infinity) + 1 < ref.throughMs;
+    const overlapsLater = (sorted[index + 1]?.fromMs ?? Infinity) + 1 < ref.throughMs;
     endMs = Math.max(endMs, ref.throughMs);
     if (1024 * ref.kb >= smallBytes && !overlapsEarlier && !overlapsLater) {
-      bytes = Infinity;
+      groupBytes = Infinity;
       continue;
     }
-    if (bytes + decodedBytes(ref) > (overlapsEarlier ? GROUP_BYTES_MAX : GROUP_BYTES)) {
+    if (groupBytes + decodedBytes(ref) > (overlapsEarlier ? MAX_GROUP_BYTES : TARGET_GROUP_BYTES)) {
       groups.push([]);
-      bytes = 0;
+      groupBytes = 0;
     }
     groups.at(-1)!.push(ref);
-    bytes += decodedBytes(ref);
+    groupBytes += decodedBytes(ref);
   }
   return groups.filter((group) => group.length > 1);
 }
@@ -298,7 +301,7 @@ interface EncodeOptions {
   readonly pacer: Pacer;
 }
 
-/** Throws Corrupt. */
+/** Decodes all blocks of a chunk. Throws Corrupt. */
 async function decodeChunk(object: ChunkObject, codecs: Codecs): Promise<DecodedChunk> {
   const table = readTable(object.chunk);
   const symbols = await readSymbols(object.chunk, table, codecs);
@@ -309,8 +312,8 @@ async function decodeChunk(object: ChunkObject, codecs: Codecs): Promise<Decoded
 }
 
 /**
- * Queries return both copies of an entry repeated within a block. Merging would drop one and change
- * results.
+ * Whether a block repeats an entry. Such a chunk is not merged: queries return both copies, so
+ * dropping one would change their results.
  */
 function hasDuplicateEntries({ blocks }: DecodedChunk): boolean {
   return blocks.some((block) => withoutDuplicates(block, undefined) !== undefined);
@@ -350,11 +353,11 @@ async function mergeChunks(
       ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },
     });
   }
-  await verify(blocks, merged, options);
+  await verifySameEntries(blocks, merged, options);
   return merged;
 }
 
-async function verify(
+async function verifySameEntries(
   inputs: readonly Block[],
   merged: readonly MergedChunk[],
   { codecs, pacer }: EncodeOptions,
@@ -365,24 +368,27 @@ async function verify(
   const { block: output, duplicates } = mergeBlocks(blocks);
   const found = new Uint8Array(output.rows);
   for (const input of inputs) {
-    findEntries(input, output, found);
+    flagMatchingRows(input, output, found);
     await pacer.step();
   }
   if (duplicates > 0 || found.includes(0))
     throw new Corrupt("a joined chunk has entries that the originals lack");
 }
 
-/** Marks the row of `output` that has each entry of `input`. */
-function findEntries(input: Block, output: Block, found: Uint8Array): void {
+/**
+ * For each entry of `input`, finds the equal row of `output` and sets `found[row]` to 1. The flags
+ * accumulate across calls. Throws Corrupt if an entry is missing from `output`.
+ */
+function flagMatchingRows(input: Block, output: Block, found: Uint8Array): void {
   const inputTimes = toLanes(input.times);
   const outputTimes = toLanes(output.times);
-  const isSame = (row: number, at: number) =>
-    at < output.rows &&
-    compareTimes(inputTimes, row, outputTimes, at) === 0 &&
-    sameLine(input, row, output, at) &&
-    samePairs(getRowPairs(input.metadata, row), getRowPairs(output.metadata, at));
-  for (let row = 0, at = 0; row < input.rows; row++, at++) {
-    if (!isSame(row, at)) {
+  const isSame = (row: number, outputRow: number) =>
+    outputRow < output.rows &&
+    compareTimes(inputTimes, row, outputTimes, outputRow) === 0 &&
+    sameLine(input, row, output, outputRow) &&
+    samePairs(getRowPairs(input.metadata, row), getRowPairs(output.metadata, outputRow));
+  for (let row = 0, outputRow = 0; row < input.rows; row++, outputRow++) {
+    if (!isSame(row, outputRow)) {
       // Search the rows with this timestamp from the current position, wrapping around. The entry
       // is usually just ahead.
       const time = input.times[row]!;
@@ -390,9 +396,9 @@ function findEntries(input: Block, output: Block, found: Uint8Array): void {
       let left = end - first;
       do {
         if (left-- === 0) throw new Corrupt(`a joined chunk lacks an entry of time ${time}`);
-        at = at >= first && at + 1 < end ? at + 1 : first;
-      } while (!isSame(row, at));
+        outputRow = outputRow >= first && outputRow + 1 < end ? outputRow + 1 : first;
+      } while (!isSame(row, outputRow));
     }
-    found[at] = 1;
+    found[outputRow] = 1;
   }
 }

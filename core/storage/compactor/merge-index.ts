@@ -35,22 +35,23 @@ export class IndexMerge {
    */
   addMultiTenant(bytes: Uint8Array): void {
     const label = this.#symbols.intern(TENANT_LABEL);
-    const seen = new Map<number, MergedTenant>();
+    const tenantsBySymbol = new Map<number, MergedTenant>();
     this.#add(bytes, (pairs, count) => {
-      const at = indexOfName(pairs, count, label);
-      if (at < 0) throw new Corrupt("a series of a common file has no tenant");
-      const symbolId = pairs[2 * at + 1]!;
-      let tenant = seen.get(symbolId);
-      if (tenant === undefined) seen.set(symbolId, (tenant = this.#tenantForSymbol(symbolId)));
+      const tenantLabelIndex = indexOfName(pairs, count, label);
+      if (tenantLabelIndex < 0) throw new Corrupt("a series of a common file has no tenant");
+      const symbolId = pairs[2 * tenantLabelIndex + 1]!;
+      let tenant = tenantsBySymbol.get(symbolId);
+      if (tenant === undefined)
+        tenantsBySymbol.set(symbolId, (tenant = this.#tenantForSymbol(symbolId)));
       if (tenant === this.invalidTenantSeries) return { tenant, count };
-      pairs.copyWithin(2 * at, 2 * at + 2, 2 * count);
+      pairs.copyWithin(2 * tenantLabelIndex, 2 * tenantLabelIndex + 2, 2 * count);
       return { tenant, count: count - 1 };
     });
   }
 
   /** Adds a file of one tenant. */
   addSingleTenant(bytes: Uint8Array, name: Tenant): AddedFile {
-    const tenant = this.#tenant(name);
+    const tenant = this.#getOrCreateTenant(name);
     return this.#add(bytes, (_, count) => ({ tenant, count }));
   }
 
@@ -69,19 +70,23 @@ export class IndexMerge {
   #tenantForSymbol(symbolId: number): MergedTenant {
     const id = this.#symbols.texts[symbolId]!;
     const tenant = storedTenant(id);
-    if (tenant !== undefined) return this.#tenant(tenant);
+    if (tenant !== undefined) return this.#getOrCreateTenant(tenant);
     this.#invalidTenants.add(id);
     return this.invalidTenantSeries;
   }
 
-  #tenant(name: Tenant): MergedTenant {
+  #getOrCreateTenant(name: Tenant): MergedTenant {
     let tenant = this.#tenants.get(name);
     if (tenant === undefined)
       this.#tenants.set(name, (tenant = new MergedTenant(this.#symbols.texts)));
     return tenant;
   }
 
-  /** `resolveTenant` receives the name and value symbol IDs of a series, and may remove a pair. */
+  /**
+   * Adds every series of a file to the tenant that `resolveTenant` chooses. The callback receives
+   * the series' `count` labels as interned IDs, laid out as `[name, value, name, value, …]`. It may
+   * remove a label in place, and returns the new count.
+   */
   #add(
     bytes: Uint8Array,
     resolveTenant: (pairs: Uint32Array, count: number) => { tenant: MergedTenant; count: number },

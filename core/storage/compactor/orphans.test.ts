@@ -11,10 +11,15 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + HOUR_MS;
 
+/**
+ * Returns a bucket and helpers. `passAfter(hours)` advances the clock, runs a compactor pass and
+ * returns the indexed lines. `hasSecret` reports whether any stored chunk, indexed or not, contains
+ * "secret".
+ */
 function setUp() {
   const env = new CompactorTestEnv({ nowMs: NOW });
   /** Stores a chunk that crosses midnight, and returns the index upload that was held back. */
-  const orphan = async (...texts: string[]) => {
+  const storeOrphan = async (...texts: string[]) => {
     const bucket = env.bucket("killed");
     const upload = bucket.uploadIndex.bind(bucket);
     bucket.uploadIndex = async () => {};
@@ -22,12 +27,12 @@ function setUp() {
     await env.store([{ tenant: "t", labels: { app: "a" }, lines }], bucket);
     return upload;
   };
-  const passAfter = async (hours: number, enabled = true) => {
+  const passAfter = async (hours: number, retentionEnabled = true) => {
     await env.clock.advance(hours * HOUR_MS);
-    await runPass(env.options({ enabled }));
+    await runPass(env.options({ enabled: retentionEnabled }));
     return (await env.lines()).map((line) => line.split(" ").at(-1));
   };
-  const request = () =>
+  const requestSecretDeletion = () =>
     env.delete({
       tenant: "t",
       id: "00000001",
@@ -39,12 +44,12 @@ function setUp() {
     const objects = await Promise.all((await env.chunkKeys()).map((key) => env.objects.get(key)));
     return objects.some((bytes) => fromUtf8(bytes!).includes("secret"));
   };
-  return { env, orphan, passAfter, request, hasSecret };
+  return { env, orphan: storeOrphan, passAfter, request: requestSecretDeletion, hasSecret };
 }
 
 test("an orphan is indexed after an hour, and a late index upload changes nothing", async () => {
-  const { env, orphan, passAfter } = setUp();
-  const upload = await orphan("one", "two");
+  const { env, orphan: storeOrphan, passAfter } = setUp();
+  const upload = await storeOrphan("one", "two");
   assert.deepEqual(await passAfter(0.5), []);
   assert.deepEqual(await passAfter(1), ["one", "two"]);
   assert.equal((await env.objects.folders("index/")).folders.length, 2);
@@ -54,29 +59,41 @@ test("an orphan is indexed after an hour, and a late index upload changes nothin
 });
 
 test("retention removes an orphan", async () => {
-  const { env, orphan, passAfter } = setUp();
+  const { env, orphan: storeOrphan, passAfter } = setUp();
   env.limit("t", { retentionPeriodMs: DAY_MS });
-  await orphan("one", "two");
+  await storeOrphan("one", "two");
   await passAfter(72);
   assert.deepEqual(await env.chunkKeys(), []);
 });
 
 test("a delete request reaches an orphan of any age and keeps its other lines", async () => {
-  const { env, orphan, passAfter, request, hasSecret } = setUp();
-  await request();
+  const {
+    env,
+    orphan: storeOrphan,
+    passAfter,
+    request: requestSecretDeletion,
+    hasSecret,
+  } = setUp();
+  await requestSecretDeletion();
   await env.clock.advance(25 * HOUR_MS);
-  await orphan("secret", "other");
-  await orphan("unrelated");
+  await storeOrphan("secret", "other");
+  await storeOrphan("unrelated");
   assert.deepEqual(await passAfter(0), ["other"]);
   assert.equal((await env.requests.list())[0]!.status, "processed");
   assert.equal(await hasSecret(), false);
 });
 
 test("an orphan that a processed request missed is indexed without the deleted lines", async () => {
-  const { env, orphan, passAfter, request, hasSecret } = setUp();
-  await orphan("secret", "other");
-  await orphan("secret");
-  await request();
+  const {
+    env,
+    orphan: storeOrphan,
+    passAfter,
+    request: requestSecretDeletion,
+    hasSecret,
+  } = setUp();
+  await storeOrphan("secret", "other");
+  await storeOrphan("secret");
+  await requestSecretDeletion();
   const { tenant, id } = (await env.requests.list())[0]!;
   await env.requests.process(tenant, id, 0, {
     processedMs: NOW + 1,
@@ -90,19 +107,25 @@ test("an orphan that a processed request missed is indexed without the deleted l
 });
 
 test("matching lines that were stored after a request are neither indexed nor destroyed", async () => {
-  const { env, orphan, passAfter, request, hasSecret } = setUp();
-  await request();
+  const {
+    env,
+    orphan: storeOrphan,
+    passAfter,
+    request: requestSecretDeletion,
+    hasSecret,
+  } = setUp();
+  await requestSecretDeletion();
   await passAfter(25);
   await env.clock.advance(HOUR_MS);
-  await orphan("secret");
+  await storeOrphan("secret");
   assert.deepEqual(await passAfter(2), []);
   assert.equal(await hasSecret(), true);
 });
 
 for (const key of ["other/index_19658/1-a.tsdb.gz", "index/delete_requests/delete_requests.gz"]) {
   test(`orphans are not recovered if ${key} shows that Loki also uses the bucket`, async () => {
-    const { env, orphan } = setUp();
-    await orphan("one");
+    const { env, orphan: storeOrphan } = setUp();
+    await storeOrphan("one");
     await env.clock.advance(2 * HOUR_MS);
     await env.objects.put(key, Uint8Array.of(1));
     await runPass(env.options());
@@ -112,27 +135,27 @@ for (const key of ["other/index_19658/1-a.tsdb.gz", "index/delete_requests/delet
 }
 
 test("without retention, days whose tables were removed from outside are not restored", async () => {
-  const { env, orphan, passAfter } = setUp();
-  await orphan("old");
+  const { env, orphan: storeOrphan, passAfter } = setUp();
+  await storeOrphan("old");
   const lines = [{ timeMs: NOW + DAY_MS, line: "new" }];
   await env.store([{ tenant: "t", labels: { app: "a" }, lines }]);
   assert.deepEqual(await passAfter(48, false), ["new"]);
 });
 
 test("a large bucket is scanned once a day", async () => {
-  const { env, orphan, passAfter } = setUp();
+  const { env, orphan: storeOrphan, passAfter } = setUp();
   for (let at = 0; at < 10_000; at++) await env.objects.put(`x/${at}`, new Uint8Array());
-  await orphan("one");
+  await storeOrphan("one");
   await passAfter(0);
   assert.deepEqual(await passAfter(23), []);
   assert.deepEqual(await passAfter(1), ["one"]);
 });
 
 test("with recovery off, neither retention nor deletes touch an unindexed chunk", async () => {
-  const { env, orphan, request, hasSecret } = setUp();
+  const { env, orphan: storeOrphan, request: requestSecretDeletion, hasSecret } = setUp();
   env.limit("t", { retentionPeriodMs: DAY_MS });
-  await orphan("secret", "other");
-  await request();
+  await storeOrphan("secret", "other");
+  await requestSecretDeletion();
   await env.clock.advance(72 * HOUR_MS);
   await runPass(env.options({}, { ignoresOrphans: true }));
   assert.equal((await env.orphans()).length, 1);

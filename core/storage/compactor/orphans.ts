@@ -38,7 +38,7 @@ import {
 import { decodeMarks, Marker } from "./marks.ts";
 import type { RetentionSettings } from "./retention.ts";
 import { rewriteSelected } from "./rewrite-chunk.ts";
-import { DAYS_MAX, indexFiles, type SweepOptions, spannedDays } from "./sweep.ts";
+import { indexFiles, MAX_CHUNK_SPAN_DAYS, type SweepOptions, spannedDays } from "./sweep.ts";
 
 export interface OrphanOptions extends SweepOptions {
   readonly indexes: readonly IndexLocation[];
@@ -102,6 +102,11 @@ export async function recoverForDeletes(
   );
 }
 
+/**
+ * Lists the store's chunks and indexes the orphans among them, without the lines that applied
+ * delete requests match. Given a delete run, it handles only the orphans with lines that the run
+ * matches.
+ */
 class OrphanScan {
   readonly #options: OrphanOptions;
   readonly #deletes: DeleteRun | undefined;
@@ -114,7 +119,7 @@ class OrphanScan {
   async run(prefixes: readonly string[], isWanted: (orphan: Orphan) => boolean): Promise<number> {
     const { logger } = this.#options;
     let count = 0;
-    for await (const batch of this.#batches(prefixes, isWanted)) {
+    for await (const batch of this.#findOrphanBatches(prefixes, isWanted)) {
       const folder = await findForeignIndex(this.#options);
       if (folder !== undefined) {
         logger.log("warn", "unindexed chunks are left alone: the bucket has another index", {
@@ -129,7 +134,7 @@ class OrphanScan {
     return count;
   }
 
-  async *#batches(
+  async *#findOrphanBatches(
     prefixes: readonly string[],
     isWanted: (orphan: Orphan) => boolean,
   ): AsyncGenerator<Orphan[]> {
@@ -183,7 +188,7 @@ class OrphanScan {
     throughMs,
   }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; indexLocation: IndexLocation }[] {
     const { schema, indexes } = this.#options;
-    if (throughMs - fromMs > DAYS_MAX * DAY_MS) return [];
+    if (throughMs - fromMs > MAX_CHUNK_SPAN_DAYS * DAY_MS) return [];
     const tables = tablesFor(schema, fromMs, throughMs);
     // A "late_" table belongs to a period whose real index lokits cannot read. That index may
     // reference the chunk.
@@ -196,7 +201,7 @@ class OrphanScan {
 
   async #recover(batch: readonly Orphan[]): Promise<number> {
     const { objects, chunks, logger } = this.#options;
-    const applied = await this.#appliedFilters();
+    const applied = await this.#loadAppliedFilters();
     const entries: IndexEntry[] = [];
     const replaced: Orphan[] = [];
     const recover = async (orphan: Orphan): Promise<boolean> => {
@@ -212,7 +217,9 @@ class OrphanScan {
         entries.push(entry);
         return true;
       }
-      // The lines may have been pushed again on purpose, or the bucket was copied.
+      // A chunk stored after the request was applied may hold lines that were pushed again on
+      // purpose, or the bucket may be a copy. The periodic scan therefore leaves such a chunk
+      // alone.
       const earlier = [...rewrite.counts.keys()].find(
         (request) => appliedMs(request) < orphan.modifiedMs,
       );
@@ -238,7 +245,7 @@ class OrphanScan {
         return false;
       }),
     );
-    await this.#index(entries);
+    await this.#addToIndex(entries);
     // Mark the replaced orphans last, because the sweep deletes them even if their replacements are
     // not indexed.
     await new Marker({ ...this.#options, store: objects }).mark(replaced);
@@ -249,7 +256,7 @@ class OrphanScan {
    * Compiles the applied delete requests, newest first, so that a line is attributed to the latest
    * request that matches it.
    */
-  async #appliedFilters(): Promise<Map<Tenant, DeleteFilter>> {
+  async #loadAppliedFilters(): Promise<Map<Tenant, DeleteFilter>> {
     const { appliedDeletes, deletes } = this.#options;
     const requests = await (appliedDeletes?.() ??
       (deletes ? appliedRequests(deletes.requests) : []));
@@ -259,7 +266,8 @@ class OrphanScan {
   async #read({ key, tenant, fingerprint, checksum }: Orphan): Promise<IndexEntry | undefined> {
     const { objects, codecs, signal } = this.#options;
     signal?.throwIfAborted();
-    // A range bypasses shared caches, which may have a deleted chunk that a lagging listing still shows.
+    // Check existence with a ranged read, which bypasses shared caches. A deleted chunk may still
+    // be cached and appear in a stale listing.
     const exists = await objects.get(key, { range: { offset: 0, size: 4 } });
     const bytes = exists && (await objects.get(key));
     if (bytes === undefined) return undefined;
@@ -269,7 +277,7 @@ class OrphanScan {
     return { tenant, fingerprint, labels: chunk.labels, ref: await computeChunkRef(chunk, codecs) };
   }
 
-  async #index(entries: readonly IndexEntry[]): Promise<void> {
+  async #addToIndex(entries: readonly IndexEntry[]): Promise<void> {
     const { schema, codecs } = this.#options;
     const heads = new Map<IndexLocation, IndexHead>();
     for (const entry of entries) {
@@ -396,7 +404,7 @@ async function findForeignIndex(options: OrphanOptions, parent = ""): Promise<st
       const found = await findForeignIndex(options, folder);
       if (found !== undefined) return found;
     } else {
-      // Loki's few files of delete requests sort before the tables.
+      // Several keys are sampled because Loki's delete request files sort before its tables.
       const keys = await firstKeys(objects, folder, 4);
       if (keys.some((key) => isIndexKey(key) && /\d{4}\//.test(key))) return folder;
     }

@@ -102,9 +102,9 @@ export interface PassReport {
   /** Orphaned chunks that the periodic scan recovered. */
   readonly orphans?: number;
   readonly segments: SegmentReport;
-  /** Undefined if chunk merging is disabled. */
+  /** The result of chunk merging, or undefined if it is disabled. */
   readonly joined: ChunkMergeReport | undefined;
-  /** Undefined if recompression is disabled. */
+  /** The result of recompression, or undefined if it is disabled. */
   readonly packed: RecompressReport | undefined;
 }
 
@@ -373,7 +373,10 @@ export function createSweepOptions(
   return { ...options, ...options.sweepSettings, objects, chunks, indexes };
 }
 
-/** The run's progress is kept in the store of the newest schema period. */
+/**
+ * Starts or resumes a run of delete requests. Its progress is kept in the store of the newest
+ * schema period.
+ */
 async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined> {
   const { deletes, tenantLimits: limits, locations } = options;
   if (deletes === undefined) return undefined;

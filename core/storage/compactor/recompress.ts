@@ -1,6 +1,7 @@
 /**
  * Recompresses the chunks of old tables if that saves enough space. Settings and logs call this
- * "packing". Lines, blocks and timestamps are unchanged.
+ * "packing". Lines, blocks and timestamps are unchanged. Chunks are not deleted here, only
+ * "marked": a later sweep deletes each marked chunk that no index references.
  *
  * The write order is crash-safe: mark the old and new chunks, upload the new chunks, upload the new
  * index file, delete the old one. An index references only existing chunks, and every unreferenced
@@ -21,7 +22,7 @@ import type { StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
+import { type ColdJobOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
 import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
@@ -33,7 +34,7 @@ export interface RecompressSettings {
   readonly codecs: Codecs;
 }
 
-export interface RecompressOptions extends ColdOptions {
+export interface RecompressOptions extends ColdJobOptions {
   readonly recompression: RecompressSettings;
 }
 
@@ -49,9 +50,9 @@ export interface RecompressReport {
 }
 
 /** A chunk is replaced only if it shrinks to at most this fraction of its size. */
-const SIZE_RATIO_MAX = 0.95;
+const MAX_SIZE_RATIO = 0.95;
 const CONCURRENT_SERIES = 4;
-const PENDING_BYTES_MAX = 16 << 20;
+const MAX_PENDING_BYTES = 16 << 20;
 const CONCURRENT_UPLOADS = 8;
 
 export async function recompressColdChunks(options: RecompressOptions): Promise<RecompressReport> {
@@ -77,7 +78,10 @@ class RecompressRun {
     this.#marker = new Marker({ ...options, store: options.objects });
   }
 
-  /** Returns the key of the tenant's resulting index file. */
+  /**
+   * Recompresses the chunks of one tenant's index file, and returns the key of the resulting index
+   * file.
+   */
   async tenant(table: Table, tenant: Tenant, file: string): Promise<string> {
     const { signal, schema, codecs } = this.#options;
     const before = this.report.packed;
@@ -117,7 +121,7 @@ class RecompressRun {
     try {
       const object = await chunks.get(chunk, signal);
       const smaller = object && (await recompressChunk(object.chunk, recompression.codecs));
-      if (smaller === undefined || smaller.length > SIZE_RATIO_MAX * object!.chunk.length)
+      if (smaller === undefined || smaller.length > MAX_SIZE_RATIO * object!.chunk.length)
         return ref;
       const bytes = encodeObject({ ...object!, chunk: smaller });
       const newRef = { ...ref, checksum: crc32c(bytes) };
@@ -127,7 +131,7 @@ class RecompressRun {
       this.#replaced.push(chunk);
       this.#pending.push({ ...chunk, ref: newRef, object: bytes });
       this.#pendingBytes += bytes.length;
-      if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.#flush();
+      if (this.#pendingBytes >= MAX_PENDING_BYTES) await this.#flush();
       return newRef;
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;

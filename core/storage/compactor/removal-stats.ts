@@ -13,7 +13,7 @@ import type { Table } from "../tsdb/table.ts";
 import { formatChunkName } from "./marks.ts";
 
 /** Streams beyond this limit count only towards their tenant and day. */
-const STREAMS_MAX = 100_000;
+const MAX_STREAMS = 100_000;
 
 export interface Amount {
   chunks: number;
@@ -46,46 +46,47 @@ export class RemovalStats {
   readonly #streams = new Map<string, Amount & { tenant: string; stream: string }>();
   readonly #days = new Map<string, Amount>();
   /**
-   * The start times of counted chunks that older tables may also reference: roughly those crossing
-   * one midnight.
+   * The counted chunks that begin before their table, as a map from chunk name to start time. An
+   * older table may reference them too, and must not count them again.
    */
-  readonly #spanning = new Map<string, number>();
+  readonly #multiTableChunks = new Map<string, number>();
   #tableFromMs = Infinity;
 
   /** Counts a whole chunk, or some of its lines with a proportional share of its size. */
   add(affected: AffectedStream, ref: ChunkRef, removedLines?: number): void {
-    if (this.#isCounted(affected, ref)) return;
+    if (this.#checkAndRecordSeen(affected, ref)) return;
     const { tenant, labels } = affected;
     const lines = removedLines ?? ref.entries;
     // Older index formats have no entry count.
-    const whole = removedLines === undefined || (ref.entries > 0 && removedLines >= ref.entries);
+    const isWholeChunk =
+      removedLines === undefined || (ref.entries > 0 && removedLines >= ref.entries);
     const size = Math.max(1, ref.kb) * 1024;
-    const bytes = whole ? size : Math.round((size * lines) / Math.max(lines, ref.entries));
-    const amount = { chunks: whole ? 1 : 0, lines, bytes };
+    const bytes = isWholeChunk ? size : Math.round((size * lines) / Math.max(lines, ref.entries));
+    const amount = { chunks: isWholeChunk ? 1 : 0, lines, bytes };
     const day = new Date(ref.fromMs).toISOString().slice(0, 10);
     addAmount(this.#total, amount);
     addAmount(getOrInsert(this.#tenants, tenant, zeroAmount), amount);
     addAmount(getOrInsert(this.#days, day, zeroAmount), amount);
     const stream = printLabels(labels);
     const key = `${tenant} ${stream}`;
-    if (this.#streams.size >= STREAMS_MAX && !this.#streams.has(key)) return;
+    if (this.#streams.size >= MAX_STREAMS && !this.#streams.has(key)) return;
     addAmount(
       getOrInsert(this.#streams, key, () => ({ tenant, stream, ...zeroAmount() })),
       amount,
     );
   }
 
-  #isCounted({ tenant, fingerprint, table }: AffectedStream, ref: ChunkRef): boolean {
+  #checkAndRecordSeen({ tenant, fingerprint, table }: AffectedStream, ref: ChunkRef): boolean {
     if (table.fromMs !== this.#tableFromMs) {
       this.#tableFromMs = table.fromMs;
-      for (const [name, fromMs] of this.#spanning)
-        if (fromMs > table.throughMs) this.#spanning.delete(name);
+      for (const [name, fromMs] of this.#multiTableChunks)
+        if (fromMs > table.throughMs) this.#multiTableChunks.delete(name);
     }
     // Fast path: no other table references the chunk.
     if (ref.fromMs >= table.fromMs && ref.throughMs <= table.throughMs) return false;
     const name = formatChunkName({ tenant, fingerprint, ...ref });
-    if (this.#spanning.has(name)) return true;
-    if (ref.fromMs < table.fromMs) this.#spanning.set(name, ref.fromMs);
+    if (this.#multiTableChunks.has(name)) return true;
+    if (ref.fromMs < table.fromMs) this.#multiTableChunks.set(name, ref.fromMs);
     return false;
   }
 

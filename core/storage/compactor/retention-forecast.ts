@@ -35,13 +35,13 @@ export interface Preview {
   readonly unconfirmed: RemovalReport;
 }
 
-const PREVIEW_STREAMS_MAX = 20;
+const MAX_PREVIEW_STREAMS = 20;
 /**
  * A listing is cached for this multiple of its duration, so repeated requests cannot overload the
  * store.
  */
 const LISTING_TTL_FACTOR = 100;
-const LISTING_TTL_MS_MAX = 900_000;
+const MAX_LISTING_TTL_MS = 900_000;
 
 export function createRetentionForecast(
   passOptions: Omit<PassOptions, "logger" | "meter" | "deletes">,
@@ -65,7 +65,7 @@ export function createRetentionForecast(
     }
     const endMs = clock.ticksMs();
     cached = {
-      untilMs: endMs + Math.min(LISTING_TTL_MS_MAX, LISTING_TTL_FACTOR * (endMs - startMs)),
+      untilMs: endMs + Math.min(MAX_LISTING_TTL_MS, LISTING_TTL_FACTOR * (endMs - startMs)),
       folders,
     };
     return folders;
@@ -94,7 +94,7 @@ export function createRetentionForecast(
         });
       }
       const toReport = (removals = new RemovalStats()) =>
-        removals.report({ streams: PREVIEW_STREAMS_MAX });
+        removals.report({ streams: MAX_PREVIEW_STREAMS });
       return { removals: toReport(report?.removals), unconfirmed: toReport(report?.unconfirmed) };
     },
     async measureUsage(tenant, signal) {

@@ -34,7 +34,10 @@ import { MARKS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
 
 export interface RetentionPlan {
-  /** Returns the cutoffs to enforce. */
+  /**
+   * Returns the cutoffs to enforce: for each of the tenant's streams, the time before which chunks
+   * expire.
+   */
   of(tenant: Tenant): Cutoffs;
   /** Returns the cutoffs that await confirmation, if any. */
   unconfirmed(tenant: Tenant): Cutoffs | undefined;
@@ -90,12 +93,12 @@ export async function planRetention(
   const rules = (tenant: Tenant) =>
     configured.enabled ? getRetentionRules(tenantLimits.of(tenant)) : keepForever;
   const nowMs = clock.nowMs() + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
-  const last = await readAppliedPolicy(store).catch((error) => {
+  const storedOrError = await readAppliedPolicy(store).catch((error) => {
     if (error instanceof Corrupt) return error;
     throw error;
   });
-  const isNewerVersion = last instanceof UnknownVersion;
-  if (isNewerVersion || (last instanceof Corrupt && !configured.confirmed)) {
+  const isNewerVersion = storedOrError instanceof UnknownVersion;
+  if (isNewerVersion || (storedOrError instanceof Corrupt && !configured.confirmed)) {
     // The previous policy is unknown, so everything is retained.
     const hint = isNewerVersion ? "retention is paused until it is removed" : "";
     return {
@@ -105,14 +108,14 @@ export async function planRetention(
       unconfirmedSizeBytes: Math.max(0, configured.sizeBytes),
       isFirst: false,
       unconfirmedReductions: [
-        `${RETENTION_POLICY_KEY} holds the previous policy, and ${last.message}${hint && `: ${hint}`}`,
+        `${RETENTION_POLICY_KEY} holds the previous policy, and ${storedOrError.message}${hint && `: ${hint}`}`,
       ],
     };
   }
-  const old = last instanceof Corrupt ? undefined : last;
+  const previous = storedOrError instanceof Corrupt ? undefined : storedOrError;
   // A tenant with no data now may have data again later.
   const allTenants = new Set([
-    ...(old?.tenants.keys() ?? []),
+    ...(previous?.tenants.keys() ?? []),
     ...tenants,
     ...(tenantLimits.overridden?.() ?? []),
   ]);
@@ -122,31 +125,33 @@ export async function planRetention(
     sizeBytes: Math.max(0, configured.sizeBytes),
   };
   const reductions =
-    old === undefined || configured.confirmed ? [] : describeReductions(old, current, tenants);
+    previous === undefined || configured.confirmed
+      ? []
+      : describeReductions(previous, current, tenants);
   if (reductions.length === 0) {
-    if (!dryRun && (old === undefined || !isSamePolicy(old, current)))
+    if (!dryRun && (previous === undefined || !isSamePolicy(previous, current)))
       await writeAppliedPolicy(store, current);
     return {
       of: (tenant) => computeCutoffs(rules(tenant), nowMs),
       unconfirmed: () => undefined,
       sizeBytes: current.sizeBytes,
       unconfirmedSizeBytes: 0,
-      isFirst: last === undefined,
+      isFirst: storedOrError === undefined,
       unconfirmedReductions: [],
     };
   }
   // Until confirmation, only data that has expired under both policies is removed.
   const previousRules = (tenant: Tenant) =>
-    old!.tenants.get(tenant) ?? old!.defaults ?? keepForever;
+    previous!.tenants.get(tenant) ?? previous!.defaults ?? keepForever;
   const newCutoffs = (tenant: Tenant) => computeCutoffs(rules(tenant), nowMs);
   return {
     of: (tenant) =>
       intersectCutoffs(newCutoffs(tenant), computeCutoffs(previousRules(tenant), nowMs)),
     unconfirmed: newCutoffs,
     sizeBytes:
-      old!.sizeBytes === 0 || current.sizeBytes === 0
+      previous!.sizeBytes === 0 || current.sizeBytes === 0
         ? 0
-        : Math.max(old!.sizeBytes, current.sizeBytes),
+        : Math.max(previous!.sizeBytes, current.sizeBytes),
     unconfirmedSizeBytes: current.sizeBytes,
     isFirst: false,
     unconfirmedReductions: reductions,
@@ -200,20 +205,23 @@ function isSamePolicy(a: AppliedPolicy, b: AppliedPolicy): boolean {
 
 /** Returns one sentence for each change that retains less than before. */
 function describeReductions(
-  old: AppliedPolicy,
+  previous: AppliedPolicy,
   current: AppliedPolicy,
   stored: ReadonlySet<Tenant>,
 ): string[] {
   const reductions: string[] = [];
   for (const [tenant, rules] of current.tenants) {
-    const before = old.tenants.get(tenant) ?? (stored.has(tenant) ? old.defaults : undefined);
+    const before =
+      previous.tenants.get(tenant) ?? (stored.has(tenant) ? previous.defaults : undefined);
     if (before === undefined || !reducesRetention(before, rules)) continue;
     reductions.push(`tenant ${tenant}: ${formatRules(before)} becomes ${formatRules(rules)}`);
   }
   const size = (bytes: number) => (bytes > 0 ? bytes : Infinity);
-  if (size(current.sizeBytes) < size(old.sizeBytes)) {
+  if (size(current.sizeBytes) < size(previous.sizeBytes)) {
     const print = (bytes: number) => (bytes > 0 ? `${bytes} bytes` : "no limit");
-    reductions.push(`retention_size: ${print(old.sizeBytes)} becomes ${print(current.sizeBytes)}`);
+    reductions.push(
+      `retention_size: ${print(previous.sizeBytes)} becomes ${print(current.sizeBytes)}`,
+    );
   }
   return reductions;
 }
@@ -301,11 +309,11 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
 async function measureBytesByDay(
   deps: SizeCutoffDeps,
 ): Promise<{ days: Map<number, number>; total: number }> {
-  const marked = await markedChunks(deps);
+  const marked = await readMarkedChunkHashes(deps);
   const days = new Map<number, number>();
   let total = 0;
   for await (const { key, size } of deps.store.list("")) {
-    const name = parseChunkKey(key) ?? filesystemName(key);
+    const name = parseChunkKey(key) ?? parseFilesystemChunkKey(key);
     if (name !== undefined && marked.has(hashChunk(name))) continue;
     total += size;
     const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;
@@ -315,7 +323,7 @@ async function measureBytesByDay(
   return { days, total };
 }
 
-async function markedChunks({ store, logger }: SizeCutoffDeps): Promise<Set<number>> {
+async function readMarkedChunkHashes({ store, logger }: SizeCutoffDeps): Promise<Set<number>> {
   const marked = new Set<number>();
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
@@ -335,7 +343,7 @@ function hashChunk({ checksum, fingerprint }: { checksum: number; fingerprint: b
   return checksum * 2 ** 21 + Number(fingerprint & 0x1fffffn);
 }
 
-function filesystemName(key: string) {
+function parseFilesystemChunkKey(key: string) {
   try {
     return parseChunkKey(fromFilesystemKey(key));
   } catch (error) {

@@ -1,6 +1,11 @@
 /**
- * Applies retention and deletes to the index of one bucket, newest table first. An affected table
- * is compacted first, so each tenant has one file. A failure aborts only its own table.
+ * Applies retention and deletes to the index of one bucket. It lists the tables (usually one per
+ * day), computes each tenant's cutoffs (the times before which chunks expire), and rewrites the
+ * affected indexes, newest table first. An affected table is compacted first, so each tenant has
+ * one file. A failure aborts only its own table.
+ *
+ * A policy that retains less than the previous one is "unconfirmed" until the operator accepts it.
+ * The extra data that it would remove is only counted.
  */
 
 import { Corrupt, Unavailable } from "../../model/errors.ts";
@@ -193,7 +198,7 @@ class TableVisit {
   readonly #options: RetentionOptions;
   readonly #table: Table;
   readonly #cutoffs: TenantCutoffs;
-  readonly #run: VisitRecorder;
+  readonly #recorder: VisitRecorder;
 
   constructor(
     options: RetentionOptions,
@@ -204,7 +209,7 @@ class TableVisit {
     this.#options = options;
     this.#table = table;
     this.#cutoffs = tenantCutoffs;
-    this.#run = run;
+    this.#recorder = run;
   }
 
   async run(listed: TableFiles, listedTenants: readonly Tenant[]): Promise<void> {
@@ -222,22 +227,22 @@ class TableVisit {
     let tenants = listedTenants;
     const isCompact =
       files.multiTenantFiles.length === 0 && [...files.tenantFiles.values()].every(isSingleFile);
-    if (!isCompact && !dryRun && tenants.some((tenant) => this.#isDue(tenant, files))) {
+    if (!isCompact && !dryRun && tenants.some((tenant) => this.#mayHaveRemovals(tenant, files))) {
       files = await this.#compact();
       tenants = [...files.tenantFiles.keys()];
     }
     for (const tenant of tenants) {
       checkTime();
-      if (this.#isDue(tenant, files)) await this.#visit(tenant, files, checkTime);
+      if (this.#mayHaveRemovals(tenant, files)) await this.#processTenant(tenant, files, checkTime);
       else {
         const { fromMs } = boundsFromFileNames(this.#table, files, tenant);
-        if (fromMs === -Infinity) this.#run.oldest.recordUnread(this.#table, files, tenant);
-        else this.#run.oldest.record(tenant, fromMs);
+        if (fromMs === -Infinity) this.#recorder.oldest.recordUnread(this.#table, files, tenant);
+        else this.#recorder.oldest.record(tenant, fromMs);
       }
     }
   }
 
-  #isDue(tenant: Tenant, files: TableFiles): boolean {
+  #mayHaveRemovals(tenant: Tenant, files: TableFiles): boolean {
     const { cutoffs, unconfirmed } = this.#cutoffs;
     const latestMs = Math.max(cutoffs(tenant).latestMs, unconfirmed(tenant)?.latestMs ?? -Infinity);
     if (this.#table.fromMs < latestMs) return true;
@@ -251,7 +256,7 @@ class TableVisit {
     return await listTable(store, prefix, this.#table.name, logger);
   }
 
-  async #visit(tenant: Tenant, files: TableFiles, checkTime: () => void): Promise<void> {
+  async #processTenant(tenant: Tenant, files: TableFiles, checkTime: () => void): Promise<void> {
     const { clock } = this.#options;
     const { cutoffs } = this.#cutoffs;
     const startMs = clock.ticksMs();
@@ -275,7 +280,7 @@ class TableVisit {
       }),
     };
     const expired = await expireTenant(job, { ...this.#options, marker, checkTime });
-    this.#run.recordResult(table, tenant, expired, clock.ticksMs() - startMs);
+    this.#recorder.recordResult(table, tenant, expired, clock.ticksMs() - startMs);
   }
 }
 

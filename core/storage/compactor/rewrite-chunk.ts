@@ -30,8 +30,9 @@ export type RewriteResult =
     };
 
 /**
- * The output is deterministic, so a retry after a crash writes the same objects. Throws Corrupt,
- * removing nothing, if any part of the chunk is unreadable.
+ * Builds a copy of a chunk without the lines that `deletes` match; the caller stores it. The output
+ * is deterministic, so a retry after a crash produces the same object. Throws Corrupt if any part
+ * of the chunk is unreadable.
  */
 export async function rewriteChunk(
   location: ChunkLocation,

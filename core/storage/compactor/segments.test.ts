@@ -1,4 +1,9 @@
-/** Tests the lifecycle of index segments: writing, lookup and maintenance by the compactor. */
+/**
+ * Tests the lifecycle of index segments, the search indexes over the contents of chunks: writing,
+ * lookup and maintenance by the compactor. A chunk is "covered" if a segment indexes it. Every test
+ * chunk has four lines, so `rows()` returning `[4, 0]` means that only the first of two chunks is
+ * covered.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -17,6 +22,7 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + 12 * HOUR_MS;
 
+/** Returns a four-line chunk whose first two lines contain `app`. `day` counts from `DAY_0`. */
 function chunk(app: string, day = 0, tenant = "t") {
   const lines = [0, 1, 2, 3].map((i) => ({
     timeMs: DAY_0 + day * DAY_MS + i,
@@ -35,7 +41,8 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
   const options = { ...base, locations: [{ ...base.locations[0]!, segments, segmentWriter }] };
   const maintenance = new SegmentMaintenance();
   const access = { stats: newScanStats() };
-  const keys = () => Array.fromAsync(env.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
+  const listSegmentKeys = () =>
+    Array.fromAsync(env.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
   const locate = async (reader: Bucket = env.bucket("reader")) => {
     const locations = (await env.indexedChunks()).map(({ name }) => ({
       ...name,
@@ -48,7 +55,7 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
     bucket,
     options,
     access,
-    keys,
+    keys: listSegmentKeys,
     locate,
     /** Rows of each chunk according to the segments; 0 if it is not covered. */
     rows: async (reader?: Bucket) => (await locate(reader)).map((found) => found?.rows ?? 0),
@@ -60,7 +67,7 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
      * compress.
      */
     mentions: async (word: string) => {
-      for (const key of await keys())
+      for (const key of await listSegmentKeys())
         if (fromUtf8((await env.objects.get(key))!).includes(word)) return true;
       return false;
     },
@@ -68,9 +75,9 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
 }
 
 test("an index upload writes one segment per tenant and day, found with two requests", async () => {
-  const { env, flush, keys, rows, access } = setUp();
+  const { env, flush, keys: listSegmentKeys, rows, access } = setUp();
   await flush(chunk("a"), chunk("b"), chunk("c", 1), chunk("a", 0, "u"));
-  assert.equal((await keys()).length, 3);
+  assert.equal((await listSegmentKeys()).length, 3);
   const reader = env.bucket("reader");
   for (const _ of [1, 2]) assert.deepEqual(await rows(reader), [4, 4, 4, 4]);
   assert.deepEqual(await rows(env.bucket("off", { enabled: false })), [0, 0, 0, 0]);
@@ -78,7 +85,7 @@ test("an index upload writes one segment per tenant and day, found with two requ
 });
 
 test("a reader notices segments that another process adds and merges", async () => {
-  const { env, flush, rows, locate, maintain, access, keys } = setUp();
+  const { env, flush, rows, locate, maintain, access, keys: listSegmentKeys } = setUp();
   const reader = env.bucket("reader", { marksDamage: true });
   await flush(chunk("a"));
   const [before] = await locate(reader);
@@ -89,33 +96,40 @@ test("a reader notices segments that another process adds and merges", async () 
   await assert.rejects(before!.group.lengths(access), Corrupt);
   const [after] = await locate(reader);
   assert.equal((await after!.group.lengths(access)).length, 8);
-  assert.deepEqual([reader.segments.damagedCount, (await keys()).length], [0, 1]);
+  assert.deepEqual([reader.segments.damagedCount, (await listSegmentKeys()).length], [0, 1]);
 });
 
 test("a damaged section is noticed by a query and repaired by another process", async () => {
-  const { env, flush, rows, locate, maintain, access, keys } = setUp();
+  const { env, flush, rows, locate, maintain, access, keys: listSegmentKeys } = setUp();
   await flush(chunk("a"));
   await maintain();
   const reader = env.bucket("reader", { marksDamage: true });
   const [found] = await locate(reader);
-  const key = (await keys())[0]!;
+  const key = (await listSegmentKeys())[0]!;
   const footerSize = Number(key.split("-")[3]);
   await env.objects.put(key, (await env.objects.get(key))!.fill(7, 0, -footerSize));
   await assert.rejects(found!.group.lengths(access), Corrupt);
   assert.deepEqual([await rows(reader), await rows(), reader.segments.damagedCount], [[0], [0], 1]);
   await maintain();
   await env.clock.advance(5000);
-  assert.deepEqual([await rows(reader), (await keys()).length], [[4], 1]);
+  assert.deepEqual([await rows(reader), (await listSegmentKeys()).length], [[4], 1]);
 });
 
 test("many small flushes are batched into few segments that cover every chunk", async () => {
-  const { env, bucket, flush, keys, rows, maintain } = setUp({ inBackground: true });
+  const {
+    env,
+    bucket,
+    flush,
+    keys: listSegmentKeys,
+    rows,
+    maintain,
+  } = setUp({ inBackground: true });
   for (let i = 0; i < 20; i++) await flush(chunk(`app${i}`));
   assert.equal((await maintain()).written, 0, "catch-up leaves pending chunks to the writer");
   await env.clock.advance(15 * 60_000);
   await flush(chunk("last"));
   await bucket.segmentWriter!.close(1000);
-  assert.deepEqual([(await keys()).length, new Set(await rows())], [5, new Set([4])]);
+  assert.deepEqual([(await listSegmentKeys()).length, new Set(await rows())], [5, new Set([4])]);
 });
 
 test("a server catches up after a crash and after a failed build, and reports coverage", async () => {
@@ -155,35 +169,43 @@ test("catch-up indexes the newest days first and respects its day and time limit
 });
 
 test("a pass builds segments for the tables it merges, except in a dry run or when disabled", async () => {
-  const { env, options, keys, rows } = setUp();
+  const { env, options, keys: listSegmentKeys, rows } = setUp();
   await env.store([chunk("a"), chunk("a", 0, "u")]);
   const { missing, made } = (await runPass({ ...options, dryRun: true })).segments;
   assert.deepEqual([missing, made], [2, 0]);
   await runPass({ ...options, buildsSegments: false });
-  assert.deepEqual(await keys(), []);
+  assert.deepEqual(await listSegmentKeys(), []);
   await env.store([chunk("b")]);
   assert.equal((await runPass(options)).segments.made, 3);
   assert.deepEqual(await rows(), [4, 4, 4]);
 });
 
 test("segments are merged in batches during the day and fully afterwards; inputs are deleted one run later", async () => {
-  const { env, flush, keys, maintain } = setUp();
-  const afterRun = async () => (await maintain()) && (await keys()).length;
+  const { env, flush, keys: listSegmentKeys, maintain } = setUp();
+  const maintainAndCountSegments = async () =>
+    (await maintain()) && (await listSegmentKeys()).length;
   for (let i = 0; i < 7; i++) await flush(chunk(`app${i}`, 1));
-  assert.equal(await afterRun(), 7);
+  assert.equal(await maintainAndCountSegments(), 7);
   await flush(chunk("eighth", 1));
-  assert.deepEqual([await afterRun(), await afterRun()], [9, 1]);
+  assert.deepEqual([await maintainAndCountSegments(), await maintainAndCountSegments()], [9, 1]);
   await flush(chunk("ninth", 1));
-  assert.equal(await afterRun(), 2);
+  assert.equal(await maintainAndCountSegments(), 2);
   await env.clock.advance(DAY_MS);
-  assert.deepEqual([await afterRun(), await afterRun(), await afterRun()], [3, 1, 1]);
+  assert.deepEqual(
+    [
+      await maintainAndCountSegments(),
+      await maintainAndCountSegments(),
+      await maintainAndCountSegments(),
+    ],
+    [3, 1, 1],
+  );
 });
 
 test("retention removes segments even when the compactor has no segment writer", async () => {
-  const { env, flush, keys, rows } = setUp();
+  const { env, flush, keys: listSegmentKeys, rows } = setUp();
   await flush(chunk("old", -5), chunk("new"));
   await runPass(env.limit("t", { retentionPeriodMs: 3 * DAY_MS }).options());
-  assert.deepEqual([(await keys()).length, await rows()], [1, [4]]);
+  assert.deepEqual([(await listSegmentKeys()).length, await rows()], [1, [4]]);
 });
 
 test("chunks that another compactor removed are purged after the grace period", async () => {
@@ -215,14 +237,17 @@ test("after a crash at any step, chunks stay covered and a processed delete leav
       const objects = new MemoryObjectStore();
       for await (const { key } of origin.env.objects.list(""))
         await objects.put(key, (await origin.env.objects.get(key))!);
-      const { env, options, rows, keys, mentions } = setUp(
-        {},
-        new CompactorTestEnv({ nowMs: NOW + 2 * DAY_MS, objects }),
-      );
+      const {
+        env,
+        options,
+        rows,
+        keys: listSegmentKeys,
+        mentions,
+      } = setUp({}, new CompactorTestEnv({ nowMs: NOW + 2 * DAY_MS, objects }));
       const isProcessed = async () => (await env.requests.list())[0]!.status === "processed";
       objects.faults.add({ op, nth, stop: true });
       await runPass(options).catch(() => {});
-      isKilled = await keys().then(
+      isKilled = await listSegmentKeys().then(
         () => false,
         () => true,
       );
@@ -235,7 +260,12 @@ test("after a crash at any step, chunks stay covered and a processed delete leav
       await env.clock.advance(60_000);
       await runPass(options);
       assert.deepEqual(
-        [await rows(), (await keys()).length, await isProcessed(), await mentions("secret")],
+        [
+          await rows(),
+          (await listSegmentKeys()).length,
+          await isProcessed(),
+          await mentions("secret"),
+        ],
         [[4, 4, 2], 2, true, false],
         step,
       );

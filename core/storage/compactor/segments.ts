@@ -30,7 +30,7 @@ import {
   tenantMatcher,
   withoutTenant,
 } from "../tsdb/table.ts";
-import type { IndexLocation, OnTable } from "./compact-table.ts";
+import type { IndexLocation, TableProgressCallback } from "./compact-table.ts";
 import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
 
 export interface MaintenanceOptions {
@@ -46,7 +46,7 @@ export interface MaintenanceOptions {
   readonly dryRun?: boolean;
   /** With false, index segments are only removed. */
   readonly buildsSegments?: boolean;
-  readonly onTable?: OnTable;
+  readonly onTable?: TableProgressCallback;
 }
 
 export interface MaintenancePolicy extends ReconcilePolicy {
@@ -117,7 +117,10 @@ export class SegmentMaintenance {
     );
   }
 
-  /** A failure aborts only its own day and is reported. */
+  /**
+   * Brings the segments of every location up to date. A failure aborts only its own day and is
+   * reported.
+   */
   async run(options: MaintenanceOptions, policy: MaintenancePolicy): Promise<SegmentReport> {
     const { locations, logger, signal } = options;
     const run: Run = {
@@ -135,7 +138,7 @@ export class SegmentMaintenance {
       for (const [done, day] of days.entries()) {
         options.onTable?.(done, days.length, "indexed");
         try {
-          addCounts(run.report, await this.#visit(number, day, run));
+          addCounts(run.report, await this.#reconcileDay(number, day, run));
         } catch (error) {
           if (signal?.aborted) throw error;
           const table = day.tables[0]?.name ?? `day ${day.number}`;
@@ -175,12 +178,12 @@ export class SegmentMaintenance {
       .filter((day, rank) => day.segments.length > 0 || (catchesUp && isNew(day, rank)));
   }
 
-  async #visit(locationNumber: number, day: Day, run: Run): Promise<SegmentCounts> {
+  async #reconcileDay(locationNumber: number, day: Day, run: Run): Promise<SegmentCounts> {
     const { options, policy } = run;
     const indexLocation = options.locations[locationNumber]!;
     const key = `${locationNumber} ${day.number}`;
     const signature = [
-      ...day.tables.flatMap(indexKeys),
+      ...day.tables.flatMap(listIndexKeys),
       ...day.segments.map((file) => `${file.key} ${file.size} ${file.isMarkedDamaged}`),
     ].join();
     const settled = this.#settled.get(key);
@@ -226,7 +229,8 @@ export class SegmentMaintenance {
         objects: indexLocation.objects,
         chunks: indexLocation.chunks,
         startBuild: getSegmentBuilder(indexLocation, options),
-        // The remaining days still count towards the coverage.
+        // After the deadline, continue as a dry run so that the report still counts the chunks that
+        // lack a segment.
         dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
         indexedChunks: () =>
           indexedChunks(partition, { common: multiTenantFiles, own: tenantFiles }, options),
@@ -265,6 +269,10 @@ function getSegmentBuilder(
   return buildsSegments ? indexLocation.segmentWriter?.startBuild : undefined;
 }
 
+/**
+ * Counts the damaged segments and the chunks whose segment could not be built. A change in the
+ * count means that there is new work.
+ */
 function problemCount(locations: readonly IndexLocation[]): number {
   return locations.reduce(
     (sum, indexLocation) =>
@@ -279,7 +287,10 @@ function addCounts(sum: SegmentCounts, counts: SegmentCounts): void {
   for (const name of Object.keys(counts) as (keyof SegmentCounts)[]) sum[name] += counts[name];
 }
 
-/** Includes tables outside the schema, because their chunks are still stored. */
+/**
+ * Lists a location's tables and their files. Tables outside the schema are included, because their
+ * chunks are still stored.
+ */
 async function listTables(
   indexLocation: IndexLocation,
   isWanted: (table: string) => boolean = () => true,
@@ -301,7 +312,7 @@ async function listOmittedFiles(
   { objects }: IndexLocation,
   options: MaintenanceOptions,
 ): Promise<Day> {
-  const listedKeys = new Set(day.tables.flatMap(indexKeys));
+  const listedKeys = new Set(day.tables.flatMap(listIndexKeys));
   const isNew = (key: string) => !listedKeys.has(key);
   // Older indexes may use weekly tables.
   const numbers = [day.number, Math.floor(day.number / 7)];
@@ -325,13 +336,13 @@ async function listOmittedFiles(
   return { ...day, tables };
 }
 
-function indexKeys({ multiTenantFiles, tenantFiles }: TableFiles): string[] {
+function listIndexKeys({ multiTenantFiles, tenantFiles }: TableFiles): string[] {
   return [multiTenantFiles, ...tenantFiles.values()].flat();
 }
 
 function daysInTable(table: ListedTable, { schema }: MaintenanceOptions): number[] {
   const number = tableNumber(table.name)!;
-  const days = tableDays(indexKeys(table)[0] ?? "", number);
+  const days = tableDays(listIndexKeys(table)[0] ?? "", number);
   const schemaTable = tableNamed(schema, table.name);
   const first = schemaTable ? Math.floor(schemaTable.fromMs / DAY_MS) : number * days;
   const length = schemaTable ? partitionDay(schemaTable) - first + 1 : days;

@@ -22,7 +22,7 @@ function setUp() {
     observe: () => {},
     gauge: (name, value) => void gauges.set(name, value),
   };
-  const make = (holder: string, overrides: Partial<CompactorOptions> = {}) =>
+  const createCompactor = (holder: string, overrides: Partial<CompactorOptions> = {}) =>
     new Compactor({
       ...env.options({}, { logger, meter, sweepSettings: { delayMs: 2 * HOUR_MS, workers: 2 } }),
       holder,
@@ -30,18 +30,18 @@ function setUp() {
       retentionIntervalMs: 0,
       ...overrides,
     });
-  const line = (day: number, text: string) => ({
+  const oneLineChunk = (day: number, text: string) => ({
     tenant: "t",
     labels: { app: "x" },
     lines: [{ timeMs: DAY_0 + day * DAY_MS - HOUR_MS, line: text }],
   });
-  return { env, logs, gauges, make, line };
+  return { env, logs, gauges, make: createCompactor, line: oneLineChunk };
 }
 
 test("compaction, retention and the sweep each follow their own schedule", async () => {
-  const { env, make, line, gauges } = setUp();
-  await env.store([line(20, "kept"), line(5, "old")]);
-  const compactor = make("a", { retentionIntervalMs: 20 * MINUTE_MS });
+  const { env, make: createCompactor, line: oneLineChunk, gauges } = setUp();
+  await env.store([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
+  const compactor = createCompactor("a", { retentionIntervalMs: 20 * MINUTE_MS });
   compactor.start();
   await env.clock.advance(9 * MINUTE_MS);
   assert.equal((await env.lines()).length, 2);
@@ -49,7 +49,7 @@ test("compaction, retention and the sweep each follow their own schedule", async
   assert.equal((await env.lines()).length, 1);
   assert.equal(gauges.get("loki_boltdb_shipper_compactor_running"), 1);
 
-  await env.store([line(6, "late")]);
+  await env.store([oneLineChunk(6, "late")]);
   await env.clock.advance(10 * MINUTE_MS);
   assert.equal((await env.lines()).length, 2, "compacted, retention not due");
   await env.clock.advance(10 * MINUTE_MS);
@@ -65,20 +65,20 @@ test("compaction, retention and the sweep each follow their own schedule", async
 });
 
 test("only one of two servers compacts, and the other takes over when it stops", async () => {
-  const { env, make, line, logs } = setUp();
-  const a = make("a");
-  const b = make("b");
+  const { env, make: createCompactor, line: oneLineChunk, logs } = setUp();
+  const a = createCompactor("a");
+  const b = createCompactor("b");
   a.start();
   b.start();
   for (let round = 0; round < 4; round++) {
-    await env.store([line(20, `kept ${round}`), line(5, `old ${round}`)]);
+    await env.store([oneLineChunk(20, `kept ${round}`), oneLineChunk(5, `old ${round}`)]);
     await env.clock.advance(10 * MINUTE_MS);
   }
   const waited = logs.filter((text) => text === "info another compactor holds the lease").length;
   assert.equal(waited, 4);
   assert.equal((await env.lines()).length, 4);
   await a.stop();
-  await env.store([line(20, "kept"), line(5, "old")]);
+  await env.store([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
   await env.clock.advance(31 * MINUTE_MS);
   assert.equal((await env.lines()).length, 5);
   assert.deepEqual(
@@ -89,16 +89,16 @@ test("only one of two servers compacts, and the other takes over when it stops",
 });
 
 test("after a graceful stop the next server compacts on its first pass", async () => {
-  const { env, make, line, logs } = setUp();
-  const a = make("a");
-  const b = make("b");
+  const { env, make: createCompactor, line: oneLineChunk, logs } = setUp();
+  const a = createCompactor("a");
+  const b = createCompactor("b");
   a.start();
-  await env.store([line(5, "old")]);
+  await env.store([oneLineChunk(5, "old")]);
   await env.clock.advance(11 * MINUTE_MS);
   assert.equal((await env.lines()).length, 0);
   await a.stop();
   b.start();
-  await env.store([line(5, "old too")]);
+  await env.store([oneLineChunk(5, "old too")]);
   await env.clock.advance(11 * MINUTE_MS);
   assert.equal((await env.lines()).length, 0);
   assert.ok(!logs.includes("info another compactor holds the lease"));
@@ -106,9 +106,9 @@ test("after a graceful stop the next server compacts on its first pass", async (
 });
 
 test("a pass that hits a store failure is retried at the next interval", async () => {
-  const { env, make, line, logs } = setUp();
-  await env.store([line(20, "kept"), line(5, "old")]);
-  const compactor = make("a");
+  const { env, make: createCompactor, line: oneLineChunk, logs } = setUp();
+  await env.store([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
+  const compactor = createCompactor("a");
   compactor.start();
   env.objects.faults.add({ op: "list" });
   await env.clock.advance(11 * MINUTE_MS);
@@ -120,10 +120,10 @@ test("a pass that hits a store failure is retried at the next interval", async (
 });
 
 test("a retention pass reports the marker metrics of Loki's dashboard", async () => {
-  const { env, make, line } = setUp();
-  await env.store([line(5, "old")]);
+  const { env, make: createCompactor, line: oneLineChunk } = setUp();
+  await env.store([oneLineChunk(5, "old")]);
   const meter = new Metrics();
-  const compactor = make("a", { meter });
+  const compactor = createCompactor("a", { meter });
   compactor.start();
   await env.clock.advance(11 * MINUTE_MS);
   await compactor.stop();

@@ -27,7 +27,7 @@ import { SegmentMaintenance } from "./segments.ts";
 import { isSweepDue } from "./sweep.ts";
 
 /** How often to check for due marks. */
-const SWEEP_MS = 60_000;
+const SWEEP_INTERVAL_MS = 60_000;
 /** Finding orphaned skip files reads the whole index, so it runs once per this many passes. */
 const CLEANUP_PASSES = 36;
 /**
@@ -66,7 +66,7 @@ export class Compactor {
   #lastOrphanScanMs = -Infinity;
   /** Files that need no merging are verified once per process. */
   #hasVerified = false;
-  #hasWorked = false;
+  #hasHeldLease = false;
   #passes = 0;
   readonly #segments = new SegmentMaintenance();
 
@@ -87,23 +87,25 @@ export class Compactor {
     this.#stopping.abort();
     await this.#loop;
     this.#options.meter.gauge(RUNNING_METRIC, 0);
-    if (this.#hasWorked) await leaveLeases(this.#options);
+    if (this.#hasHeldLease) await leaveLeases(this.#options);
   }
 
   async #run(): Promise<void> {
     const { clock, compactionIntervalMs } = this.#options;
     const { signal } = this.#stopping;
     this.#options.meter.gauge(RUNNING_METRIC, 0);
-    let passMs = clock.ticksMs() + compactionIntervalMs;
-    let tickMs = this.#segments.hasBacklog(this.#options.locations) ? FIRST_CATCH_UP_MS : SWEEP_MS;
+    let nextPassMs = clock.ticksMs() + compactionIntervalMs;
+    let tickMs = this.#segments.hasBacklog(this.#options.locations)
+      ? FIRST_CATCH_UP_MS
+      : SWEEP_INTERVAL_MS;
     while (!signal.aborted) {
-      const waitMs = Math.max(0, passMs - clock.ticksMs());
+      const waitMs = Math.max(0, nextPassMs - clock.ticksMs());
       await clock.sleep(Math.min(tickMs, waitMs), signal);
-      tickMs = SWEEP_MS;
+      tickMs = SWEEP_INTERVAL_MS;
       if (signal.aborted) return;
-      const isDue = clock.ticksMs() >= passMs;
-      if (isDue) passMs = clock.ticksMs() + compactionIntervalMs;
-      await this.#attempt(isDue);
+      const isDue = clock.ticksMs() >= nextPassMs;
+      if (isDue) nextPassMs = clock.ticksMs() + compactionIntervalMs;
+      await this.#runDueWork(isDue);
     }
   }
 
@@ -111,12 +113,12 @@ export class Compactor {
    * Runs a full pass if `isPass` is set. Otherwise it only sweeps and builds missing index
    * segments, as needed.
    */
-  async #attempt(isPass: boolean): Promise<void> {
+  async #runDueWork(isPass: boolean): Promise<void> {
     const { logger, meter, compactionIntervalMs, isLeader } = this.#options;
     const { signal } = this.#stopping;
     if (isLeader?.() === false) return;
     try {
-      const shouldSweep = isPass || (await this.#hasMarks());
+      const shouldSweep = isPass || (await this.#hasDueMarks());
       const hasSegmentBacklog = this.#segments.hasBacklog(this.#options.locations);
       if (!shouldSweep && !hasSegmentBacklog) return;
       const twoPassesMs = 2 * compactionIntervalMs;
@@ -129,9 +131,9 @@ export class Compactor {
       const otherHolder = await withLease(
         { ...this.#options, signal, ...leaseOptions },
         async (options) => {
-          this.#hasWorked = true;
+          this.#hasHeldLease = true;
           meter.gauge(RUNNING_METRIC, 1);
-          if (isPass) return await this.#pass(options);
+          if (isPass) return await this.#runFullPass(options);
           if (shouldSweep) await runSweep(options);
           if (hasSegmentBacklog) await this.#updateSegments(options, { merges: false });
         },
@@ -148,14 +150,14 @@ export class Compactor {
     }
   }
 
-  async #hasMarks(): Promise<boolean> {
+  async #hasDueMarks(): Promise<boolean> {
     const { locations, clock, sweepSettings } = this.#options;
     const dueMs = clock.nowMs() - sweepSettings.delayMs;
     for (const { objects } of locations) if (await isSweepDue(objects, dueMs)) return true;
     return false;
   }
 
-  async #pass(options: PassOptions): Promise<void> {
+  async #runFullPass(options: PassOptions): Promise<void> {
     const { clock, retentionIntervalMs, logger, compactionIntervalMs } = this.#options;
     if (clock.ticksMs() - this.#lastOrphanScanMs >= ORPHAN_AGE_MS) {
       this.#lastOrphanScanMs = clock.ticksMs();
@@ -265,7 +267,10 @@ async function freeSpace(options: PassOptions, objects: number): Promise<void> {
   });
 }
 
-/** Locations that share a store get the same wrapper, because stores are compared by identity. */
+/**
+ * Wraps each store so that its writes require the leases and its listings are consistent. Locations
+ * that share a store get the same wrapper, because stores are compared by identity.
+ */
 function guardLocations(options: PassOptions, leases: readonly Lease[]): IndexLocation[] {
   const guards = new Map<ObjectStore, ObjectStore>();
   const guard = (store: ObjectStore): ObjectStore => {

@@ -45,11 +45,11 @@ export interface SweepReport {
 const MARKS_PER_BATCH = 200_000;
 const CONCURRENT_MARK_READS = 4;
 /** A chunk that spans more days is searched for in every table. */
-export const DAYS_MAX = 400;
+export const MAX_CHUNK_SPAN_DAYS = 400;
 /**
  * A listing may omit an index file, so a chunk counts as unindexed only after this many listings.
  */
-const LISTINGS = 2;
+const REQUIRED_LISTINGS = 2;
 
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const { objects, meter } = options;
@@ -140,7 +140,10 @@ async function dropMarkedAgain(
   });
 }
 
-/** Checks only the first mark file, because their keys sort by time. */
+/**
+ * Whether any mark file was written at or before `dueMs`. Only the first is checked, because the
+ * keys sort by time.
+ */
 export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<boolean> {
   for await (const { key } of objects.list(MARKS_PREFIX)) {
     const stampMs = parseKeyTimestamp(MARKS_PREFIX, key);
@@ -149,7 +152,10 @@ export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<b
   return false;
 }
 
-/** Consumes keys from the front of `due`. A corrupt mark file and its chunks are kept. */
+/**
+ * Reads mark files, removing their keys from the front of `due`, until the batch is full. A corrupt
+ * file is counted and left in the store.
+ */
 async function nextBatch(
   due: string[],
   { objects, logger, meter }: SweepOptions,
@@ -209,10 +215,10 @@ export async function findIndexedChunks(
   const days = spannedDays(chunks.values());
   const tenants = new Set([...chunks.values()].map(({ tenant }) => tenant as Tenant));
   const recordIfCandidate = (chunkKey: string) => chunks.has(chunkKey) && indexed.add(chunkKey);
-  const read = new Map<ObjectStore, Set<string>>();
-  for (let round = 0; round < LISTINGS && indexed.size < chunks.size; round++) {
+  const visitedKeys = new Map<ObjectStore, Set<string>>();
+  for (let round = 0; round < REQUIRED_LISTINGS && indexed.size < chunks.size; round++) {
     for await (const { key, tenant, deps } of indexFiles(options, days)) {
-      const keys = getOrInsert(read, deps.store, () => new Set());
+      const keys = getOrInsert(visitedKeys, deps.store, () => new Set());
       if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
       keys.add(key);
       await forEachIndexedChunk(key, tenant ?? tenants, deps, recordIfCandidate);
@@ -253,7 +259,7 @@ export function spannedDays(
   for (const { fromMs, throughMs } of chunks) {
     const first = Math.floor(fromMs / DAY_MS);
     const final = Math.floor(throughMs / DAY_MS);
-    if (final - first > DAYS_MAX) return undefined;
+    if (final - first > MAX_CHUNK_SPAN_DAYS) return undefined;
     for (let day = first; day <= final; day++) days.add(day);
   }
   return days;

@@ -13,6 +13,7 @@ interface SymbolTable {
   readonly bytes: Uint8Array;
   readonly starts: Uint32Array;
   readonly ends: Uint32Array;
+  /** The interned ID of each symbol, by its position in the table. */
   readonly numbers: Uint32Array;
 }
 
@@ -26,16 +27,19 @@ export class SymbolInterner {
   #previous: SymbolTable | undefined;
 
   intern(text: string): number {
-    let number = this.#ids.get(text);
-    if (number === undefined) {
-      number = this.texts.length;
-      this.#ids.set(text, number);
+    let id = this.#ids.get(text);
+    if (id === undefined) {
+      id = this.texts.length;
+      this.#ids.set(text, id);
       this.texts.push(text);
     }
-    return number;
+    return id;
   }
 
-  /** Interns the payload of a symbol table. */
+  /**
+   * Interns all symbols of the symbol table at `cursor`, and returns the resolver for that file's
+   * references.
+   */
   read(cursor: ByteCursor, version: IndexVersion): SymbolResolver {
     const { table, lengthsAt } = readTable(cursor);
     this.#assignIds(table);
@@ -57,7 +61,7 @@ export class SymbolInterner {
     for (let index = 0; index < table.numbers.length; index++) {
       let order = 1;
       while (previous !== undefined && at < previous.numbers.length) {
-        order = compare(previous, at, table, index);
+        order = compareSymbols(previous, at, table, index);
         if (order >= 0) break;
         at++;
       }
@@ -69,6 +73,10 @@ export class SymbolInterner {
   }
 }
 
+/**
+ * Locates each symbol of a table: a 32-bit count followed by length-prefixed strings. `lengthsAt`
+ * yields `[file offset of the length prefix, symbol position]`.
+ */
 function readTable(cursor: ByteCursor): {
   table: SymbolTable;
   lengthsAt: Generator<[number, number]>;
@@ -99,14 +107,15 @@ function* offsetEntries(lengthOffsets: Uint32Array): Generator<[number, number]>
   for (const [index, at] of lengthOffsets.entries()) yield [at, index];
 }
 
-function compare(a: SymbolTable, left: number, b: SymbolTable, right: number): number {
-  let at = a.starts[left]!;
-  let other = b.starts[right]!;
-  const end = a.ends[left]!;
-  const otherEnd = b.ends[right]!;
-  for (; at < end && other < otherEnd; at++, other++) {
-    const order = a.bytes[at]! - b.bytes[other]!;
+/** Compares one symbol of table `a` with one of table `b`, bytewise. */
+function compareSymbols(a: SymbolTable, aIndex: number, b: SymbolTable, bIndex: number): number {
+  let aOffset = a.starts[aIndex]!;
+  let bOffset = b.starts[bIndex]!;
+  const aEnd = a.ends[aIndex]!;
+  const bEnd = b.ends[bIndex]!;
+  for (; aOffset < aEnd && bOffset < bEnd; aOffset++, bOffset++) {
+    const order = a.bytes[aOffset]! - b.bytes[bOffset]!;
     if (order !== 0) return order;
   }
-  return end - at - (otherEnd - other);
+  return aEnd - aOffset - (bEnd - bOffset);
 }

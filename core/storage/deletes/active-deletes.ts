@@ -59,8 +59,11 @@ export class ActiveDeletes implements DeleteFilters {
     this.#deps = deps;
   }
 
+  /**
+   * Returns the tenant's filter, or undefined if it has no active requests or deletion is disabled.
+   */
   async of(tenant: Tenant): Promise<DeleteFilter | undefined> {
-    await this.#refresh();
+    await this.#reloadIfStale();
     const entry = this.#byTenant.get(tenant);
     if (entry === undefined || this.#deps.limits.of(tenant).deletionMode === "disabled") {
       return undefined;
@@ -69,6 +72,7 @@ export class ActiveDeletes implements DeleteFilters {
     return entry.filter;
   }
 
+  /** Returns an error message for each of the tenant's requests that cannot be read or compiled. */
   async problemsOf(tenant: Tenant): Promise<readonly string[]> {
     const filter = await this.of(tenant);
     if (this.#deps.limits.of(tenant).deletionMode === "disabled") return [];
@@ -80,7 +84,7 @@ export class ActiveDeletes implements DeleteFilters {
 
   /** Returns the requests that currently filter the tenant's queries. */
   async listOf(tenant: Tenant): Promise<readonly DeleteRequest[]> {
-    await this.#refresh();
+    await this.#reloadIfStale();
     return this.#byTenant.get(tenant)?.requests ?? [];
   }
 
@@ -97,7 +101,7 @@ export class ActiveDeletes implements DeleteFilters {
    * the same list return the same digest.
    */
   async generation(tenants: readonly Tenant[]): Promise<string> {
-    await this.#refresh();
+    await this.#reloadIfStale();
     return tenants
       .flatMap((tenant) => this.#generations.get(tenant) ?? [])
       .sort()
@@ -112,11 +116,11 @@ export class ActiveDeletes implements DeleteFilters {
 
   /** Returns the cached pending requests and starts a background reload if they are stale. */
   pending(): readonly DeleteRequest[] {
-    this.#refresh().catch((error) => this.#logLoadFailure(error));
+    this.#reloadIfStale().catch((error) => this.#logLoadFailure(error));
     return this.#pending;
   }
 
-  async #refresh(): Promise<void> {
+  async #reloadIfStale(): Promise<void> {
     const loadedAt = this.#loadedAt;
     const age = loadedAt === undefined ? STALE_MS : this.#deps.clock.ticksMs() - loadedAt;
     if (age < FRESH_MS) return;
@@ -137,14 +141,14 @@ export class ActiveDeletes implements DeleteFilters {
   /** Resolves once a list has been loaded after the latest change. */
   async #load(): Promise<void> {
     do {
-      this.#loading ??= this.#read().finally(() => {
+      this.#loading ??= this.#loadOnce().finally(() => {
         this.#loading = undefined;
       });
       await this.#loading;
     } while (this.#loadedAt === undefined);
   }
 
-  async #read(): Promise<void> {
+  async #loadOnce(): Promise<void> {
     const { requests, clock, meter } = this.#deps;
     const changes = this.#changes;
     try {

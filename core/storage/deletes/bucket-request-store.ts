@@ -1,6 +1,10 @@
 /**
- * Stores delete requests in the bucket, for diskless nodes and to survive the loss of a node. The
- * objects are immutable, so concurrent writers and crashes are safe.
+ * Stores delete requests in the bucket, for diskless nodes and to survive the loss of a node.
+ *
+ * A request is split by time into parts. Each part is first "received", then "rewritten" when the
+ * compactor has replaced its chunks, and finally "processed"; a receipt records what it removed.
+ * Every step, and a cancellation, adds an immutable object, so concurrent writers and crashes are
+ * safe. The state of a request is assembled by listing its objects.
  */
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type {
@@ -93,10 +97,12 @@ export class BucketDeleteRequests implements DeleteRequests {
     return states.flatMap(({ parts }) => parts ?? []).sort(byAge);
   }
 
+  /** Returns the requests that could not be decoded when all tenants were last listed. */
   unread(): readonly UnreadableDeleteRequest[] {
     return this.#unreadable;
   }
 
+  /** Marks a pending part as processed. */
   async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
     const [state] = await this.listStates(tenant, id);
     const existing = state?.parts?.find((entry) => entry.part === part);
@@ -116,6 +122,7 @@ export class BucketDeleteRequests implements DeleteRequests {
     });
   }
 
+  /** Returns the parts that are rewritten but not yet processed. */
   async rewritten(tenant?: Tenant): Promise<RewrittenRequest[]> {
     return (await this.listStates(tenant)).flatMap(({ parts = [], rewritten }) =>
       parts.flatMap((request) => {
@@ -138,6 +145,10 @@ export class BucketDeleteRequests implements DeleteRequests {
     return (await this.#deps.objects.get(key)) !== undefined;
   }
 
+  /**
+   * Returns a version for cache invalidation: the time of the tenant's last change, or "" if there
+   * is none.
+   */
   async generation(tenant: Tenant): Promise<string> {
     const at = await this.#changedAt(tenant);
     return at === 0n ? "" : `${at}`;
@@ -255,7 +266,7 @@ export function byAge(a: DeleteRequest, b: DeleteRequest): number {
   return a.part - b.part;
 }
 
-/** Cancelled requests are excluded, because they delete nothing. */
+/** Returns the requests that cannot be decoded, except cancelled ones, which delete nothing. */
 export function findUnreadable(states: readonly RequestState[]): UnreadableDeleteRequest[] {
   return states.flatMap(({ tenant, id, readError, isCancelled }) =>
     readError === undefined || isCancelled ? [] : [{ tenant, id, why: readError }],

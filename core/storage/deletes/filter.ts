@@ -1,9 +1,10 @@
 /**
- * Decides which streams, spans and rows a tenant's delete requests remove. Queries and the
- * compactor share this filter, so the hidden lines are exactly those that get deleted.
+ * Decides which log lines a tenant's delete requests remove. Queries and the compactor share this
+ * filter, so the hidden lines are exactly those that get deleted.
  *
  * A row is deleted if the query matches it and its time is in [startMs, endMs], including the whole
- * last millisecond. Parts that are one millisecond apart therefore leave no gap.
+ * last millisecond. A long request is split by time into parts, each starting one millisecond after
+ * the previous one ends, so the parts leave no gap.
  */
 
 import { portableSearch } from "../../lib/bytes/search.ts";

@@ -1,6 +1,8 @@
 /**
- * Wraps a log source to hide deleted lines before the compactor removes them. Fully deleted spans
- * are not opened. Labels, series and volumes come from the index and change only after compaction.
+ * Wraps a log source to hide deleted lines before the compactor removes them. A source returns each
+ * stream as spans: time ranges of its data, such as a stored chunk, that open into blocks. Fully
+ * deleted spans and blocks are dropped unread, and partly deleted blocks are filtered as they are
+ * read. Labels, series and volumes come from the index and change only after compaction.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
@@ -51,7 +53,7 @@ export class FilteredSource implements LogSource {
       const deletes = filter.of(stream.labels, select.from, select.through - 1n);
       if (deletes === undefined) return [{ stream, spans }];
       const view = new StreamView(deletes, select, filter.requests);
-      const remaining = spans.flatMap((span) => view.span(span) ?? []);
+      const remaining = spans.flatMap((span) => view.filterSpan(span) ?? []);
       return remaining.length === 0 ? [] : [{ stream, spans: remaining }];
     });
   }
@@ -100,13 +102,13 @@ export class StreamView {
     this.#last = through - 1n;
   }
 
-  /** Returns undefined if the whole span is deleted. */
-  span(span: Span): Span | undefined {
-    const effect = this.#effectOn(span);
+  /** Returns the span without its deleted lines, or undefined if all of it is deleted. */
+  filterSpan(span: Span): Span | undefined {
+    const effect = this.#deletedPortion(span);
     if (effect === "all") return undefined;
     if (effect === "none") return span;
     const open = async (selection?: RowSelection) =>
-      (await span.open(selection)).flatMap((handle) => this.#handle(handle) ?? []);
+      (await span.open(selection)).flatMap((handle) => this.#filterBlock(handle) ?? []);
     // Filtering needs the lines, so an ingester must not aggregate this span remotely.
     if (span.kind === "remote") return { ...span, open, pushdown: undefined };
     const data = async (selection?: RowSelection) => {
@@ -117,8 +119,8 @@ export class StreamView {
     return deriveStoredSpan(span, { open, data, hasDeletes: true });
   }
 
-  #handle(handle: BlockHandle): BlockHandle | undefined {
-    const effect = this.#effectOn(handle);
+  #filterBlock(handle: BlockHandle): BlockHandle | undefined {
+    const effect = this.#deletedPortion(handle);
     if (effect === "all") return undefined;
     if (effect === "none") return handle;
     const { minTime, maxTime, rows, bytes } = handle;
@@ -135,7 +137,7 @@ export class StreamView {
    * Returns how much of a time range is deleted, considering only the part inside the queried
    * range.
    */
-  #effectOn({ minTime, maxTime }: TimeBounds): "all" | "some" | "none" {
+  #deletedPortion({ minTime, maxTime }: TimeBounds): "all" | "some" | "none" {
     const from = minTime > this.#from ? minTime : this.#from;
     const last = maxTime < this.#last ? maxTime : this.#last;
     if (from > last || !this.#deletes.touches(from, last)) return "none";

@@ -48,14 +48,14 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 
   async add(parts: readonly DeleteRequest[]): Promise<void> {
-    await this.#change(
+    await this.#writeBoth(
       (bucket) => bucket.add(parts),
       (local) => local.add(parts),
     );
   }
 
   async list(tenant?: Tenant): Promise<DeleteRequest[]> {
-    await this.#sync();
+    await this.#syncIfDue();
     return await this.#deps.local.list(tenant);
   }
 
@@ -63,9 +63,10 @@ export class MirroredDeleteRequests implements DeleteRequests {
     return this.#unreadable;
   }
 
+  /** Marks one part (time slice) of a request as processed. */
   async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
     const change = (store: DeleteRequestList) => store.process(tenant, id, part, receipt);
-    await this.#change(change, change);
+    await this.#writeBoth(change, change);
   }
 
   markRewritten(request: DeleteRequest, receipt: DeleteReceipt): Promise<void> {
@@ -78,7 +79,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   async cancel(tenant: Tenant, id: string): Promise<boolean> {
     const change = (store: DeleteRequestList) => store.cancel(tenant, id);
-    return await this.#change(change, change);
+    return await this.#writeBoth(change, change);
   }
 
   isCancelled(request: DeleteRequest): Promise<boolean> {
@@ -86,7 +87,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 
   async generation(tenant: Tenant): Promise<string> {
-    await this.#sync();
+    await this.#syncIfDue();
     return await this.#deps.local.generation(tenant);
   }
 
@@ -96,11 +97,11 @@ export class MirroredDeleteRequests implements DeleteRequests {
     await this.#deps.bucket.close();
   }
 
-  async #change<T>(
+  async #writeBoth<T>(
     writeBucket: (bucket: DeleteRequests) => Promise<T>,
     writeLocal: (local: DeleteRequestList) => Promise<unknown>,
   ): Promise<T> {
-    await this.#sync();
+    await this.#syncIfDue();
     return await this.#serialize(async () => {
       const result = await writeBucket(this.#deps.bucket);
       try {
@@ -121,7 +122,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
     return await result;
   }
 
-  async #sync(): Promise<void> {
+  async #syncIfDue(): Promise<void> {
     const { clock } = this.#deps;
     if (this.#syncedAt !== undefined && clock.ticksMs() - this.#syncedAt < SYNC_INTERVAL_MS) return;
     this.#syncing ??= this.#serialize(() => this.#reconcile()).finally(() => {

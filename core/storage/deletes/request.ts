@@ -30,7 +30,7 @@ export interface NewRequestContext {
 }
 
 /** The limit per request, because each part adds work to every query and compactor run. */
-const PARTS_MAX = 1000;
+const MAX_PARTS = 1000;
 
 const SECOND_MS = 1000;
 
@@ -92,8 +92,8 @@ function parseTime(text: string, which: "start" | "end"): number {
 
 /** Returns the length of a part in milliseconds, or 0 for no splitting. */
 function resolveInterval(text: string, spanMs: number, maxMs: number): number {
-  // The default interval must not cause a rejection, so it grows to stay within PARTS_MAX.
-  if (text === "") return maxMs === 0 ? 0 : Math.max(maxMs, Math.ceil((spanMs + 1) / PARTS_MAX));
+  // The default interval must not cause a rejection, so it grows to stay within the limit on parts.
+  if (text === "") return maxMs === 0 ? 0 : Math.max(maxMs, Math.ceil((spanMs + 1) / MAX_PARTS));
   const ns = tryParseDuration(text);
   if (ns === undefined || ns < msToNs(SECOND_MS)) {
     throw new BadRequest("invalid max_interval: valid time units are 's', 'm', 'h'");
@@ -110,10 +110,10 @@ function resolveInterval(text: string, spanMs: number, maxMs: number): number {
   }
   const intervalMs = nsToMs(ns);
   const parts = Math.ceil((spanMs + 1) / intervalMs);
-  if (parts > PARTS_MAX) {
+  if (parts > MAX_PARTS) {
     throw new BadRequest(
       `max_interval ${printGoDuration(ns)} makes ${parts} parts of ${printGoDuration(msToNs(spanMs))}, ` +
-        `at most ${PARTS_MAX} are allowed`,
+        `at most ${MAX_PARTS} are allowed`,
     );
   }
   return intervalMs;

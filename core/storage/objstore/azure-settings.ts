@@ -67,9 +67,12 @@ const EMULATOR_CONNECTION_STRING =
   "AccountName=devstoreaccount1;AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==;BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1";
 
 const STALL_TIMEOUT_MS = 30_000;
-const TRIES_MAX = 10;
+const DEFAULT_MAX_TRIES = 10;
 
-/** Throws BadRequest. Error messages never contain a secret. */
+/**
+ * Validates the block and fills in the defaults. Throws BadRequest, with a message that never
+ * contains a secret.
+ */
 export function readAzureSettings(options: AzureOptions): AzureSettings {
   const environment = options.environment || "AzureGlobal";
   const cloud = CLOUDS[environment];
@@ -95,7 +98,7 @@ export function readAzureSettings(options: AzureOptions): AzureSettings {
     backoff: {
       minMs: options.min_retry_delay || 100,
       maxMs: options.max_retry_delay || 3000,
-      triesMax: options.max_retries || TRIES_MAX,
+      triesMax: options.max_retries || DEFAULT_MAX_TRIES,
     },
   };
 }

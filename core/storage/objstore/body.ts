@@ -2,45 +2,50 @@
 import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
 /** Larger bodies are rejected before allocation; such objects are read in ranges. */
-const SIZE_MAX = 2 * 1024 ** 3;
+const MAX_BODY_BYTES = 2 * 1024 ** 3;
 
-/** Returns at most `size` bytes, and fewer if the body ended early. */
+/**
+ * Collects the body's chunks, calling `onProgress` for each. `size` is the Content-Length, if
+ * known. A longer body is an error; a shorter one is returned for the caller to check.
+ */
 export async function readBody(
   chunks: AsyncIterable<Uint8Array>,
   size: number | undefined,
-  progress: () => void,
+  onProgress: () => void,
 ): Promise<Uint8Array> {
-  if (size === undefined) return readUnsized(chunks, progress);
-  if (!(size >= 0 && size <= SIZE_MAX)) throw incomplete(`a body of ${size} bytes was announced`);
+  if (size === undefined) return readUnsized(chunks, onProgress);
+  if (!(size >= 0 && size <= MAX_BODY_BYTES))
+    throw incompleteBodyError(`a body of ${size} bytes was announced`);
   const bytes = new Uint8Array(size);
-  let at = 0;
+  let offset = 0;
   for await (const chunk of chunks) {
-    progress();
-    if (at + chunk.length > size) throw incomplete(`got more than the ${size} bytes announced`);
-    bytes.set(chunk, at);
-    at += chunk.length;
+    onProgress();
+    if (offset + chunk.length > size)
+      throw incompleteBodyError(`got more than the ${size} bytes announced`);
+    bytes.set(chunk, offset);
+    offset += chunk.length;
   }
-  return bytes.subarray(0, at);
+  return bytes.subarray(0, offset);
 }
 
-async function readUnsized(chunks: AsyncIterable<Uint8Array>, progress: () => void) {
+async function readUnsized(chunks: AsyncIterable<Uint8Array>, onProgress: () => void) {
   const parts: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of chunks) {
-    progress();
+    onProgress();
     parts.push(chunk);
     size += chunk.length;
-    if (size > SIZE_MAX) throw incomplete(`a body passed ${SIZE_MAX} bytes`);
+    if (size > MAX_BODY_BYTES) throw incompleteBodyError(`a body passed ${MAX_BODY_BYTES} bytes`);
   }
   const bytes = new Uint8Array(size);
-  let at = 0;
+  let offset = 0;
   for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
+    bytes.set(part, offset);
+    offset += part.length;
   }
   return bytes;
 }
 
-function incomplete(text: string): RemoteFailure {
+function incompleteBodyError(text: string): RemoteFailure {
   return new RemoteFailure("IncompleteBody", NO_RESPONSE, text);
 }

@@ -12,7 +12,7 @@ import { setDeadline } from "./stall-timeout.ts";
 /** The breaker opens after this long without a response. S3 normally responds within 100 ms. */
 const OPEN_AFTER_MS = 5000;
 /** The breaker opens sooner after this many consecutive failures over at least FAILING_MS. */
-const FAILURES_MAX = 5;
+const MAX_FAILURES = 5;
 const FAILING_MS = 1000;
 const PROBE_EVERY_MS = 1000;
 /** How long a call waits while the breaker is open. */
@@ -25,7 +25,7 @@ export class CircuitBreaker {
   #failures = 0;
   #firstFailureMs = 0;
   #openError: StoreUnreachable | undefined;
-  #probedMs = Number.NEGATIVE_INFINITY;
+  #lastProbeMs = Number.NEGATIVE_INFINITY;
   #probing: Promise<unknown> = Promise.resolve();
 
   constructor(clock: Clock) {
@@ -41,12 +41,15 @@ export class CircuitBreaker {
     this.#openError = undefined;
   }
 
-  /** Throws if the breaker is open, or opens now. */
+  /**
+   * Counts a failed attempt. Throws StoreUnreachable if the breaker is already open or this failure
+   * opens it.
+   */
   recordFailure(reason: string): void {
     const nowMs = this.#clock.ticksMs();
     if (this.#failures++ === 0) this.#firstFailureMs = nowMs;
     const isSustained =
-      this.#failures >= FAILURES_MAX && nowMs - this.#firstFailureMs >= FAILING_MS;
+      this.#failures >= MAX_FAILURES && nowMs - this.#firstFailureMs >= FAILING_MS;
     if (this.#openError !== undefined || isSustained) throw this.#open(reason);
   }
 
@@ -56,7 +59,7 @@ export class CircuitBreaker {
     signal: AbortSignal | undefined,
   ): Promise<T> {
     const nowMs = this.#clock.ticksMs();
-    if (this.#openError !== undefined && nowMs - this.#probedMs < PROBE_EVERY_MS) {
+    if (this.#openError !== undefined && nowMs - this.#lastProbeMs < PROBE_EVERY_MS) {
       await this.#probing;
       if (this.#openError !== undefined) throw this.#openError;
     }
@@ -81,7 +84,7 @@ export class CircuitBreaker {
       .then(resolve, reject)
       .then(() => cancelDeadline());
     if (isProbe) {
-      this.#probedMs = nowMs;
+      this.#lastProbeMs = nowMs;
       this.#probing = promise.catch(() => undefined);
     }
     return await promise;

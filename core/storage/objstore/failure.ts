@@ -30,7 +30,10 @@ export class RemoteFailure extends Error {
   }
 }
 
-/** `slow` means retry at a lower rate. */
+/**
+ * What to do after a failure: "retry" after a backoff, retry and also "slow" the request rate, or
+ * give up ("none").
+ */
 export type RetryDecision = "retry" | "slow" | "none";
 
 const THROTTLING_CODES = new Set([

@@ -16,7 +16,7 @@ export interface GcsOptions {
 }
 
 export interface GcsSettings extends RemoteSettings {
-  /** Includes the scheme. */
+  /** The service's base URL, including the scheme. */
   readonly endpoint: string;
   /** If undefined, application default credentials are used. */
   readonly credentials: Readonly<Record<string, unknown>> | undefined;
@@ -24,9 +24,12 @@ export interface GcsSettings extends RemoteSettings {
 
 const DEFAULT_ENDPOINT = "https://storage.googleapis.com";
 const STALL_TIMEOUT_MS = 30_000;
-const TRIES_MAX = 10;
+const DEFAULT_MAX_TRIES = 10;
 
-/** Throws BadRequest. Error messages never contain a secret. */
+/**
+ * Validates the block and fills in the defaults. Throws BadRequest, with a message that never
+ * contains a secret.
+ */
 export function readGcsSettings(options: GcsOptions): GcsSettings {
   const { bucket_name: bucket = "", endpoint, service_account: account } = options;
   if (bucket === "") throw new BadRequest("the object store gcs has no bucket: set bucket_name");
@@ -35,7 +38,7 @@ export function readGcsSettings(options: GcsOptions): GcsSettings {
     endpoint: normalizeEndpoint(endpoint || DEFAULT_ENDPOINT),
     credentials: account ? parseGoogleCredentials(account) : undefined,
     http: { timeoutMs: options.request_timeout || Infinity, stallTimeoutMs: STALL_TIMEOUT_MS },
-    backoff: { minMs: 100, maxMs: 3000, triesMax: options.max_retries || TRIES_MAX },
+    backoff: { minMs: 100, maxMs: 3000, triesMax: options.max_retries || DEFAULT_MAX_TRIES },
   };
 }
 

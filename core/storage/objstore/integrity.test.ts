@@ -8,7 +8,7 @@ import { toHex } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import type { ReadObject } from "./driver.ts";
 import { CHECKSUM_MISMATCH, RemoteFailure } from "./failure.ts";
-import { crcBase64, createPayload, IntegrityChecker, WHOLE_CRC } from "./integrity.ts";
+import { CRC_METADATA_KEY, crcBase64, createPayload, IntegrityChecker } from "./integrity.ts";
 
 const BYTES = new Random(1).bytes(100);
 const ETAG = toHex(md5(BYTES));
@@ -38,7 +38,7 @@ test("verifyRead() detects bit flips by the CRC from a header or from metadata",
   const crc32c = crcBase64(BYTES);
   assert.deepEqual(integrity.verifyRead(response({ crc32c })), BYTES);
   assertFlipsFound(integrity, { crc32c });
-  assertFlipsFound(integrity, { metadata: { [WHOLE_CRC]: crc32c } });
+  assertFlipsFound(integrity, { metadata: { [CRC_METADATA_KEY]: crc32c } });
 });
 
 test("verifyRead() detects bit flips by the ETag, once ETags are known to be MD5s", () => {

@@ -1,4 +1,7 @@
-/** Verifies transfers by size, CRC-32C and MD5. */
+/**
+ * Detects object store uploads and downloads that were truncated or corrupted in transit, by
+ * checking their size, CRC-32C and MD5.
+ */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { md5 as portableMd5 } from "../../lib/bytes/md5.ts";
@@ -8,7 +11,7 @@ import type { Payload, ReadObject, WriteResult } from "./driver.ts";
 import { CHECKSUM_MISMATCH, NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
 /** The metadata key for the base64 CRC-32C of the whole object. */
-export const WHOLE_CRC = "lokits-crc32c";
+export const CRC_METADATA_KEY = "lokits-crc32c";
 
 const MD5_HEX = /^[0-9a-f]{32}$/;
 
@@ -28,7 +31,7 @@ export interface RequestedRange {
 }
 
 /** The most mismatches remembered; each is resolved by its request's next attempt. */
-const MISMATCHES_MAX = 100;
+const MAX_MISMATCHES = 100;
 
 /**
  * Verifies one service's responses. The ETag is usually the object's MD5, but that is not
@@ -72,14 +75,14 @@ export class IntegrityChecker {
       );
     }
     const sent = hexOfBase64(part.md5);
-    if (!this.#checkEtag(written, sent)) {
+    if (!this.#acceptEtag(written, sent)) {
       throw checksumError(`the service wrote bytes with MD5 ${written.etag}, expected ${sent}`);
     }
   }
 
   #checkWhole(response: ReadObject): void {
     const { bytes, crc32c: sentCrc, metadata } = response;
-    const expected = sentCrc ?? metadata[WHOLE_CRC];
+    const expected = sentCrc ?? metadata[CRC_METADATA_KEY];
     if (expected !== undefined) {
       const crc = crcBase64(bytes);
       if (crc !== expected)
@@ -87,26 +90,26 @@ export class IntegrityChecker {
       return;
     }
     if (!mayBeMd5(response)) return;
-    const sum = toHex(this.#md5(bytes));
-    if (!this.#checkEtag(response, sum)) {
-      throw checksumError(`${bytes.length} bytes have MD5 ${sum}, want ${response.etag}`);
+    const md5Hex = toHex(this.#md5(bytes));
+    if (!this.#acceptEtag(response, md5Hex)) {
+      throw checksumError(`${bytes.length} bytes have MD5 ${md5Hex}, want ${response.etag}`);
     }
   }
 
   /** Returns false only for a mismatch with an ETag that is believed to be an MD5. */
-  #checkEtag(written: WriteResult, sum: string): boolean {
+  #acceptEtag(written: WriteResult, md5Hex: string): boolean {
     if (!mayBeMd5(written)) return true;
-    if (written.etag === sum) {
+    if (written.etag === md5Hex) {
       this.#etagsAreMd5 = true;
       return true;
     }
     if (!this.#etagsAreMd5) return true;
-    if (this.#mismatches.delete(sum)) {
+    if (this.#mismatches.delete(md5Hex)) {
       this.#etagsAreMd5 = false;
       return true;
     }
-    if (this.#mismatches.size >= MISMATCHES_MAX) this.#mismatches.clear();
-    this.#mismatches.add(sum);
+    if (this.#mismatches.size >= MAX_MISMATCHES) this.#mismatches.clear();
+    this.#mismatches.add(md5Hex);
     return false;
   }
 }

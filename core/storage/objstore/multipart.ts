@@ -1,4 +1,8 @@
-/** Multipart uploads. Parts are sent concurrently and retried individually. */
+/**
+ * Uploads a large object in parts: it creates an upload, sends the parts concurrently with
+ * individual retries, and completes the upload, which makes the object visible. A failed upload is
+ * aborted.
+ */
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type {
   Attempt,
@@ -8,7 +12,7 @@ import type {
   UploadLocation,
 } from "./driver.ts";
 import { isConflict, isPreconditionFailed, RemoteFailure } from "./failure.ts";
-import { crcBase64, type IntegrityChecker, WHOLE_CRC } from "./integrity.ts";
+import { CRC_METADATA_KEY, crcBase64, type IntegrityChecker } from "./integrity.ts";
 import type { Retrier } from "./retry.ts";
 
 /**
@@ -16,7 +20,7 @@ import type { Retrier } from "./retry.ts";
  * count.
  */
 export const PART_SIZE = 8 * 1024 * 1024;
-const PARTS_MAX = 10_000;
+const DEFAULT_MAX_PARTS = 10_000;
 const PART_CONCURRENCY = 4;
 
 export interface MultipartDeps {
@@ -33,7 +37,7 @@ export interface MultipartDeps {
 }
 
 /** S3 requires a new upload after a conflicting write; this bounds the restarts. */
-const UPLOADS_MAX = 5;
+const MAX_UPLOAD_ATTEMPTS = 5;
 
 /** Returns false if the write is conditional and the key exists. Throws RemoteFailure. */
 export async function uploadMultipart(
@@ -47,7 +51,7 @@ export async function uploadMultipart(
     try {
       return await putOnce(deps, location, bytes, options, signal);
     } catch (error) {
-      if (!isConflict(error) || upload === UPLOADS_MAX) throw error;
+      if (!isConflict(error) || upload === MAX_UPLOAD_ATTEMPTS) throw error;
     }
   }
 }
@@ -60,7 +64,7 @@ async function putOnce(
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const { driver, retrier } = deps;
-  const options = { ifAbsent, metadata: { ...metadata, [WHOLE_CRC]: crcBase64(bytes) } };
+  const options = { ifAbsent, metadata: { ...metadata, [CRC_METADATA_KEY]: crcBase64(bytes) } };
   const begin = (attempt: Attempt) => driver.createMultipart(location, options, attempt);
   const uploadId = await retrier.call("put", location, begin, { signal });
   const upload = { ...location, uploadId };
@@ -86,7 +90,10 @@ async function sendParts(
   bytes: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const partSize = Math.max(PART_SIZE, Math.ceil(bytes.length / (driver.partsMax ?? PARTS_MAX)));
+  const partSize = Math.max(
+    PART_SIZE,
+    Math.ceil(bytes.length / (driver.partsMax ?? DEFAULT_MAX_PARTS)),
+  );
   const count = Math.ceil(bytes.length / partSize);
   // The first failure aborts the other parts.
   const failed = new AbortController();
@@ -130,7 +137,8 @@ async function completeUpload(
     try {
       await driver.completeMultipart(upload, etags, options, attempt);
     } catch (error) {
-      // Retrying cannot complete this upload, so return the error past the Retrier.
+      // Return the conflict instead of throwing it, so that the Retrier does not retry. Only a new
+      // upload can succeed.
       if (isConflict(error)) return error;
       throw error;
     }

@@ -9,11 +9,11 @@ import { RemoteStore } from "./remote-store.ts";
 import { type ObserveRequest, Retrier } from "./retry.ts";
 
 /** The default limit of concurrent requests. */
-export const REQUESTS_MAX = 128;
+export const DEFAULT_MAX_REQUESTS = 128;
 
 /** Settings common to all providers. */
 export interface RemoteSettings {
-  /** Never empty. */
+  /** The buckets across which keys are sharded. There is at least one. */
   readonly buckets: readonly string[];
   /** Replaces the colons in chunk names. */
   readonly chunkDelimiter?: string | undefined;
@@ -48,7 +48,7 @@ export function openRemote(
 ): RemoteStore {
   const { http, backoff, buckets } = settings;
   const policy = {
-    requestsMax: deps.requestsMax ?? REQUESTS_MAX,
+    requestsMax: deps.requestsMax ?? DEFAULT_MAX_REQUESTS,
     delayMinMs: backoff.minMs,
     delayMaxMs: backoff.maxMs,
     triesMax: deps.triesMax ?? backoff.triesMax,

@@ -1,6 +1,7 @@
 /**
  * An adaptive rate limiter per key prefix, since S3 throttles by prefix. A prefix is unlimited
- * until a SlowDown cuts its rate. The rate then rises each second, until the limit is lifted.
+ * until the store responds with its throttling error, SlowDown, which cuts the rate to 70 %. The
+ * rate then rises each second, until the limit is lifted.
  */
 import type { Clock } from "../../ports/clock.ts";
 
@@ -8,14 +9,14 @@ import type { Clock } from "../../ports/clock.ts";
 const CUT_EVERY_MS = 1000;
 const CUT_FACTOR = 0.7;
 /** Requests per second: about 1 % of S3's limit per prefix. Going lower would not help. */
-const RATE_MIN = 50;
+const MIN_RATE = 50;
 /** Each second without SlowDown adds 5 %, and at least two requests per second. */
 const INCREASE_FACTOR = 0.05;
-const INCREASE_MIN = 2;
+const MIN_INCREASE = 2;
 /** The limit is lifted at this multiple of the rate of the last cut. */
 const UNLIMITED_FACTOR = 4;
 /** Beyond this many prefixes, the least recently used one is evicted. */
-const PREFIXES_MAX = 1000;
+const MAX_PREFIXES = 1000;
 
 interface PrefixState {
   /** Requests per second; infinite if unlimited. */
@@ -66,7 +67,7 @@ export class AdaptiveRateLimiter {
     // Prefer to overestimate: a high rate is soon cut again, but a low one would persist.
     const seconds = Math.max(0.01, (nowMs - state.countMs) / 1000);
     const rate = state.rate === Number.POSITIVE_INFINITY ? state.count / seconds : state.rate;
-    state.rate = Math.max(RATE_MIN, rate * CUT_FACTOR);
+    state.rate = Math.max(MIN_RATE, rate * CUT_FACTOR);
     state.cutRate = state.rate;
     state.lastCutMs = nowMs;
     state.lastIncreaseMs = nowMs;
@@ -94,7 +95,7 @@ export class AdaptiveRateLimiter {
     }
     // Reinsert, so that the Map's first key is the least recently used.
     this.#prefixes.set(prefix, state);
-    if (this.#prefixes.size > PREFIXES_MAX) {
+    if (this.#prefixes.size > MAX_PREFIXES) {
       for (const oldest of this.#prefixes.keys()) {
         this.#prefixes.delete(oldest);
         break;
@@ -108,6 +109,6 @@ function increaseRate(state: PrefixState, nowMs: number): void {
   if (state.rate === Number.POSITIVE_INFINITY) return;
   const seconds = (nowMs - state.lastIncreaseMs) / 1000;
   state.lastIncreaseMs = nowMs;
-  state.rate += seconds * Math.max(INCREASE_MIN, state.rate * INCREASE_FACTOR);
+  state.rate += seconds * Math.max(MIN_INCREASE, state.rate * INCREASE_FACTOR);
   if (state.rate >= UNLIMITED_FACTOR * state.cutRate) state.rate = Number.POSITIVE_INFINITY;
 }

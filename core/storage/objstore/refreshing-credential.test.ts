@@ -9,6 +9,10 @@ import { RefreshingCredential } from "./refreshing-credential.ts";
 
 const MINUTE = 60_000;
 
+/**
+ * Creates a credential over a fake token service that issues the tokens 1, 2, 3, …, each valid for
+ * an hour. Set `service.fault` to make the service fail or hang.
+ */
 function setup() {
   const clock = new SimClock();
   const service = { calls: 0, fault: async (): Promise<void> => {} };

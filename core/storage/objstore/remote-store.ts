@@ -30,7 +30,7 @@ import { type Retrier, toStoreError } from "./retry.ts";
 import { Writer } from "./writer.ts";
 
 /** How many times to read an object that is referenced but not found. */
-const NOT_FOUND_TRIES_MAX = 4;
+const MAX_NOT_FOUND_TRIES = 4;
 
 export interface RemoteStoreOptions {
   readonly driver: StoreDriver;
@@ -71,7 +71,7 @@ export class RemoteStore implements ObjectStore {
     const location = this.#locate(key);
     for (let tries = 1; ; tries++) {
       const bytes = await this.#get(location, options);
-      if (bytes !== undefined || !mustExist || tries === NOT_FOUND_TRIES_MAX) return bytes;
+      if (bytes !== undefined || !mustExist || tries === MAX_NOT_FOUND_TRIES) return bytes;
       await this.#retrier.backOff(tries, signal);
       signal?.throwIfAborted();
     }
@@ -80,8 +80,9 @@ export class RemoteStore implements ObjectStore {
   async #get(location: ObjectLocation, options: GetOptions): Promise<Uint8Array | undefined> {
     const { range } = options;
     if (range?.size === 0) {
-      // HTTP has no empty range, and HEAD cannot tell the store's 404 from a proxy's.
-      // Two bytes, because some servers mishandle `bytes=0-0`.
+      // An empty range is an existence check. HTTP has no empty range, and HEAD cannot tell the
+      // store's 404 from a proxy's, so this reads the start of the object. It asks for two bytes
+      // because some servers mishandle `bytes=0-0`.
       const first = await this.#get(location, { ...options, range: { offset: 0, size: 2 } });
       return first && new Uint8Array(0);
     }
@@ -116,7 +117,7 @@ export class RemoteStore implements ObjectStore {
   ): AsyncGenerator<ObjectInfo> {
     options.signal?.throwIfAborted();
     const query = startAfter ? { prefix, startAfter } : { prefix };
-    yield* mergeListings(this.#buckets.map((bucket) => this.#listOne(bucket, query, options)));
+    yield* mergeListings(this.#buckets.map((bucket) => this.#listBucket(bucket, query, options)));
   }
 
   async folders(prefix: string, options: CallOptions = {}): Promise<Folders> {
@@ -125,7 +126,7 @@ export class RemoteStore implements ObjectStore {
     const folders = new Set<string>();
     const objects: ObjectInfo[] = [];
     for (const bucket of this.#buckets) {
-      for await (const page of this.#pages(bucket, { prefix, delimiter: "/" }, options)) {
+      for await (const page of this.#listPages(bucket, { prefix, delimiter: "/" }, options)) {
         for (const folder of page.prefixes) folders.add(folder.slice(prefix.length, -1));
         objects.push(...page.objects);
       }
@@ -149,16 +150,17 @@ export class RemoteStore implements ObjectStore {
 
   #locate(key: string): ObjectLocation {
     assert(key !== "" && !key.startsWith("/"), `key "${key}" names no object`);
-    // Loki chooses the bucket before it replaces the colons.
+    // Loki hashes a chunk's key before `chunk_delimiter` replaces its colons, so restore them to
+    // select the same bucket.
     return { bucket: selectBucket(this.#names?.toKeyWithPrefix(key) ?? key, this.#buckets), key };
   }
 
-  async *#listOne(
+  async *#listBucket(
     bucket: string,
     query: ListQuery,
     options: CallOptions,
   ): AsyncGenerator<ObjectInfo> {
-    for await (const page of this.#pages(bucket, query, options)) {
+    for await (const page of this.#listPages(bucket, query, options)) {
       for (const info of page.objects) {
         options.signal?.throwIfAborted();
         yield info;
@@ -166,7 +168,11 @@ export class RemoteStore implements ObjectStore {
     }
   }
 
-  async *#pages(bucket: string, query: ListQuery, options: CallOptions): AsyncGenerator<ListPage> {
+  async *#listPages(
+    bucket: string,
+    query: ListQuery,
+    options: CallOptions,
+  ): AsyncGenerator<ListPage> {
     const location = { bucket, key: query.prefix };
     const { startAfter } = query;
     // Apply `startAfter` here too, since Azure and old S3 services do not support it. Also drop the

@@ -159,7 +159,10 @@ test("call() limits concurrent requests", async () => {
   assert.equal(peak, 4);
 });
 
-/** Returns a function that makes a fail-fast call and reports its outcome and duration. */
+/**
+ * Returns a function that makes a fail-fast call and resolves to `[result, duration in ms]`. The
+ * result is "away" if the circuit breaker rejected the call.
+ */
 function createFailFastCall(setup: ReturnType<typeof setupWithManyRetries>) {
   return async (request: (attempt: Attempt) => Promise<string>, stepMs?: number) => {
     const startMs = setup.clock.ticksMs();
@@ -174,6 +177,10 @@ function createFailFastCall(setup: ReturnType<typeof setupWithManyRetries>) {
 }
 const setupWithManyRetries = () => setup({ triesMax: 20 });
 
+/**
+ * The ways in which a service can be down. `firstMs` is the time within which the first call must
+ * fail.
+ */
 const OUTAGES: Record<string, { failingRequest: () => Promise<never>; firstMs: number }> = {
   refuses: {
     failingRequest: async () => Promise.reject(new RemoteFailure("ECONNREFUSED", NO_RESPONSE)),

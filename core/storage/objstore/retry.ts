@@ -30,7 +30,7 @@ export interface RetryPolicy {
 }
 
 /** A request fails after being throttled this many times. */
-const SLOW_TRIES_MAX = 40;
+const MAX_THROTTLED_TRIES = 40;
 
 /** The slowest tolerated upload rate, which extends the stall timeout by the body size. */
 const UPLOAD_BYTES_PER_MS = 256;
@@ -125,7 +125,7 @@ export class Retrier {
         if (
           decision === "none" ||
           failures >= this.#policy.triesMax ||
-          slowdowns >= SLOW_TRIES_MAX
+          slowdowns >= MAX_THROTTLED_TRIES
         ) {
           throw error;
         }

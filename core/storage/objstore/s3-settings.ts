@@ -87,9 +87,12 @@ export interface HttpClientSettings {
 const STALL_TIMEOUT_MS = 30_000;
 const IDLE_MS = 90_000;
 /** Loki tries reads five times and retries nothing else. More attempts survive a short outage. */
-const TRIES_MAX = 10;
+const DEFAULT_MAX_TRIES = 10;
 
-/** Throws BadRequest with Loki's messages, which never contain a secret. */
+/**
+ * Validates the block and fills in the defaults. Explicit settings override values from the `s3`
+ * URL. Throws BadRequest with Loki's messages, which never contain a secret.
+ */
 export function readS3Settings(options: S3Options, defaultRegion?: string): S3Settings {
   validateEnums(options);
   const url = options.s3 ? readS3Url(options.s3, defaultRegion) : undefined;
@@ -113,7 +116,7 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
       minMs: options.backoff_config?.min_period ?? 100,
       maxMs: options.backoff_config?.max_period ?? 3000,
       // In Loki, 0 means unlimited; here it selects the default.
-      triesMax: options.backoff_config?.max_retries || TRIES_MAX,
+      triesMax: options.backoff_config?.max_retries || DEFAULT_MAX_TRIES,
     },
   };
 }

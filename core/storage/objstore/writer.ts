@@ -13,7 +13,7 @@ import type { PutOptions } from "../../ports/object-store.ts";
 import { isUnsupportedHeader, type ProviderCapabilities } from "./capabilities.ts";
 import type { Attempt, ObjectLocation, StoreDriver } from "./driver.ts";
 import { isAbsent, isPreconditionFailed, NO_RESPONSE, RemoteFailure } from "./failure.ts";
-import { type IntegrityChecker, WHOLE_CRC } from "./integrity.ts";
+import { CRC_METADATA_KEY, type IntegrityChecker } from "./integrity.ts";
 import { PART_SIZE, uploadMultipart } from "./multipart.ts";
 import type { Retrier } from "./retry.ts";
 
@@ -21,7 +21,7 @@ import type { Retrier } from "./retry.ts";
 const WRITE_ID = "lokits-write";
 
 /** The time limit from the existence check to the end of the write. A slower claim fails. */
-export const CLAIM_MS = 3000;
+export const CLAIM_WINDOW_MS = 3000;
 
 export interface WriterDeps {
   readonly driver: StoreDriver;
@@ -64,7 +64,8 @@ export class Writer {
       if (!created || (await this.#probeConditionalWrites(write))) return created;
     } catch (error) {
       if (!isUnsupportedHeader(error)) throw error;
-      // If the rejection had another cause, it recurs without the header.
+      // The service seems to reject If-None-Match, so fall back to a claim. If the rejection had
+      // another cause, the claim fails too.
       const created = await this.#claim(write);
       if (created) capabilities.disableConditionalWrites(error.message);
       return created;
@@ -94,7 +95,7 @@ export class Writer {
     // Do not repeat a multipart upload for this; the next small object runs the test.
     if (write.bytes.length > PART_SIZE) return true;
     const part = this.#deps.integrity.payload(write.bytes);
-    const metadata = { [WHOLE_CRC]: part.crc32c, [WRITE_ID]: write.id };
+    const metadata = { [CRC_METADATA_KEY]: part.crc32c, [WRITE_ID]: write.id };
     const repeatPut = (attempt: Attempt) =>
       capabilities.withChecksum((checksum) =>
         driver.put(write.location, part, { ifAbsent: true, checksum, metadata }, attempt),
@@ -125,16 +126,20 @@ export class Writer {
   async #confirmClaim({ location, id, signal }: Omit<Write, "ifAbsent">, checkedMs: number) {
     const { retrier, clock } = this.#deps;
     const ms = clock.ticksMs() - checkedMs;
-    if (ms > CLAIM_MS) {
-      const text = `it took ${Math.round(ms)} ms to claim a name, want ${CLAIM_MS} at most`;
+    if (ms > CLAIM_WINDOW_MS) {
+      const text = `it took ${Math.round(ms)} ms to claim a name, want ${CLAIM_WINDOW_MS} at most`;
       throw new RemoteFailure("Timeout", NO_RESPONSE, text);
     }
-    await clock.sleep(CLAIM_MS, signal);
+    await clock.sleep(CLAIM_WINDOW_MS, signal);
     const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
     return await retrier.call("get", location, isOurs, { signal });
   }
 
-  /** `onChecked` receives the time of the existence check that preceded the effective write. */
+  /**
+   * Uploads the object, whole or in parts. Returns false if `ifAbsent` prevented the write. During
+   * a claim, `onChecked` receives the time of each existence check; the last value is the start of
+   * the claim.
+   */
   async #send(write: Write, onChecked: (ms: number) => void = () => {}): Promise<boolean> {
     const { location, bytes, id, signal, ifAbsent } = write;
     const { driver, retrier, clock, integrity } = this.#deps;
@@ -178,7 +183,7 @@ export class Writer {
     const part = integrity.payload(bytes);
     // Store a CRC, so that readers can verify the object without an MD5 ETag or a service checksum.
     const metadata = {
-      [WHOLE_CRC]: part.crc32c,
+      [CRC_METADATA_KEY]: part.crc32c,
       ...(ifAbsent !== undefined && { [WRITE_ID]: id }),
     };
     const options = { ifAbsent: ifAbsent === "refused", metadata };

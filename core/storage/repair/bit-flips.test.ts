@@ -48,7 +48,7 @@ test(`every bit flip in a chunk is detected and affects no other chunk (seed ${S
     for (let round = 0; round < ROUNDS / BUCKETS.length; round++) {
       const store = await cloneStore(objects);
       const bits = new Map<string, number>();
-      for (const key of chunks) bits.set(key, await flip(store, key, random));
+      for (const key of chunks) bits.set(key, await flipRandomBit(store, key, random));
       const context = `${schema} ${encoding} ${JSON.stringify([...bits])}`;
 
       const found = new Set((await runVerify(store)).map(({ key }) => key));
@@ -79,7 +79,7 @@ test(`a bit flip in an index file is detected or harmless (seed ${SEED})`, async
     for (let round = 0; round < ROUNDS / 2; round++) {
       for (const key of keys) {
         const store = await cloneStore(objects);
-        const bit = await flip(store, key, random);
+        const bit = await flipRandomBit(store, key, random);
         const context = `${schema} ${key} bit ${bit}`;
         const seen = (await runVerify(store)).some((finding) => finding.key === key);
         const same = await sameContent(objects, store, key);
@@ -114,7 +114,7 @@ test("verify detects every bit flip in an uncompressed index file", async () => 
   const random = new Random(SEED);
   for (let round = 0; round < 2 * ROUNDS; round++) {
     const store = await cloneStore(objects);
-    const bit = await flip(store, key, random);
+    const bit = await flipRandomBit(store, key, random);
     assert.ok(
       (await runVerify(store)).some((finding) => finding.key === key),
       `bit ${bit}`,
@@ -128,17 +128,17 @@ test("a chunk with the wrong encoding byte yields a warning and no wrong lines",
     const original = await linesByTenant(objects);
     for (const key of chunks) {
       const bytes = (await objects.get(key))!;
-      const at = bytes.findIndex((_, index) =>
-        MAGIC.every((byte, next) => bytes[index + next] === byte),
+      const offset = bytes.findIndex((_, index) =>
+        CHUNK_MAGIC.every((byte, next) => bytes[index + next] === byte),
       );
-      const originalEncoding = bytes[at + ENCODING_AT]!;
+      const originalEncoding = bytes[offset + ENCODING_OFFSET]!;
       for (const other of Object.values(ENCODINGS)) {
         if (
           other === originalEncoding ||
           (LZ4.has(originalEncoding) === LZ4.has(other) && LZ4.has(originalEncoding))
         )
           continue;
-        bytes[at + ENCODING_AT] = other;
+        bytes[offset + ENCODING_OFFSET] = other;
         await objects.put(key, bytes);
         const tenant = key.split("/")[0]!;
         const { lines, warnings } = await queryAllLines(openTestBucket(objects), tenant);
@@ -152,14 +152,14 @@ test("a chunk with the wrong encoding byte yields a warning and no wrong lines",
           `${encoding} as ${other}`,
         );
       }
-      bytes[at + ENCODING_AT] = originalEncoding;
+      bytes[offset + ENCODING_OFFSET] = originalEncoding;
       await objects.put(key, bytes);
     }
   }
 });
 
-const MAGIC = [0x01, 0x2e, 0xe5, 0x6a];
-const ENCODING_AT = 5;
+const CHUNK_MAGIC = [0x01, 0x2e, 0xe5, 0x6a];
+const ENCODING_OFFSET = 5;
 /** The LZ4 variants differ only in block size and decode identically. */
 const LZ4: ReadonlySet<number> = new Set([
   ENCODINGS["lz4-64k"],
@@ -168,7 +168,11 @@ const LZ4: ReadonlySet<number> = new Set([
   ENCODINGS.lz4,
 ]);
 
-async function flip(store: MemoryObjectStore, key: string, random: Random): Promise<number> {
+async function flipRandomBit(
+  store: MemoryObjectStore,
+  key: string,
+  random: Random,
+): Promise<number> {
   const bytes = (await store.get(key))!;
   const bit = random.int(0, 8 * bytes.length);
   bytes[bit >> 3]! ^= 1 << (bit & 7);
@@ -227,7 +231,7 @@ async function sameContent(
   try {
     const one = await decompress(a, key);
     const other = await decompress(b, key);
-    return one.length === other.length && one.every((byte, at) => byte === other[at]);
+    return one.length === other.length && one.every((byte, offset) => byte === other[offset]);
   } catch (error) {
     if (error instanceof Corrupt) return false;
     throw error;

@@ -11,7 +11,7 @@ import type { Finding, FindingKind } from "./finding.ts";
 import { computeChunkRef, type OpenChunk, openBlock, openChunk } from "./open-chunk.ts";
 
 /** Fingerprints up to this value are assigned to resolve hash collisions. */
-const REMAPPED_FINGERPRINT_MAX = 1n << 20n;
+const MAX_REMAPPED_FINGERPRINT = 1n << 20n;
 const UINT32_SIZE = 4;
 
 export interface ChunkCheckResult {
@@ -25,7 +25,7 @@ export interface ChunkCheckResult {
  * Verifies one chunk object and returns its problems. `indexedSize` is undefined if the chunk is
  * not indexed.
  */
-export async function checkObject(
+export async function checkChunkObject(
   { key, name }: NamedChunk,
   bytes: Uint8Array,
   indexedSize: Pick<ChunkRef, "kb" | "entries"> | undefined,
@@ -101,18 +101,24 @@ function findKeyMismatch(chunk: OpenChunk, name: NamedChunk["name"]): string | u
     return `object belongs to tenant ${tenant}, stream ${stream.toString(16)}, ${fromMs} to ${throughMs}`;
   }
   const computed = fingerprint(labels);
-  if (stream !== computed && stream > REMAPPED_FINGERPRINT_MAX) {
+  if (stream !== computed && stream > MAX_REMAPPED_FINGERPRINT) {
     return `labels hash to stream ${computed.toString(16)}, not of ${stream.toString(16)}`;
   }
   return undefined;
 }
 
-/** Whether a length field points past the end of the object. */
+/**
+ * Whether a length field points past the end of the object. An object is a header that starts with
+ * its own 32-bit length, followed by the chunk's 32-bit length and the chunk.
+ */
 function isTruncated(bytes: Uint8Array): boolean {
   if (bytes.length < UINT32_SIZE) return true;
-  const end = new ByteCursor(bytes).u32();
-  if (end + UINT32_SIZE > bytes.length) return true;
-  return end >= UINT32_SIZE && end + UINT32_SIZE + new ByteCursor(bytes, end).u32() > bytes.length;
+  const headerEnd = new ByteCursor(bytes).u32();
+  if (headerEnd + UINT32_SIZE > bytes.length) return true;
+  return (
+    headerEnd >= UINT32_SIZE &&
+    headerEnd + UINT32_SIZE + new ByteCursor(bytes, headerEnd).u32() > bytes.length
+  );
 }
 
 function formatSize({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): string {

@@ -46,7 +46,10 @@ export interface CheckSegmentsOptions {
   readonly onFinding: (finding: Finding) => Promise<void>;
 }
 
-/** Queries work without segments, so a corrupt one is reported only as `unusual`. */
+/**
+ * Counts all search index files and verifies the selected segments. Queries work without segments,
+ * so a corrupt one is reported as `unusual`, which does not fail verification.
+ */
 export async function checkSegments(
   store: ObjectStore,
   { signal, codecs, chunkExists, shouldVerify, onFinding }: CheckSegmentsOptions,

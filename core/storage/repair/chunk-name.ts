@@ -1,5 +1,7 @@
 /**
- * Recognizes chunk objects by name, both as plain keys and as encoded by Loki's filesystem client.
+ * Recognizes and lists the chunk objects of a bucket. A chunk's key holds its tenant, stream
+ * fingerprint, time range and checksum. The object's name is either that key or, with Loki's
+ * filesystem client, a base64-encoded form of it.
  */
 
 import { Corrupt } from "../../model/errors.ts";
@@ -17,6 +19,7 @@ export interface NamedChunk {
   readonly object: string;
   /** The decoded key, such as `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54`. */
   readonly key: string;
+  /** The fields parsed from the key. */
   readonly name: ChunkName;
 }
 
@@ -25,7 +28,7 @@ export interface StoredChunkInfo extends NamedChunk {
   readonly modifiedMs: number | undefined;
 }
 
-/** Undefined when this is not the name of a chunk. */
+/** Parses an object name. Returns undefined if the object is not a chunk. */
 export function readChunkName(object: string): NamedChunk | undefined {
   const plain = parseChunkKey(object);
   if (plain !== undefined) return { object, key: object, name: plain };

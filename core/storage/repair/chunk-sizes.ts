@@ -1,6 +1,7 @@
 /**
- * Reads the sizes and entry counts that a BoltDB index lacks from the chunks' block tables. Only
- * the head and tail of a large chunk are fetched.
+ * Fills in the chunk sizes and entry counts that a BoltDB index does not record. They are read from
+ * the table of blocks at the end of each chunk, so only the head and tail of a large chunk are
+ * fetched.
  */
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";

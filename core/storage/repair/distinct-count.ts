@@ -1,9 +1,11 @@
 /**
- * Counts distinct strings in bounded memory: exactly up to EXACT_MAX, then with HyperLogLog
- * (Flajolet et al., 2007) using 2^14 registers, for an error of 0.8 %.
+ * Counts distinct strings in bounded memory: exactly up to 4,096, then with HyperLogLog (Flajolet
+ * et al., 2007), whose error here is 0.8 %. HyperLogLog hashes each string to one of 2^14
+ * registers. A register keeps the highest "rank" it has seen: the number of leading zeros of a
+ * second hash, plus one.
  */
 
-const EXACT_MAX = 4096;
+const MAX_EXACT_COUNT = 4096;
 const INDEX_BITS = 14;
 const REGISTERS = 1 << INDEX_BITS;
 /** HyperLogLog's bias correction constant. */
@@ -19,7 +21,7 @@ export class DistinctCount {
       return;
     }
     this.#exact.add(text);
-    if (this.#exact.size <= EXACT_MAX) return;
+    if (this.#exact.size <= MAX_EXACT_COUNT) return;
     const texts = this.#exact;
     this.#exact = undefined;
     for (const earlierText of texts) this.#addToSketch(earlierText);

@@ -1,4 +1,7 @@
-/** Lists and reads the index files of a bucket, table by table. */
+/**
+ * Lists and reads the index files of a bucket for the repair tools. The files are grouped in
+ * tables, each of which covers one day or one week.
+ */
 
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -97,8 +100,11 @@ export class PrimaryTables {
     }
   }
 
-  /** Returns the table's first day, or the chunk's last day if no table overlaps it. */
-  of({ fromMs, throughMs }: Pick<ChunkRef, "fromMs" | "throughMs">): number {
+  /**
+   * Returns the first day of the table that the chunk is assigned to, or the chunk's last day if no
+   * table overlaps it.
+   */
+  findStartDay({ fromMs, throughMs }: Pick<ChunkRef, "fromMs" | "throughMs">): number {
     const last = Math.floor(throughMs / DAY_MS);
     let day = Math.floor(fromMs / DAY_MS);
     while (day < last && !this.#days.has(day)) day++;
@@ -106,7 +112,10 @@ export class PrimaryTables {
   }
 }
 
-/** Returns undefined if the file was deleted after listing. Throws Corrupt. */
+/**
+ * Downloads and verifies an index file. Returns undefined if it was deleted after listing. Throws
+ * Corrupt.
+ */
 export async function readIndex(
   indexFile: Pick<IndexObject, "key" | "tenant" | "isBolt">,
   { store: objects, codecs, signal }: IndexFolder,
@@ -122,7 +131,10 @@ export async function readIndex(
   }
 }
 
-/** Throws Corrupt if a series in a multi-tenant file has no tenant. */
+/**
+ * Yields every series of a file with its tenant. Throws Corrupt if a series in a multi-tenant file
+ * has no tenant.
+ */
 export function* readTenantSeries(
   reader: IndexReader,
   indexFile: IndexObject,

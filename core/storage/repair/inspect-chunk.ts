@@ -51,14 +51,14 @@ export async function inspectChunk(
     problems.push(`checksum is ${checksum.toString(16)}, the key says ${expected.toString(16)}`);
   }
   const summary = { key, size: bytes.length, checksum };
-  const chunk = await attempt(problems, () => openChunk(bytes, codecs));
+  const chunk = await catchCorruption(problems, () => openChunk(bytes, codecs));
   if (chunk === undefined)
     return { ...summary, ...(await salvageHeader(bytes)), blocks: [], problems };
 
   const blocks: BlockReport[] = [];
   for (const { rows: entries, ...meta } of chunk.table.blocks) {
     const problem: string[] = [];
-    const block = await attempt(problem, () =>
+    const block = await catchCorruption(problem, () =>
       openBlock(chunk, { rows: entries, ...meta }, codecs),
     );
     if (block !== undefined) await onBlock?.(block);
@@ -92,17 +92,24 @@ function describeHeader({ tenant, fingerprint, labels, fromMs, throughMs, ...chu
 
 /** Returns the header fields that are still readable in a corrupt chunk. */
 async function salvageHeader(bytes: Uint8Array) {
-  const object = await attempt([], () => openObject(bytes));
+  const object = await catchCorruption([], () => openObject(bytes));
   if (object === undefined) return {};
   const { chunk, ...head } = object;
-  const table = await attempt([], () => readTable(chunk));
+  const table = await catchCorruption([], () => readTable(chunk));
   return {
     ...head,
     ...(table && { format: table.format, encoding: encodingName(table.encoding) }),
   };
 }
 
-async function attempt<T>(problems: string[], read: () => T | Promise<T>): Promise<T | undefined> {
+/**
+ * Returns the result of `read`. If it throws Corrupt, appends the message to `problems` and returns
+ * undefined.
+ */
+async function catchCorruption<T>(
+  problems: string[],
+  read: () => T | Promise<T>,
+): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {

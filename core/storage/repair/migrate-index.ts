@@ -115,7 +115,7 @@ async function migrateTable(
   });
   for (const finding of missing) await options.onFinding(finding);
   if (!options.dryRun) {
-    for (const target of planTargets(files[0]!, series)) await write(target, options);
+    for (const target of planTargets(files[0]!, series)) await writeAndVerify(target, options);
     for (const indexFile of files) await storeForFile(indexFile, options).delete(indexFile.key);
   }
   const refs = series.flatMap(({ chunks }) => chunks);
@@ -136,6 +136,7 @@ async function localFiles({ local }: MigrateIndexOptions): Promise<IndexObject[]
   });
 }
 
+/** Returns the store that holds a file. Only the files of the local directory have `isBolt` set. */
 function storeForFile({ isBolt }: IndexObject, { store, local }: MigrateIndexOptions): ObjectStore {
   return isBolt ? local!.folder : store;
 }
@@ -159,6 +160,7 @@ class SeriesCollector {
   }
 }
 
+/** The contents of one TSDB file to write: a tenant's series in a daily table. */
 interface Target {
   readonly table: string;
   readonly tenant: string;
@@ -170,9 +172,9 @@ function planTargets({ table, day, days }: IndexObject, series: readonly TenantS
   const prefix = table.slice(0, -String(day / days).length);
   const tenants = groupBy(series, ({ tenant }) => tenant);
   const targets: Target[] = [];
-  for (let next = day; next < day + days; next++) {
-    const fromMs = next * DAY_MS;
-    const endMs = (next + 1) * DAY_MS;
+  for (let targetDay = day; targetDay < day + days; targetDay++) {
+    const fromMs = targetDay * DAY_MS;
+    const endMs = (targetDay + 1) * DAY_MS;
     const overlapsDay = (ref: ChunkRef) => ref.throughMs >= fromMs && ref.fromMs < endMs;
     for (const [tenant, tenantSeries] of tenants) {
       const daySeries = tenantSeries
@@ -182,13 +184,13 @@ function planTargets({ table, day, days }: IndexObject, series: readonly TenantS
         }))
         .filter(({ chunks }) => chunks.length > 0);
       if (daySeries.length > 0)
-        targets.push({ table: `${prefix}${next}`, tenant, series: daySeries });
+        targets.push({ table: `${prefix}${targetDay}`, tenant, series: daySeries });
     }
   }
   return targets;
 }
 
-async function write(target: Target, options: MigrateIndexOptions): Promise<void> {
+async function writeAndVerify(target: Target, options: MigrateIndexOptions): Promise<void> {
   const { table, tenant, series } = target;
   const { store, codecs, indexPrefix, schema } = options;
   const writer = new IndexWriter({ version: getIndexVersion(tableNamed(schema, table)?.period) });
@@ -207,16 +209,16 @@ async function write(target: Target, options: MigrateIndexOptions): Promise<void
 
 /** Whether an index has these series with these chunks, and no others. */
 function matchesTarget(reader: IndexReader, { tenant, series }: Target): boolean {
-  const left = new Map(series.map((stream) => [seriesKey(stream), stream]));
+  const unmatched = new Map(series.map((stream) => [seriesKey(stream), stream]));
   for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
     const key = seriesKey({ tenant, labels });
-    const stream = left.get(key);
+    const stream = unmatched.get(key);
     if (stream?.fingerprint !== fingerprint || stream.chunks.length !== chunks.length) return false;
     const ids = new Set(chunks.map(chunkId));
     if (!stream.chunks.every((ref) => ids.has(chunkId(ref)))) return false;
-    left.delete(key);
+    unmatched.delete(key);
   }
-  return left.size === 0;
+  return unmatched.size === 0;
 }
 
 function seriesKey({ tenant, labels }: Pick<TenantSeries, "tenant" | "labels">): string {

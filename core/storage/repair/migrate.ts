@@ -43,7 +43,7 @@ import { reencode } from "./reencode.ts";
 import { type ChunkId, RefTable } from "./ref-table.ts";
 
 const CONCURRENT_READS = 8;
-const BYTES_MAX = 64 << 20;
+const MAX_BYTES_IN_FLIGHT = 64 << 20;
 
 export interface MigrateOptions extends IndexFolder {
   readonly target: MigrateTarget;
@@ -105,9 +105,9 @@ class Migration {
   readonly #options: MigrateOptions;
   readonly #done: Set<string>;
   #counts: MigrateCounts;
-  #bytes = 0;
+  #chunkBytesRead = 0;
   /** The total and completed bytes of index files, used to estimate progress. */
-  #index = { all: 0, done: 0 };
+  #indexBytes = { all: 0, done: 0 };
 
   constructor(options: MigrateOptions) {
     this.#options = options;
@@ -118,16 +118,16 @@ class Migration {
   async run(): Promise<MigrateReport> {
     const { signal, onFinding } = this.#options;
     const indexFiles = await listIndex(this.#options);
-    this.#index.all = indexFiles.reduce((sum, { size }) => sum + size, 0);
+    this.#indexBytes.all = indexFiles.reduce((sum, { size }) => sum + size, 0);
     const primaryTables = new PrimaryTables(indexFiles);
     for (const [table, files] of groupByTable(indexFiles)) {
       const tenants = await this.#collectChunks(files, primaryTables, onFinding);
       for (const [tenant, chunks] of tenants) {
         if (this.#done.has(`${table}/${tenant}`)) continue;
-        if (signal?.aborted || !(await this.#copy(table, tenant, chunks)))
+        if (signal?.aborted || !(await this.#copyTenantTable(table, tenant, chunks)))
           return { complete: false, ...this.#counts, isWhole: false };
       }
-      this.#index.done += files.reduce((sum, { size }) => sum + size, 0);
+      this.#indexBytes.done += files.reduce((sum, { size }) => sum + size, 0);
     }
     const { linesOut, linesNamed } = this.#counts;
     return { complete: true, ...this.#counts, isWhole: linesNamed === linesOut };
@@ -152,7 +152,7 @@ class Migration {
           if (this.#options.tenants !== undefined && !this.#options.tenants.has(tenant)) continue;
           for (const ref of chunks) {
             if (ref.throughMs < fromMs || ref.fromMs > toMs) continue;
-            if (primaryTables.of(ref) !== indexFile.day) continue;
+            if (primaryTables.findStartDay(ref) !== indexFile.day) continue;
             const before = seen.count;
             if (seen.add({ tenant, fingerprint, ...ref }, ref) < before) continue;
             const list = tenants.get(tenant);
@@ -170,8 +170,15 @@ class Migration {
     return tenants;
   }
 
-  /** Returns false if aborted, in which case the counts are rolled back. */
-  async #copy(table: string, tenant: string, chunks: readonly SourceChunk[]): Promise<boolean> {
+  /**
+   * Copies one tenant's chunks of a table and indexes them. Returns false if aborted, in which case
+   * the counts are rolled back.
+   */
+  async #copyTenantTable(
+    table: string,
+    tenant: string,
+    chunks: readonly SourceChunk[],
+  ): Promise<boolean> {
     const name = literalTenant(this.#options.tenants?.get(tenant) ?? tenant);
     const written: WrittenChunk[] = [];
     const before = this.#counts;
@@ -180,8 +187,8 @@ class Migration {
       (chunk) => this.#copyChunk(chunk, name, written),
       {
         width: CONCURRENT_READS,
-        bytesMax: BYTES_MAX,
-        sizeOf: () => BYTES_MAX / CONCURRENT_READS,
+        bytesMax: MAX_BYTES_IN_FLIGHT,
+        sizeOf: () => MAX_BYTES_IN_FLIGHT / CONCURRENT_READS,
         signal: this.#options.signal,
       },
     );
@@ -207,7 +214,7 @@ class Migration {
     };
     const bytes = await this.#read(key);
     if (bytes === undefined) return await report("missing", "there is no such object");
-    this.#bytes += bytes.length;
+    this.#chunkBytesRead += bytes.length;
     onChunk?.(bytes.length, this.#estimateTotalBytes());
     try {
       const chunk = await openChunk(bytes, codecs);
@@ -258,8 +265,8 @@ class Migration {
   }
 
   #estimateTotalBytes(): number {
-    const { all, done } = this.#index;
-    return done === 0 ? 0 : Math.round((this.#bytes * all) / done);
+    const { all, done } = this.#indexBytes;
+    return done === 0 ? 0 : Math.round((this.#chunkBytesRead * all) / done);
   }
 }
 

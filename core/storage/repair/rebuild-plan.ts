@@ -1,6 +1,8 @@
 /**
- * Plans an index rebuild by comparing the stored chunks with the existing index, per table and
- * tenant. An unindexed chunk is considered lost unless the compactor has marked it for deletion.
+ * Plans an index rebuild. It reads the existing index, lists the stored chunks, and assigns each
+ * chunk to the tables (usually days) that it overlaps. The result has one job for each table and
+ * tenant that has no index or has "lost" chunks: chunks that are neither indexed nor marked for
+ * deletion by the compactor.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
@@ -40,7 +42,10 @@ export interface RebuildJob {
   readonly rows: readonly number[];
 }
 
-/** A compact list of chunk IDs and their object names. */
+/**
+ * A compact list of chunks, addressed by row number. Instead of a chunk's object name it stores its
+ * "naming", the number of the key format from which the name can be rebuilt.
+ */
 class ChunkList {
   readonly #refs = new RefTable();
   #namings = new Uint8Array(1024);
@@ -106,7 +111,7 @@ export interface RebuildPlan {
 }
 
 /** No real chunk is longer. The limit stops a bad key from spanning countless tables. */
-const DAYS_MAX = 400;
+const MAX_CHUNK_SPAN_DAYS = 400;
 
 export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const indexFiles = await listIndex(options);
@@ -119,18 +124,18 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const indexedChunks = new RefTable();
   // Damaged files that are about to be replaced are not reported.
   const indexed = options.replace
-    ? await indexedJobs(
+    ? await scanExistingIndex(
         indexFiles,
         { ...options, onFinding: () => {} },
         { indexedChunks, damaged: [] },
       )
-    : await indexedJobs(indexFiles, options, { indexedChunks, damaged });
+    : await scanExistingIndex(indexFiles, options, { indexedChunks, damaged });
   for await (const chunk of storedChunks(indexedChunks, options)) {
     const { name, key } = chunk;
     const { tenant, fromMs, throughMs } = name;
     if (options.tenants !== undefined && !options.tenants.includes(tenant)) continue;
     if (options.withoutMarked && marked.find(name) !== undefined) continue;
-    if (throughMs < fromMs || throughMs - fromMs > DAYS_MAX * DAY_MS) {
+    if (throughMs < fromMs || throughMs - fromMs > MAX_CHUNK_SPAN_DAYS * DAY_MS) {
       await options.onFinding({
         kind: "damaged",
         key,
@@ -139,7 +144,7 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
       continue;
     }
     const row = chunks.add(name, detectNaming(chunk), chunk.size);
-    for (const { table, day, schemaTable } of tables.of(fromMs, throughMs)) {
+    for (const { table, day, schemaTable } of tables.findTables(fromMs, throughMs)) {
       if (options.owns?.(table) === false) continue;
       const job = jobs.get(`${table}/${tenant}`);
       if (job === undefined)
@@ -206,7 +211,7 @@ async function* storedChunks(
  * Returns the `table/tenant` pairs that have a readable index, and collects the chunks they
  * reference. Corrupt files are reported and ignored.
  */
-async function indexedJobs(
+async function scanExistingIndex(
   indexFiles: readonly IndexObject[],
   options: PlanOptions,
   { indexedChunks, damaged }: { indexedChunks: RefTable; damaged: string[] },
@@ -247,7 +252,8 @@ class TableNames {
   constructor({ schema, tablePrefix }: PlanOptions, indexFiles: readonly IndexObject[]) {
     this.#schema = schema;
     this.#prefix = tablePrefix;
-    // Daily tables come last, because a period of them may start within a week.
+    // Process weekly tables first so that daily ones override them, because a schema may switch to
+    // daily tables in midweek.
     for (const { table, day, days } of [...indexFiles].sort((a, b) => b.days - a.days)) {
       const naming = { prefix: table.slice(0, -String(day / days).length), days };
       for (let offset = 0; offset < days; offset++) this.#namingByDay.set(day + offset, naming);
@@ -255,7 +261,7 @@ class TableNames {
     this.#days = [...this.#namingByDay.keys()];
   }
 
-  *of(
+  *findTables(
     fromMs: number,
     throughMs: number,
   ): Generator<{ table: string; day: number; schemaTable: Table | undefined }> {

@@ -114,7 +114,7 @@ class Rebuild {
     };
   }
 
-  /** Returns false if aborted. */
+  /** Writes the index file of one table and tenant. Returns false if aborted. */
   async #rebuild(job: RebuildJob, next: RebuildJob | undefined): Promise<boolean> {
     const { table, tenant } = job;
     if (this.#options.dryRun) {
@@ -145,12 +145,12 @@ class Rebuild {
       (indexFile) => indexFile.table === table && indexFile.tenant === tenant,
     );
     let seconds = Math.floor(clock.nowMs() / 1000);
-    const nameAt = () =>
+    const currentName = () =>
       isBolt(schemaTable?.period) ? boltCompactedName(seconds) : compactedFileName(seconds, reader);
-    const keyAt = () => indexKey(indexPrefix, table, nameAt(), tenant);
+    const currentKey = () => indexKey(indexPrefix, table, currentName(), tenant);
     // Readers cache files by name, so the name must be unused.
-    while (old.some(({ key }) => key === keyAt())) seconds++;
-    const key = keyAt();
+    while (old.some(({ key }) => key === currentKey())) seconds++;
+    const key = currentKey();
     const compressed =
       schemaTable === undefined
         ? await codecs.compress(ENCODINGS.gzip, bytes)
@@ -177,8 +177,8 @@ class Rebuild {
   }
 
   /**
-   * For a corrupt file, returns the tenants that have chunks in its table. Any others are lost
-   * anyway.
+   * Returns the tenants of a multi-tenant file. If the file is corrupt, returns the tenants that
+   * have chunks in its table instead.
    */
   async #readTenants(indexFile: IndexObject): Promise<string[]> {
     try {
@@ -216,7 +216,7 @@ function jobKey({ table, tenant }: { table: string; tenant: string }): string {
 // table is read only once.
 
 const CONCURRENT_READS = 8;
-const BYTES_MAX = 64 << 20;
+const MAX_BYTES_IN_FLIGHT = 64 << 20;
 
 interface EntriesOptions extends PlanOptions {
   /**
@@ -252,7 +252,10 @@ class EntryReader {
     return this.#unreadable.size;
   }
 
-  /** Returns undefined if aborted. */
+  /**
+   * Reads the job's chunks and returns their index entries, or undefined if aborted. Entries that
+   * the `next` job also needs are cached for it.
+   */
   async readEntries(
     job: RebuildJob,
     next: RebuildJob | undefined,
@@ -270,8 +273,8 @@ class EntryReader {
       },
       {
         width: CONCURRENT_READS,
-        bytesMax: BYTES_MAX,
-        sizeOf: () => BYTES_MAX / CONCURRENT_READS,
+        bytesMax: MAX_BYTES_IN_FLIGHT,
+        sizeOf: () => MAX_BYTES_IN_FLIGHT / CONCURRENT_READS,
         signal: this.#options.signal,
       },
     );

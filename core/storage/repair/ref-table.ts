@@ -1,6 +1,7 @@
 /**
- * A columnar hash set of chunk references, used to compare an index with a listing. It takes about
- * 60 bytes per chunk, so ten million chunks fit in some hundreds of megabytes.
+ * A compact hash set of chunk references, used to compare an index with a listing. Each distinct
+ * chunk gets a row number, in insertion order, and its fields are stored at that row in typed
+ * arrays. A chunk takes about 60 bytes, so ten million fit in some hundreds of megabytes.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -15,8 +16,8 @@ const INITIAL_ROWS = 1024;
 /** The words of a row: tenant, fingerprint high and low, checksum, KiB, entries. */
 const WORDS_PER_ROW = 6;
 const TENANT = 0;
-const HIGH = 1;
-const LOW = 2;
+const FINGERPRINT_HIGH = 1;
+const FINGERPRINT_LOW = 2;
 const CHECKSUM = 3;
 const KB = 4;
 const ENTRIES = 5;
@@ -45,7 +46,7 @@ export class RefTable {
    */
   add(id: ChunkId, size: Pick<ChunkRef, "kb" | "entries">): number {
     const tenant = this.#internTenant(id.tenant);
-    const { high, low } = halves(id.fingerprint);
+    const { high, low } = splitUint64(id.fingerprint);
     const slot = this.#findSlot(tenant, high, low, id);
     const existing = this.#slots[slot]!;
     if (existing > 0) return existing - 1;
@@ -59,24 +60,26 @@ export class RefTable {
     return row;
   }
 
-  /** Undefined when the chunk is not in the table. */
+  /** Returns the chunk's row, or undefined if it was never added. */
   find(id: ChunkId): number | undefined {
     const tenant = this.#tenantNumbers.get(id.tenant);
     if (tenant === undefined) return undefined;
-    const { high, low } = halves(id.fingerprint);
+    const { high, low } = splitUint64(id.fingerprint);
     const existing = this.#slots[this.#findSlot(tenant, high, low, id)]!;
     return existing > 0 ? existing - 1 : undefined;
   }
 
   idAt(row: number): ChunkId {
-    const at = WORDS_PER_ROW * row;
-    const fingerprint = (BigInt(this.#words[at + HIGH]!) << 32n) | BigInt(this.#words[at + LOW]!);
+    const rowOffset = WORDS_PER_ROW * row;
+    const fingerprint =
+      (BigInt(this.#words[rowOffset + FINGERPRINT_HIGH]!) << 32n) |
+      BigInt(this.#words[rowOffset + FINGERPRINT_LOW]!);
     return {
-      tenant: this.#tenants[this.#words[at + TENANT]!]!,
+      tenant: this.#tenants[this.#words[rowOffset + TENANT]!]!,
       fingerprint,
       fromMs: this.#times[2 * row]!,
       throughMs: this.#times[2 * row + 1]!,
-      checksum: this.#words[at + CHECKSUM]!,
+      checksum: this.#words[rowOffset + CHECKSUM]!,
     };
   }
 
@@ -118,12 +121,12 @@ export class RefTable {
     for (; ; slot = (slot + 1) & mask) {
       const row = this.#slots[slot]! - 1;
       if (row < 0) return slot;
-      const at = WORDS_PER_ROW * row;
+      const rowOffset = WORDS_PER_ROW * row;
       if (
-        this.#words[at + CHECKSUM] === checksum &&
-        this.#words[at + LOW] === low &&
-        this.#words[at + HIGH] === high &&
-        this.#words[at + TENANT] === tenant &&
+        this.#words[rowOffset + CHECKSUM] === checksum &&
+        this.#words[rowOffset + FINGERPRINT_LOW] === low &&
+        this.#words[rowOffset + FINGERPRINT_HIGH] === high &&
+        this.#words[rowOffset + TENANT] === tenant &&
         this.#times[2 * row] === fromMs &&
         this.#times[2 * row + 1] === throughMs
       ) {
@@ -139,18 +142,18 @@ export class RefTable {
     this.#marks = growArray(this.#marks, rows);
     this.#slots = new Uint32Array(2 * rows);
     for (let row = 0; row < this.#count; row++) {
-      const at = WORDS_PER_ROW * row;
-      const tenant = this.#words[at + TENANT]!;
-      const high = this.#words[at + HIGH]!;
-      const low = this.#words[at + LOW]!;
+      const rowOffset = WORDS_PER_ROW * row;
+      const tenant = this.#words[rowOffset + TENANT]!;
+      const high = this.#words[rowOffset + FINGERPRINT_HIGH]!;
+      const low = this.#words[rowOffset + FINGERPRINT_LOW]!;
       const times = { fromMs: this.#times[2 * row]!, throughMs: this.#times[2 * row + 1]! };
-      const checksum = this.#words[at + CHECKSUM]!;
+      const checksum = this.#words[rowOffset + CHECKSUM]!;
       this.#slots[this.#findSlot(tenant, high, low, { ...times, checksum })] = row + 1;
     }
   }
 }
 
-function halves(value: bigint): { high: number; low: number } {
+function splitUint64(value: bigint): { high: number; low: number } {
   return { high: Number(value >> 32n), low: Number(value & 0xffffffffn) };
 }
 

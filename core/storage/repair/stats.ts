@@ -43,6 +43,7 @@ export interface LabelStats {
 export interface TenantStats extends Readonly<ChunkTotals> {
   readonly tenant: string;
   readonly streams: number;
+  /** False when `streams` is an estimate. */
   readonly exact: boolean;
   /** The time range in Unix milliseconds. */
   readonly fromMs: number;
@@ -56,6 +57,7 @@ export interface TableStats extends Readonly<ChunkTotals> {
   /** The table's start in Unix milliseconds. */
   readonly dayMs: number;
   readonly streams: number;
+  /** False when `streams` is an estimate. */
   readonly exact: boolean;
   readonly files: number;
   /** Bytes of its index files. */
@@ -78,19 +80,19 @@ export interface StatsOptions extends IndexFolder {
   readonly tenants?: readonly string[];
   /** Used to measure chunks of a BoltDB index, which records no sizes. */
   readonly chunks: ChunkStore;
-  readonly onFile?: (indexFile: IndexObject, total: number) => void;
+  readonly onFile?: (indexFile: IndexObject, totalIndexBytes: number) => void;
 }
 
 export async function bucketStats(options: StatsOptions): Promise<BucketStats> {
   const indexFiles = await listIndex(options);
-  const total = indexFiles.reduce((sum, { size }) => sum + size, 0);
+  const totalIndexBytes = indexFiles.reduce((sum, { size }) => sum + size, 0);
   const walk = new StatsWalk(options, new PrimaryTables(indexFiles));
   const tables: TableStats[] = [];
   for (const [table, files] of groupByTable(indexFiles)) {
-    tables.push(await walk.table(table, files, total));
+    tables.push(await walk.collectTable(table, files, totalIndexBytes));
   }
   const skipFiles = await measureSegments(options.store, options);
-  return { tenants: walk.tenants(), tables, skipFiles, problems: walk.problems };
+  return { tenants: walk.summarizeTenants(), tables, skipFiles, problems: walk.problems };
 }
 
 interface TenantSum extends ChunkTotals {
@@ -111,10 +113,10 @@ class StatsWalk {
     this.#primaryTables = primaryTables;
   }
 
-  async table(
+  async collectTable(
     table: string,
     indexFiles: readonly IndexObject[],
-    total: number,
+    totalIndexBytes: number,
   ): Promise<TableStats> {
     const sum = { chunks: 0, lines: 0, bytes: 0 };
     const countedChunks = new RefTable();
@@ -136,13 +138,13 @@ class StatsWalk {
         if (!(error instanceof Corrupt)) throw error;
         this.problems.push({ key: indexFile.key, problem: error.message });
       }
-      this.#options.onFile?.(indexFile, total);
+      this.#options.onFile?.(indexFile, totalIndexBytes);
     }
     const count = { streams: streams.count(), exact: streams.isExact };
     return { table, dayMs: indexFiles[0]!.day * DAY_MS, ...sum, ...count, files, indexBytes };
   }
 
-  tenants(): TenantStats[] {
+  summarizeTenants(): TenantStats[] {
     const all = [...this.#tenants].map(([tenant, { streams, labels, ...rest }]) => ({
       tenant,
       ...rest,
@@ -177,7 +179,7 @@ class StatsWalk {
       streams.add(`${tenant}/${stream}`);
       for (const [name, value] of labels) getValueCounter(tenantSum, name).add(value);
       for (const ref of chunks) {
-        if (this.#primaryTables.of(ref) !== indexFile.day) continue;
+        if (this.#primaryTables.findStartDay(ref) !== indexFile.day) continue;
         const before = countedChunks.count;
         if (countedChunks.add({ tenant, fingerprint, ...ref }, ref) < before) continue;
         addChunk(sum, ref);

@@ -1,11 +1,16 @@
-/** Sampling, progress tracking and checkpoints for bucket verification. */
+/**
+ * Sampling, progress tracking and checkpoints for bucket verification. Objects are listed in name
+ * order but read concurrently, so their results arrive out of order. A result stays pending until
+ * all earlier objects are done, and only then enters the checkpoint. A resumed run therefore counts
+ * each object once.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Finding } from "./finding.ts";
 
 /** The checkpoint interval, which bounds the work repeated after a crash. */
-const SAVE_MS = 1000;
+const CHECKPOINT_INTERVAL_MS = 1000;
 
 /** A checkpoint. A resumed run lists everything again but skips reading objects up to `after`. */
 export interface VerifyState {
@@ -38,7 +43,7 @@ export interface ProgressOptions {
   readonly onState?: (state: VerifyState) => Promise<void> | void;
 }
 
-export interface ObjectRead {
+export interface ObjectReadResult {
   readonly findings: readonly Finding[];
   readonly counts: ObjectCounts;
   /** The chunk's uncompressed size in KiB, according to the index. */
@@ -51,11 +56,11 @@ export class VerifyProgress {
   /** The findings of objects up to the checkpoint position. */
   readonly #findings: Finding[];
   /** The results of objects beyond the checkpoint position, by name. */
-  readonly #pending = new Map<string, ObjectRead>();
+  readonly #pending = new Map<string, ObjectReadResult>();
   #after: string;
   #savedMs: number;
   /** The total and completed uncompressed KiB, used to estimate progress. */
-  readonly #kb: { readonly all: number; read: number };
+  readonly #kb: { readonly all: number; recordResult: number };
 
   /** `kb` is the total size according to the index. */
   constructor(options: ProgressOptions, kb: number) {
@@ -64,16 +69,16 @@ export class VerifyProgress {
     this.#findings = [...(options.state?.findings ?? [])];
     this.#after = options.state?.after ?? "";
     this.#savedMs = options.clock.ticksMs();
-    this.#kb = { all: kb, read: 0 };
+    this.#kb = { all: kb, recordResult: 0 };
   }
 
   /** Records a result, in any order, and saves a checkpoint if one is due. */
-  async read(object: string, read: ObjectRead): Promise<void> {
+  async recordResult(object: string, read: ObjectReadResult): Promise<void> {
     this.#pending.set(object, read);
-    this.#kb.read += read.kb;
-    this.#options.onObject?.(read.counts.bytes, this.#totalBytes());
+    this.#kb.recordResult += read.kb;
+    this.#options.onObject?.(read.counts.bytes, this.#estimateTotalBytes());
     const nowMs = this.#options.clock.ticksMs();
-    if (nowMs - this.#savedMs < SAVE_MS) return;
+    if (nowMs - this.#savedMs < CHECKPOINT_INTERVAL_MS) return;
     this.#savedMs = nowMs;
     await this.save();
   }
@@ -98,10 +103,10 @@ export class VerifyProgress {
   }
 
   /** Estimates the total bytes from the compression ratio so far. */
-  #totalBytes(): number {
-    const { all, read } = this.#kb;
+  #estimateTotalBytes(): number {
+    const { all, recordResult } = this.#kb;
     const bytes = [...this.#pending.values()].reduce((sum, { counts }) => sum + counts.bytes, 0);
-    const ratio = read === 0 ? 0 : (this.counts.bytes + bytes) / read;
+    const ratio = recordResult === 0 ? 0 : (this.counts.bytes + bytes) / recordResult;
     return Math.round(ratio * all * Math.min(1, this.#options.sample.share));
   }
 }

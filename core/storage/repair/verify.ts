@@ -12,7 +12,7 @@ import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts"
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { chunkKey } from "../chunk/keys.ts";
 import { DELETE_REQUESTS } from "../tsdb/table.ts";
-import { checkObject } from "./check-chunk.ts";
+import { checkChunkObject } from "./check-chunk.ts";
 import { checkIndex } from "./check-index.ts";
 import { checkSegments, type SegmentCheckResult } from "./check-segments.ts";
 import { candidateNames, listChunks, readChunkName, type StoredChunkInfo } from "./chunk-name.ts";
@@ -27,7 +27,7 @@ import {
 } from "./verify-progress.ts";
 
 const CONCURRENT_READS = 8;
-const BYTES_MAX = 64 << 20;
+const MAX_BYTES_IN_FLIGHT = 64 << 20;
 const ORPHANED = "no index file names it, so no query finds its lines; compact rebuild indexes it";
 
 export interface VerifyOptions extends IndexFolder, ProgressOptions {
@@ -80,9 +80,9 @@ class Verification {
    * end.
    */
   readonly #beforeSchema: StoredChunkInfo[] = [];
-  readonly #marks = new RefTable();
-  #marked = 0;
-  #skipFiles: SegmentCheckResult = { files: 0, bytes: 0, outdated: 0, strays: 0 };
+  readonly #markedForDeletion = new RefTable();
+  #markedCount = 0;
+  #segmentResult: SegmentCheckResult = { files: 0, bytes: 0, outdated: 0, strays: 0 };
 
   constructor(options: VerifyOptions) {
     this.#options = options;
@@ -90,7 +90,8 @@ class Verification {
 
   async run(): Promise<VerifyReport> {
     for (const finding of this.#options.state?.findings ?? []) await this.#report(finding);
-    for await (const id of this.#options.marked ?? []) this.#marks.add(id, { kb: 0, entries: 0 });
+    for await (const id of this.#options.marked ?? [])
+      this.#markedForDeletion.add(id, { kb: 0, entries: 0 });
     this.#indexed = await readIndexedChunks(this.#options, (finding) => this.#report(finding));
     const { refs, files } = this.#indexed;
     const others: string[] = [];
@@ -116,8 +117,8 @@ class Verification {
       named: refs.count,
       listed: this.#listed,
       young: this.#recentUnindexed,
-      marked: this.#marked,
-      skipFiles: this.#skipFiles,
+      marked: this.#markedCount,
+      skipFiles: this.#segmentResult,
       ...progress.counts,
       findings: this.#findingCounts,
       sound: !failed,
@@ -133,7 +134,7 @@ class Verification {
     const { signal } = this.#options;
     return forEachConcurrent(this.#chunksToRead(), (chunk) => this.#readObject(chunk, progress), {
       width: CONCURRENT_READS,
-      bytesMax: BYTES_MAX,
+      bytesMax: MAX_BYTES_IN_FLIGHT,
       sizeOf: ({ size }) => size,
       signal,
       passed: ({ object }) => progress.advanceTo(object),
@@ -161,8 +162,8 @@ class Verification {
 
   async #handleUnindexed(chunk: StoredChunkInfo): Promise<void> {
     const { key, name, modifiedMs } = chunk;
-    if (this.#marks.find(name) !== undefined) {
-      this.#marked++;
+    if (this.#markedForDeletion.find(name) !== undefined) {
+      this.#markedCount++;
       return;
     }
     const { clock, graceMs, schemaFromMs = Number.NEGATIVE_INFINITY } = this.#options;
@@ -190,10 +191,10 @@ class Verification {
     if (bytes === undefined) return;
     const row = this.#indexed.refs.find({ ...chunk.name });
     const indexedSize = row === undefined ? undefined : this.#indexed.refs.sizeAt(row);
-    const { findings, lines, blocks } = await checkObject(chunk, bytes, indexedSize, codecs);
+    const { findings, lines, blocks } = await checkChunkObject(chunk, bytes, indexedSize, codecs);
     const counts = { read: 1, bytes: bytes.length, blocks, lines };
     for (const finding of findings) await this.#report(finding);
-    await progress.read(chunk.object, { findings, counts, kb: indexedSize?.kb ?? 0 });
+    await progress.recordResult(chunk.object, { findings, counts, kb: indexedSize?.kb ?? 0 });
   }
 
   /**
@@ -219,7 +220,7 @@ class Verification {
 
   async #checkSegments(): Promise<void> {
     const { store, signal, sample } = this.#options;
-    this.#skipFiles = await checkSegments(store, {
+    this.#segmentResult = await checkSegments(store, {
       ...(signal && { signal }),
       codecs: this.#options.codecs,
       chunkExists: async (id) => {
@@ -259,9 +260,13 @@ function isForeign(object: string, indexPrefix: string): boolean {
 // files.
 
 /** The index is listed up to this many times if files disappear while being read. */
-const LISTINGS_MAX = 4;
+const MAX_LISTINGS = 4;
 
 interface IndexedChunks {
+  /**
+   * The indexed chunks. Verification flags a row with `mark` once the bucket's listing has shown
+   * that chunk.
+   */
   readonly refs: RefTable;
   readonly files: readonly IndexObject[];
 }
@@ -290,7 +295,7 @@ async function readIndexedChunks(
       });
       for (const finding of findings) await report(finding);
     }
-    if (missing === 0 || attempt === LISTINGS_MAX) return { refs, files };
+    if (missing === 0 || attempt === MAX_LISTINGS) return { refs, files };
   }
 }
 

@@ -58,12 +58,12 @@ export class SegmentBuilder {
   readonly #codecs: Codecs;
   readonly #pause: Pause;
   readonly #sections = new SectionWriter();
-  readonly #ids = new IdIndexBuilder();
+  readonly #idIndex = new IdIndexBuilder();
   readonly #groups: GroupEntry<Section>[] = [];
   readonly #chunks: ChunkEntry[] = [];
   readonly #damaged: number[] = [];
   #group: GroupBuilder | undefined;
-  #inputs = 0;
+  #inputCount = 0;
   #rows = 0;
 
   constructor(codecs: Codecs, pause: Pause = () => {}) {
@@ -75,7 +75,7 @@ export class SegmentBuilder {
   get isFull(): boolean {
     return (
       this.#rows >= FULL_ROWS ||
-      this.#ids.entries >= FULL_ID_ENTRIES ||
+      this.#idIndex.entries >= FULL_ID_ENTRIES ||
       this.#sections.size >= FULL_BYTES ||
       this.#sections.count >= FULL_SECTIONS ||
       this.#chunks.length >= FULL_CHUNKS
@@ -83,7 +83,7 @@ export class SegmentBuilder {
   }
 
   async add({ fingerprint, ref, chunk }: SegmentInput): Promise<void> {
-    const position = this.#inputs++;
+    const position = this.#inputCount++;
     let decoded: DecodedChunk | undefined;
     try {
       decoded = await decodeChunk(chunk, this.#codecs);
@@ -97,12 +97,12 @@ export class SegmentBuilder {
       return;
     }
     if (!this.#group?.hasRoomFor(decoded)) await this.#finishGroup();
-    this.#chunks.push({ fingerprint, ref, location: await this.#index(decoded) });
+    this.#chunks.push({ fingerprint, ref, location: await this.#indexChunk(decoded) });
     for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
   }
 
-  async #index(chunk: DecodedChunk): Promise<ChunkLocation> {
-    this.#group ??= new GroupBuilder(this.#ids, this.#pause);
+  async #indexChunk(chunk: DecodedChunk): Promise<ChunkLocation> {
+    this.#group ??= new GroupBuilder(this.#idIndex, this.#pause);
     const nonEmpty = chunk.blocks.filter(({ rows }) => rows > 0);
     const last = nonEmpty.at(-1)!;
     const location = {
@@ -110,7 +110,7 @@ export class SegmentBuilder {
       ordinal: this.#group.chunks,
       firstRow: this.#group.rows,
       rows: chunk.timestamps.offsets.length,
-      firstBlock: this.#ids.blockRows.length,
+      firstBlock: this.#idIndex.blockRows.length,
       blocks: chunk.blocks.length,
       minTime: nonEmpty[0]!.times[0]!,
       maxTime: last.times[last.rows - 1]!,
@@ -128,7 +128,7 @@ export class SegmentBuilder {
 
   async finish(): Promise<BuiltSegment> {
     await this.#finishGroup();
-    const { pages, slotsPerPage } = await this.#ids.finish(this.#rows, this.#pause);
+    const { pages, slotsPerPage } = await this.#idIndex.finish(this.#rows, this.#pause);
     const [firstPage] = pages.map((page) => this.#sections.add("ids", page));
     const offsets = this.#sections.layOut();
     const ids = { firstPage: firstPage?.number ?? 0, pages: pages.length, slotsPerPage };
@@ -136,8 +136,8 @@ export class SegmentBuilder {
       {
         directory: { groups: this.#groups, ids },
         offsets,
-        blockRows: new Uint32Array(this.#ids.blockRows.view()),
-        coverage: new Uint8Array(this.#ids.coverage.view()),
+        blockRows: new Uint32Array(this.#idIndex.blockRows.view()),
+        coverage: new Uint8Array(this.#idIndex.coverage.view()),
         chunks: ChunkTable.from(this.#chunks),
       },
       this.#codecs,

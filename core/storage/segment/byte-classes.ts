@@ -1,6 +1,7 @@
 /**
- * Bit flags that classify bytes. Index segments use them to tokenize log lines and search strings
- * in the same way.
+ * Bit flags that classify bytes. The full-text index (index segments) uses them to split log lines
+ * and search strings in the same way: into terms, which are words and phrases, and IDs, which are
+ * tokens with digits. A byte may have several flags; test one with `CLASSES[byte] & FLAG`.
  */
 
 /** ASCII letters and every byte from 0x80. */

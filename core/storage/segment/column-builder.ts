@@ -1,7 +1,12 @@
 /**
- * Builds the dictionary-encoded column for one field or metadata name in a row group of an index
- * segment. To keep segments small, values that are long and rarely repeat, such as IDs, are stored
- * as UNKNOWN; queries read those from the chunk.
+ * Builds a dictionary-encoded column: the values of one parsed field or metadata name across the
+ * log lines ("rows") of several chunks. Columns are stored in index segments, and let queries avoid
+ * reading chunks.
+ *
+ * For each row, the caller interns the value and adds the resulting ID. At the end it applies the
+ * size budget and encodes the column, which renumbers the IDs into stored codes by frequency.
+ * Values that are long and rarely repeat, such as UUIDs, get the code UNKNOWN; queries read those
+ * from the chunk.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { cleanText, decodeText } from "../../logql/stages/decode-text.ts";
@@ -27,7 +32,7 @@ const MAX_VALUE_BYTES = 1024;
 /**
  * A chunk's values are kept if its share of the dictionary is at most this many bytes per value.
  */
-const BYTES_PER_VALUE = 12;
+const MAX_AVERAGE_VALUE_BYTES = 12;
 /**
  * A chunk's values are also kept, regardless of size, if they occur at least this often on average.
  */
@@ -49,39 +54,43 @@ const SAMPLE_INTERVAL = 32;
 
 export class ColumnBuilder {
   readonly values = new Interner();
-  /** One entry per row that has a value. */
+  /** Parallel lists of the rows that have a value, and of those values' IDs. */
   readonly rows = new IntList();
   readonly ids = new IntList();
   #uniquenessScore = 0;
   #lastSize = 0;
-  #unsampled = 0;
+  #sampleCounter = 0;
 
+  /**
+   * Returns the ID of the value `text[start, end)`, or NO_VALUE if it is too long or appears to be
+   * unique.
+   */
   intern(text: DataView, start: number, end: number, form: number): number {
     const { values } = this;
     const size = end - start;
-    if (size <= BYTES_PER_VALUE) return values.intern(text, start, end, form);
+    if (size <= MAX_AVERAGE_VALUE_BYTES) return values.intern(text, start, end, form);
     if (size > MAX_VALUE_BYTES) return NO_VALUE;
     const isUnique = this.#uniquenessScore === UNIQUE_SCORE && size === this.#lastSize;
-    if (isUnique && ++this.#unsampled % SAMPLE_INTERVAL !== 0) return NO_VALUE;
+    if (isUnique && ++this.#sampleCounter % SAMPLE_INTERVAL !== 0) return NO_VALUE;
     const next = values.count;
     const id = values.intern(text, start, end, form);
-    if (id === next && size === this.#lastSize && valueCost(values, id) > BYTES_PER_VALUE) {
+    if (id === next && size === this.#lastSize && valueCost(values, id) > MAX_AVERAGE_VALUE_BYTES) {
       this.#uniquenessScore = Math.min(UNIQUE_SCORE, this.#uniquenessScore + 1);
     } else this.#uniquenessScore = Math.max(0, this.#uniquenessScore - REPEAT_PENALTY);
     this.#lastSize = size;
     return id;
   }
 
-  /** Rows must ascend strictly. */
+  /** Records the value ID of a row. Rows must ascend strictly. */
   add(row: number, id: number): void {
     this.rows.push(row);
     this.ids.push(id);
   }
 
   /**
-   * Returns the value ID of each row, or NO_VALUE for all rows of a chunk that exceeds the size
-   * budget. Deciding per chunk keeps one stream's values even if another stream uses the same name
-   * for unique IDs.
+   * Returns a copy of `ids` with NO_VALUE for all rows of the chunks that exceed the size budget.
+   * `chunkEnds` has the exclusive end row of each chunk. Deciding per chunk keeps one stream's
+   * values even if another stream uses the same name for unique IDs.
    */
   affordableIds(chunkEnds: readonly number[]): Int32Array {
     const ids = this.ids.view().slice();
@@ -105,7 +114,8 @@ export class ColumnBuilder {
         distinct += share;
         valueCount++;
       }
-      if (bytes <= BYTES_PER_VALUE * valueCount || MIN_REPEATS * distinct <= valueCount) continue;
+      if (bytes <= MAX_AVERAGE_VALUE_BYTES * valueCount || MIN_REPEATS * distinct <= valueCount)
+        continue;
       expensive.push([from, at]);
       expensiveBytes += bytes;
     }
@@ -121,7 +131,7 @@ export class ColumnBuilder {
     for (let id = 0; id < counts.length; id++) if (counts[id]! > 1) repeated.push(id);
     // Frequent values get small codes, which leaves the high byte plane mostly zero.
     repeated.sort((a, b) => counts[b]! - counts[a]!);
-    const singles = singleIds(ids, counts);
+    const singles = findSingleUseIds(ids, counts);
     const hasMarker = singles.length > 0 && FIRST_VALUE + repeated.length + singles.length > 256;
     // The NEXT_VALUE marker occupies a dictionary slot. Fill it with a copy of a real value, so
     // that readers never see an invented one.
@@ -148,7 +158,8 @@ function countIds(ids: Int32Array, distinct: number): Int32Array {
   return counts;
 }
 
-function singleIds(ids: Int32Array, counts: Int32Array): number[] {
+/** Returns the IDs that occur exactly once, in row order. */
+function findSingleUseIds(ids: Int32Array, counts: Int32Array): number[] {
   const singles: number[] = [];
   for (let at = 0; at < ids.length; at++) {
     if (ids[at] !== NO_VALUE && counts[ids[at]!] === 1) singles.push(ids[at]!);

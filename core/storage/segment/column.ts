@@ -1,6 +1,11 @@
 /**
- * Encodes and decodes a dictionary column of an index segment. Each row has a code: ABSENT (no
- * value), UNKNOWN (value not stored), or an index into the dictionary of distinct values.
+ * Encodes and decodes a dictionary column of an index segment, which holds one field's value for
+ * each log line ("row"). Each row has a code: ABSENT (no value), UNKNOWN (value not stored), or,
+ * from FIRST_VALUE on, the dictionary entry `text[offsets[code], offsets[code + 1])`.
+ *
+ * An encoded column is a list of byte arrays ("parts"): a header, the dictionary text, the value
+ * sizes, the codes and, if the column is sparse, the gaps between its rows. Each integer array
+ * takes four parts ("planes"), one per byte position.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -42,23 +47,23 @@ const SPARSE_SHARE = 1 / 8;
 const SHORT_GAP = 16;
 
 /** The positions of the parts of an encoded column. Part 0 is the header. */
-const TEXT = 1;
-const SIZES = 2;
-const CODES = SIZES + PLANES;
-const ROW_GAPS = CODES + PLANES;
+const TEXT_PART = 1;
+const SIZES_PART = 2;
+const CODES_PART = SIZES_PART + PLANES;
+const ROW_GAPS_PART = CODES_PART + PLANES;
 
 export function encodeColumn({ rows, codes, firstSingle, text, sizes }: ColumnData): Uint8Array[] {
   const firstRow = rows[0]!;
-  const span = rows[rows.length - 1]! - firstRow + 1;
+  const rowRangeSize = rows[rows.length - 1]! - firstRow + 1;
   const header = new ByteWriter(32);
   header.uvarint(firstRow);
   header.uvarint(firstSingle);
   const parts = [header.view(), text, ...splitPlanes(sizes)];
-  if (rows.length < SPARSE_SHARE * span) {
+  if (rows.length < SPARSE_SHARE * rowRangeSize) {
     const gaps = rows.map((row, at) => (at === 0 ? 0 : row - rows[at - 1]!));
     return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];
   }
-  const dense = toDenseCodes(rows, codes, span);
+  const dense = toDenseCodes(rows, codes, rowRangeSize);
   if (sizes.length === FIRST_VALUE + 1) fillShortGaps(dense, rows);
   return [...parts, ...splitPlanes(dense)];
 }
@@ -74,34 +79,34 @@ function fillShortGaps(dense: Int32Array, rows: Int32Array): void {
   }
 }
 
-function toDenseCodes(rows: Int32Array, codes: Int32Array, span: number): Int32Array {
-  const dense = new Int32Array(span);
+function toDenseCodes(rows: Int32Array, codes: Int32Array, rowRangeSize: number): Int32Array {
+  const dense = new Int32Array(rowRangeSize);
   for (let at = 0; at < rows.length; at++) dense[rows[at]! - rows[0]!] = codes[at]!;
   return dense;
 }
 
-export function decodeColumn(parts: readonly Uint8Array[], rows: number): Column {
+export function decodeColumn(parts: readonly Uint8Array[], rowCount: number): Column {
   const header = new ByteCursor(parts[0]!);
   const firstRow = header.uvarint() | 0;
   const firstSingle = header.uvarint() | 0;
-  const text = parts[TEXT]!;
-  const offsets = sumPlanes(parts, SIZES);
+  const text = parts[TEXT_PART]!;
+  const offsets = sumPlanes(parts, SIZES_PART);
   if (offsets.at(-1) !== text.length) throw new Corrupt("column values do not fill their text");
-  const stored = joinPlanes(parts, CODES);
-  if (stored.length === rows && firstSingle === 0) return { codes: stored, text, offsets };
-  const codes = newCodes(rows, offsets.length - 1);
+  const stored = joinPlanes(parts, CODES_PART);
+  if (stored.length === rowCount && firstSingle === 0) return { codes: stored, text, offsets };
+  const codes = allocateCodes(rowCount, offsets.length - 1);
   let end = firstRow + stored.length;
-  if (parts.length === ROW_GAPS) codes.set(stored, firstRow);
+  if (parts.length === ROW_GAPS_PART) codes.set(stored, firstRow);
   else {
-    const rowOffsets = sumPlanes(parts, ROW_GAPS, stored.length);
+    const rowOffsets = sumPlanes(parts, ROW_GAPS_PART, stored.length);
     for (let at = 0; at < rowOffsets.length; at++) codes[firstRow + rowOffsets[at]!] = stored[at]!;
-    end = rows;
+    end = rowCount;
   }
   if (firstSingle > 0) expandNextValueMarkers(codes, firstRow, end, firstSingle);
   return { codes, text, offsets };
 }
 
-function newCodes(rows: number, codeCount: number): Codes {
+function allocateCodes(rows: number, codeCount: number): Codes {
   if (codeCount <= 1 << 8) return new Uint8Array(rows);
   return codeCount <= 1 << 16 ? new Uint16Array(rows) : new Uint32Array(rows);
 }
@@ -110,6 +115,7 @@ function expandNextValueMarkers(codes: Codes, from: number, end: number, next: n
   for (let row = from; row < end; row++) if (codes[row] === NEXT_VALUE) codes[row] = next++;
 }
 
+/** Creates a column in which every row is UNKNOWN. */
 export function unknownColumn(rows: number): Column {
   return {
     codes: new Uint8Array(rows).fill(UNKNOWN),

@@ -16,10 +16,14 @@ import { blockTimestamps } from "./timestamps.ts";
 /**
  * The target number of rows per cell. If replicas differ in a cell, all of its lines must be read.
  */
-const CELL_ROWS = 64;
-const SHIFT_MAX = 40;
+const TARGET_ROWS_PER_CELL = 64;
+const MAX_CELL_SHIFT = 40;
 
-/** The blocks must be deduplicated. Returns undefined if `blockTimestamps` does. */
+/**
+ * Computes the digests of deduplicated blocks. In the result, `sums[2i]` and `sums[2i + 1]` are the
+ * two halves of the running total over the first i cells. Returns undefined if the blocks are
+ * empty, overlap or cover more than 2^32 ms.
+ */
 export function computeDigests(
   blocks: readonly Block[],
   timestamps = blockTimestamps(blocks),
@@ -27,7 +31,7 @@ export function computeDigests(
   if (timestamps === undefined) return undefined;
   const { baseMs: startMs, offsets: times } = timestamps;
   let shift = 0;
-  while (times.at(-1)! / 2 ** shift > Math.max(1, times.length / CELL_ROWS)) shift++;
+  while (times.at(-1)! / 2 ** shift > Math.max(1, times.length / TARGET_ROWS_PER_CELL)) shift++;
   const widthMs = 2 ** shift;
   const firstCell = Math.floor(startMs / widthMs);
   const offsetMs = startMs - firstCell * widthMs;
@@ -35,11 +39,11 @@ export function computeDigests(
   const pairs = new PairHashes();
   let at = 0;
   for (const { rows, times: blockTimes, text, starts, ends, metadata } of blocks) {
-    const lanes = new Int32Array(blockTimes.buffer, blockTimes.byteOffset, 2 * rows);
+    const timeWords = new Int32Array(blockTimes.buffer, blockTimes.byteOffset, 2 * rows);
     const view = toDataView(text);
     for (let row = 0; row < rows; row++) {
-      hash[0] = lanes[2 * row]!;
-      hash[1] = lanes[2 * row + 1]!;
+      hash[0] = timeWords[2 * row]!;
+      hash[1] = timeWords[2 * row + 1]!;
       if (metadata !== undefined) pairs.add(metadata, row);
       mixIn(view, starts[row]!, ends[row]!);
       const cell = Math.floor((offsetMs + times[at++]!) / widthMs);
@@ -64,7 +68,7 @@ export function decodeDigests(encoded: Uint8Array): Digests {
   const cursor = new ByteCursor(encoded);
   const shift = cursor.u8();
   const firstCell = Number(cursor.varint64());
-  if (shift > SHIFT_MAX || cursor.left % 8 !== 0)
+  if (shift > MAX_CELL_SHIFT || cursor.left % 8 !== 0)
     throw new Corrupt(`digests of ${cursor.left} bytes claim cells of 2^${shift} ms`);
   const sums = new Int32Array(cursor.left / 4 + 2);
   for (let at = 2; at < sums.length; at++) sums[at] = sums[at - 2]! + cursor.u32();

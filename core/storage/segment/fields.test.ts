@@ -1,6 +1,8 @@
 /**
  * Tests the JSON, logfmt and metadata columns of index segments against the real parsers. A line's
- * "shape" is its list of keys and their types, without the values.
+ * "shape" is its list of keys and their types, without the values. `compareFields` checks every row
+ * and counts the values that the segment stores ("known") and those that it dropped to save space
+ * ("unknown").
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +16,7 @@ import { HEX, randomText, randomUuid, times } from "./testing/random-text.ts";
 import { access, indexChunks, toEntries } from "./testing/segments.ts";
 
 const KEYS = ["a", "b", "a_b", "a.b", "\\u0061", "1x", "é", "", "level", "msg", "c", "d", "e", "f"];
-const PIECES = [
+const VALUE_FRAGMENTS = [
   "x",
   "y z",
   "é",
@@ -31,10 +33,11 @@ const PIECES = [
   "}",
   "7",
 ];
-const DAMAGE = [...utf8('{}[]",:= \\1'), 0xff, 0xc3];
+const CORRUPTING_BYTES = [...utf8('{}[]",:= \\1'), 0xff, 0xc3];
 
+/** Generates a JSON or logfmt line, which is sometimes corrupted or truncated. */
 function randomLine(random: Random): Uint8Array {
-  const text = () => randomText(random, PIECES, random.int(0, 3));
+  const text = () => randomText(random, VALUE_FRAGMENTS, random.int(0, 3));
   const space = () => (random.chance(0.1) ? " " : "");
   const value = (depth: number): string => {
     if (depth < 3 && random.chance(0.15)) return object(depth + 1);
@@ -54,7 +57,7 @@ function randomLine(random: Random): Uint8Array {
     random.pick(KEYS) +
     random.pick(["", "=", `=${text()}`, `="${text()}"`, `=${random.int(0, 900)}ms`]);
   const bytes = utf8(random.chance(0.5) ? object(0) : times(random.int(0, 5), pair).join(" "));
-  while (random.chance(0.25)) bytes[random.int(0, bytes.length)] = random.pick(DAMAGE);
+  while (random.chance(0.25)) bytes[random.int(0, bytes.length)] = random.pick(CORRUPTING_BYTES);
   return random.chance(0.15) ? bytes.subarray(0, random.int(0, bytes.length)) : bytes;
 }
 

@@ -1,6 +1,8 @@
 /**
- * Encodes and decodes the footer of an index segment, which lists its row groups, sections, blocks
- * and chunks. See FORMAT.md.
+ * Encodes and decodes the footer of an index segment, a file that indexes the lines of many chunks.
+ * The chunks are batched into row groups, whose columns and indexes are stored as numbered,
+ * checksummed byte ranges ("sections"). The footer locates the sections and lists the row groups,
+ * blocks and chunks. See FORMAT.md.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
@@ -24,6 +26,7 @@ export const MAX_GROUP_ROWS = 1 << 21;
  */
 export interface GroupEntry<S = number> {
   readonly rows: number;
+  /** The earliest timestamp, in Unix milliseconds. Row timestamps are relative to it. */
   readonly baseMs: number;
   readonly firstBlock: number;
   /** A bit set of the kinds of ID that are fully indexed in every block of the group. */
@@ -36,12 +39,15 @@ export interface GroupEntry<S = number> {
   /** The section of each field column, or null if the column stores no values. */
   readonly fields: readonly (S | null)[];
   readonly metadata: readonly MetadataEntry<S>[];
+  /** Whether `metadata` lists every name that occurs in the group. */
   readonly hasAllMetadata: boolean;
   /** Set if some metadata names are not listed, and all of those are stored in normalized form. */
   readonly hasNormalizedOverflow?: true;
   readonly terms: S;
   readonly postings: readonly S[];
+  /** The Bloom filter of the rare words that were left out of `terms`, if there is one. */
   readonly gramFilter: S | null;
+  /** Bit m is set if any row has marker term m (see `MARKERS` in terms.ts). */
   readonly markers: number;
 }
 
@@ -64,7 +70,9 @@ export interface Footer<S = number> {
   };
   /** Section s is the bytes `[offsets[s], offsets[s + 1])`, ending with its checksum. */
   readonly offsets: Uint32Array;
+  /** The row count of each block. */
   readonly blockRows: Uint32Array;
+  /** For each block, a bit set of the kinds of ID that are fully indexed. */
   readonly coverage: Uint8Array;
   readonly chunks: ChunkTable;
 }

@@ -28,7 +28,7 @@ const TARGET_ROWS = 1 << 16;
 /** Bounds the builder's memory when lines or metadata are large. */
 const TARGET_BYTES = 32 << 20;
 /** All field columns together may take this share of the line bytes. The largest are dropped first. */
-const FIELDS_SHARE = 1 / 8;
+const MAX_FIELD_BYTES_RATIO = 1 / 8;
 const FIELD_ALLOWANCE_BYTES = 64 << 10;
 
 /** Awaited between steps of a few milliseconds, so that other work on the thread can run. */
@@ -42,7 +42,7 @@ export interface DecodedChunk {
 }
 
 export class GroupBuilder {
-  readonly #ids: IdIndexBuilder;
+  readonly #idIndex: IdIndexBuilder;
   readonly #pause: Pause;
   readonly #firstBlock: number;
   readonly #metadata: MetadataBuilder;
@@ -50,9 +50,9 @@ export class GroupBuilder {
   readonly #json = new JsonShapes(this.#fields);
   readonly #logfmt = new LogfmtShapes(this.#fields);
   readonly #terms = new TermIndexBuilder();
-  readonly #lengths = new IntList();
+  readonly #lineLengths = new IntList();
   readonly #timestamps: Timestamps[] = [];
-  readonly #chunkEnds: number[] = [];
+  readonly #chunkEndRows: number[] = [];
   readonly #digests = new ByteWriter();
   readonly #digestSizes = [0];
   #minMs = Number.POSITIVE_INFINITY;
@@ -62,17 +62,17 @@ export class GroupBuilder {
 
   constructor(ids: IdIndexBuilder, pause: Pause) {
     this.#pause = pause;
-    this.#ids = ids;
+    this.#idIndex = ids;
     this.#firstBlock = ids.blockRows.length;
     this.#metadata = new MetadataBuilder(ids);
   }
 
   get rows(): number {
-    return this.#lengths.length;
+    return this.#lineLengths.length;
   }
 
   get chunks(): number {
-    return this.#chunkEnds.length;
+    return this.#chunkEndRows.length;
   }
 
   hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: DecodedChunk): boolean {
@@ -94,14 +94,14 @@ export class GroupBuilder {
       const size = lineBytes(block);
       this.#lineBytes += size;
       this.#addLines(block, view);
-      this.#metadata.addBlock(block, this.#ids.addBlock(block, view, size));
+      this.#metadata.addBlock(block, this.#idIndex.addBlock(block, view, size));
       await this.#pause();
     }
     const digests = encodeDigests(computeDigests(blocks, timestamps)!);
     this.#digests.raw(digests);
     this.#digestSizes.push(digests.length);
     this.#timestamps.push(timestamps);
-    this.#chunkEnds.push(this.rows);
+    this.#chunkEndRows.push(this.rows);
     this.#minMs = Math.min(this.#minMs, timestamps.baseMs);
     this.#maxMs = Math.max(this.#maxMs, timestamps.baseMs + timestamps.offsets.at(-1)!);
     this.#bytes += bytes;
@@ -111,25 +111,26 @@ export class GroupBuilder {
     for (let row = 0; row < rows; row++) {
       const start = starts[row]!;
       const end = ends[row]!;
-      this.#lengths.push(end - start);
+      this.#lineLengths.push(end - start);
       const classes = this.#terms.addLine(text, view, start, end);
       this.#json.addLine(text, view, start, end);
       this.#logfmt.addLine(text, view, start, end, (classes & EQUALS) !== 0);
     }
   }
 
+  /** Adds the group's sections to `out`, and returns its entry for the segment's footer. */
   async finish(out: SectionWriter, codecs: Codecs): Promise<GroupEntry<Section>> {
     const write = async (kind: SectionKind, parts: Uint8Array[]) =>
       out.add(kind, await encodeParts(parts, codecs));
     const terms = this.#terms.finish(this.#lineBytes);
-    const coverage = this.#ids.coverage.view().subarray(this.#firstBlock);
+    const coverage = this.#idIndex.coverage.view().subarray(this.#firstBlock);
     return {
       rows: this.rows,
       baseMs: this.#minMs,
       firstBlock: this.#firstBlock,
       coverage: coverage.reduce((all, flags) => all & flags),
       timestamps: await write("timestamps", splitPlanes(this.#timeDeltas())),
-      lengths: await write("lengths", splitPlanes(this.#lengths.view())),
+      lengths: await write("lengths", splitPlanes(this.#lineLengths.view())),
       digests: await write("digests", [
         this.#digests.view(),
         ...splitPlanes(Int32Array.from(this.#digestSizes)),
@@ -166,12 +167,12 @@ export class GroupBuilder {
     const encoded: { column: number; bytes: Uint8Array }[] = [];
     for (const [column, builder] of builders.entries()) {
       await this.#pause();
-      const ids = builder.affordableIds(this.#chunkEnds);
+      const ids = builder.affordableIds(this.#chunkEndRows);
       if (hasValues(ids))
         encoded.push({ column, bytes: await encodeParts(builder.encode(ids), codecs) });
     }
     const sections = new Array<Section | null>(builders.length).fill(null);
-    let budget = FIELD_ALLOWANCE_BYTES + FIELDS_SHARE * this.#lineBytes;
+    let budget = FIELD_ALLOWANCE_BYTES + MAX_FIELD_BYTES_RATIO * this.#lineBytes;
     for (const { column, bytes } of encoded.sort((a, b) => a.bytes.length - b.bytes.length)) {
       budget -= bytes.length;
       if (budget >= 0) sections[column] = out.add("field", bytes, names[column]);
@@ -183,9 +184,9 @@ export class GroupBuilder {
     const entries: MetadataEntry<Section>[] = [];
     for (const [name, builder] of this.#metadata.columns) {
       await this.#pause();
-      const ids = builder.affordableIds(this.#chunkEnds);
+      const ids = builder.affordableIds(this.#chunkEndRows);
       const hasKeys = ids.includes(NO_VALUE);
-      if (hasKeys) this.#metadata.hashDropped(name, ids);
+      if (hasKeys) this.#metadata.indexDroppedValues(name, ids);
       const column = out.add("metadata", await encodeParts(builder.encode(ids), codecs), name);
       entries.push({ name, column, hasValues: hasValues(ids), hasKeys });
     }

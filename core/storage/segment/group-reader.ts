@@ -1,6 +1,11 @@
 /**
- * Reads one row group of a stored index segment: its columns, and searches of its lines and
- * metadata. Sections are fetched on demand and cached. See FORMAT.md.
+ * Reads one row group of a stored index segment. A row group indexes the log lines ("rows") of
+ * consecutive chunks. It has columns of their timestamps, lengths, metadata and parsed fields, and
+ * each line's "shape": the list of fields that a parser finds in it.
+ *
+ * A text search combines the term index (words and phrases) with the ID index (tokens with digits),
+ * and returns the rows that certainly match and those that possibly do. Data is fetched on demand
+ * and cached; `access` carries the query's abort signal and statistics. See FORMAT.md.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { mayBeRewritten, metadataName } from "../../lib/labels/metadata-name.ts";
@@ -38,34 +43,34 @@ export class GroupReader implements RowGroup {
   readonly rows: number;
   readonly #entry: GroupEntry;
   readonly #sections: SectionReader;
-  readonly #ids: IdIndex;
-  readonly #terms: TermIndex;
+  readonly #idIndex: IdIndex;
+  readonly #termIndex: TermIndex;
   #metadataByName: Map<string, MetadataEntry[]> | undefined;
 
   constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex) {
     this.rows = entry.rows;
     this.#entry = entry;
     this.#sections = sections;
-    this.#ids = ids;
-    this.#terms = new TermIndex(entry, sections);
+    this.#idIndex = ids;
+    this.#termIndex = new TermIndex(entry, sections);
   }
 
   timestamps(access: IndexAccess): Promise<Timestamps> {
-    return this.#sections.decoded(this.#entry.timestamps, access, (parts) => {
+    return this.#sections.readDecoded(this.#entry.timestamps, access, (parts) => {
       const offsets = sumPlanes(parts, 0, this.rows);
       return { value: { baseMs: this.#entry.baseMs, offsets }, bytes: offsets.byteLength };
     });
   }
 
   lengths(access: IndexAccess): Promise<Codes> {
-    return this.#sections.decoded(this.#entry.lengths, access, (parts) => {
+    return this.#sections.readDecoded(this.#entry.lengths, access, (parts) => {
       const value = joinPlanes(parts, 0, this.rows);
       return { value, bytes: value.byteLength };
     });
   }
 
-  async digests(ordinal: number, access: IndexAccess): Promise<Digests> {
-    const { encoded, offsets } = await this.#sections.decoded(
+  async digests(chunkOrdinal: number, access: IndexAccess): Promise<Digests> {
+    const { encoded, offsets } = await this.#sections.readDecoded(
       this.#entry.digests,
       access,
       (parts) => {
@@ -73,7 +78,7 @@ export class GroupReader implements RowGroup {
         return { value, bytes: value.encoded.length + value.offsets.byteLength };
       },
     );
-    return decodeDigests(encoded.subarray(offsets[ordinal], offsets[ordinal + 1]));
+    return decodeDigests(encoded.subarray(offsets[chunkOrdinal], offsets[chunkOrdinal + 1]));
   }
 
   async metadataNames(): Promise<readonly string[] | undefined> {
@@ -84,7 +89,7 @@ export class GroupReader implements RowGroup {
     const entries = this.#metadata.get(name);
     if (entries === undefined && this.#entry.hasAllMetadata) return undefined;
     const isOneColumn = entries?.length === 1 && !this.#mayHaveUnlistedSpelling(name);
-    return await this.#column(isOneColumn ? entries[0]!.column : null, access);
+    return await this.#readColumn(isOneColumn ? entries[0]!.column : null, access);
   }
 
   /**
@@ -106,15 +111,15 @@ export class GroupReader implements RowGroup {
   }
 
   jsonShapes(access: IndexAccess): Promise<Shapes<JsonShape>> {
-    return this.#shapes(this.#entry.json, access);
+    return this.#readShapes(this.#entry.json, access);
   }
 
   logfmtShapes(access: IndexAccess): Promise<Shapes<LogfmtShape>> {
-    return this.#shapes(this.#entry.logfmt, access);
+    return this.#readShapes(this.#entry.logfmt, access);
   }
 
   field(column: number, access: IndexAccess): Promise<Column> {
-    return this.#column(this.#entry.fields[column] ?? null, access);
+    return this.#readColumn(this.#entry.fields[column] ?? null, access);
   }
 
   async searchLines(
@@ -125,11 +130,11 @@ export class GroupReader implements RowGroup {
     const ascii = this.#searchAscii(literal, ignoreCase, access);
     if (!ignoreCase || !(literal.includes(LOWER_K) || literal.includes(LOWER_S)))
       return await ascii;
-    const [match, folding] = await Promise.all([
+    const [match, nonAsciiFoldingRows] = await Promise.all([
       ascii,
-      this.#terms.marked(MARKERS.folding, access),
+      this.#termIndex.rowsWithMarker(MARKERS.folding, access),
     ]);
-    return { certain: match.certain, possible: union(match.possible, folding) };
+    return { certain: match.certain, possible: union(match.possible, nonAsciiFoldingRows) };
   }
 
   async #searchAscii(
@@ -137,13 +142,14 @@ export class GroupReader implements RowGroup {
     ignoreCase: boolean,
     access: IndexAccess,
   ): Promise<RowMatch> {
-    const lookup = this.#ids.searchLines(this.#entry, literal, access);
-    if (lookup === undefined) return await this.#terms.search(literal, ignoreCase, false, access);
+    const lookup = this.#idIndex.searchLines(this.#entry, literal, access);
+    if (lookup === undefined)
+      return await this.#termIndex.search(literal, ignoreCase, false, access);
     // Check the ID index first. It rules out nearly every group, whose term dictionary then need
     // not be read.
     const blocks = await lookup;
     if (blocks === "none") return NO_MATCH;
-    const { possible } = await this.#terms.search(literal, ignoreCase, true, access);
+    const { possible } = await this.#termIndex.search(literal, ignoreCase, true, access);
     return { possible: intersect(blocks, possible), certain: "none" };
   }
 
@@ -152,37 +158,38 @@ export class GroupReader implements RowGroup {
     const entries = this.#metadata.get(name) ?? [];
     const lookups: Promise<RowSet>[] = [];
     if (!this.#entry.hasAllMetadata && !entries.some((entry) => entry.name === name))
-      lookups.push(this.#ids.searchPair(this.#entry, name, value, access));
+      lookups.push(this.#idIndex.searchPair(this.#entry, name, value, access));
     for (const entry of entries) {
-      if (entry.hasKeys) lookups.push(this.#ids.searchPair(this.#entry, entry.name, value, access));
+      if (entry.hasKeys)
+        lookups.push(this.#idIndex.searchPair(this.#entry, entry.name, value, access));
       if (!entry.hasValues) continue;
       lookups.push(
-        this.#column(entry.column, access).then((column) => rowsWithValue(column, utf8(value))),
+        this.#readColumn(entry.column, access).then((column) => rowsWithValue(column, utf8(value))),
       );
     }
     return (await Promise.all(lookups)).reduce(union, "none");
   }
 
   escapedRows(access: IndexAccess): Promise<RowSet> {
-    return this.#terms.marked(MARKERS.escaped, access);
+    return this.#termIndex.rowsWithMarker(MARKERS.escaped, access);
   }
 
-  #shapes<Shape>(section: number, access: IndexAccess): Promise<Shapes<Shape>> {
-    return this.#sections.decoded(section, access, (parts) => {
+  #readShapes<Shape>(section: number, access: IndexAccess): Promise<Shapes<Shape>> {
+    return this.#sections.readDecoded(section, access, (parts) => {
       const value = decodeShapes<Shape>(parts, this.rows);
       return { value, bytes: value.codes.byteLength + 6 * parts[0]!.length };
     });
   }
 
-  #column(section: number | null, access: IndexAccess): Promise<Column> {
+  #readColumn(section: number | null, access: IndexAccess): Promise<Column> {
     const { rows } = this;
     if (section === null) {
-      return this.#sections.cached(`unknown ${rows}`, access, async () => ({
+      return this.#sections.loadCached(`unknown ${rows}`, access, async () => ({
         value: unknownColumn(rows),
         bytes: rows,
       }));
     }
-    return this.#sections.decoded(section, access, (parts) => {
+    return this.#sections.readDecoded(section, access, (parts) => {
       const value = decodeColumn(parts, rows);
       return {
         value,

@@ -1,10 +1,13 @@
 /**
- * Builds a segment's ID index, which finds the blocks that may contain an identifier such as a
- * UUID.
+ * Builds a segment's ID index, which finds the chunk blocks that may contain an identifier such as
+ * a UUID.
  *
- * Substrings of each identifier are hashed to keys (see id-keys.ts), and each key is scaled to a
- * slot number. The index is the sorted set of (slot, block) pairs, delta-encoded and split into
- * pages by slot.
+ * A "scheme" is a rule for recognizing identifiers and hashing substrings of them to keys (see
+ * id-keys.ts). If a block has more keys under a scheme than its budget allows, they are discarded,
+ * and searches must always read that block.
+ *
+ * Each key is scaled to a slot number, and the slots are divided into pages. A page stores its
+ * entries, `slot in page * block count + block`, sorted and delta-encoded.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
@@ -17,9 +20,9 @@ import { IntList } from "./int-list.ts";
  * The false positive target: a lookup of an absent key returns about one block per this many rows.
  */
 const ROWS_PER_FALSE_BLOCK = 20_000_000;
-const PAGE_ENTRIES = 512;
-const PAGES_PER_STEP = 64;
-const MAX_ENTRY = 2 ** 29;
+const TARGET_ENTRIES_PER_PAGE = 512;
+const PAGES_BETWEEN_PAUSES = 64;
+const MAX_ENTRY_VALUE = 2 ** 29;
 /** The number of keys that a block may have on top of its size-based budget. */
 const KEY_ALLOWANCE = 8;
 /**
@@ -27,7 +30,7 @@ const KEY_ALLOWANCE = 8;
  * the rows.
  */
 const BUDGET_SLACK = 0.2;
-const RECENT_BITS = 13;
+const RECENT_CACHE_BITS = 13;
 
 export class IdIndexBuilder {
   /** For each block: its row count, and the flags of the schemes whose keys are all indexed. */
@@ -37,22 +40,22 @@ export class IdIndexBuilder {
   readonly #blocks = new IntList();
   readonly #tokens = new IntList();
   /** A direct-mapped cache of a key and its position in `#keys`, which removes most duplicates early. */
-  readonly #recent = new Int32Array(2 << RECENT_BITS);
+  readonly #recentKeys = new Int32Array(2 << RECENT_CACHE_BITS);
 
   get entries(): number {
     return this.#keys.length;
   }
 
   add(key: number, block: number): void {
-    const slot = 2 * (key >>> (32 - RECENT_BITS));
-    if (this.#recent[slot] === key) {
+    const slot = 2 * (key >>> (32 - RECENT_CACHE_BITS));
+    if (this.#recentKeys[slot] === key) {
       // The entry may have been rolled back since.
-      const at = this.#recent[slot + 1]!;
+      const at = this.#recentKeys[slot + 1]!;
       if (at < this.entries && this.#keys.values[at] === key && this.#blocks.values[at] === block)
         return;
     }
-    this.#recent[slot] = key;
-    this.#recent[slot + 1] = this.entries;
+    this.#recentKeys[slot] = key;
+    this.#recentKeys[slot + 1] = this.entries;
     this.#keys.push(key);
     this.#blocks.push(block);
   }
@@ -63,7 +66,7 @@ export class IdIndexBuilder {
     for (const scheme of SCHEMES) {
       const before = this.entries;
       const budget = lineBytes / scheme.bytesPerKey;
-      if (this.#addLines(scheme, block, view, budget)) coverage |= scheme.flag;
+      if (this.#tryAddLines(scheme, block, view, budget)) coverage |= scheme.flag;
       else this.#keys.length = this.#blocks.length = before;
     }
     this.coverage.push(coverage);
@@ -71,7 +74,7 @@ export class IdIndexBuilder {
     return this.blockRows.length - 1;
   }
 
-  #addLines(
+  #tryAddLines(
     scheme: Scheme,
     { rows, text, starts, ends }: Block,
     view: DataView,
@@ -104,19 +107,21 @@ export class IdIndexBuilder {
     const blocks = this.blockRows.length;
     const slots = Math.min((ROWS_PER_FALSE_BLOCK * this.entries) / rows, 2 ** 30);
     const pageCount =
-      Math.ceil(Math.max(this.entries / PAGE_ENTRIES, (slots * blocks) / MAX_ENTRY)) | 0;
+      Math.ceil(
+        Math.max(this.entries / TARGET_ENTRIES_PER_PAGE, (slots * blocks) / MAX_ENTRY_VALUE),
+      ) | 0;
     const slotsPerPage = Math.ceil(slots / pageCount) | 0;
     const lists = Array.from({ length: pageCount }, () => new IntList());
-    this.#distribute(lists, slotsPerPage);
+    this.#distributeToPages(lists, slotsPerPage);
     const pages: Uint8Array[] = [];
     for (const list of lists) {
-      if (pages.length % PAGES_PER_STEP === 0) await pause();
+      if (pages.length % PAGES_BETWEEN_PAUSES === 0) await pause();
       pages.push(encodePage(list.view().sort()));
     }
     return { slotsPerPage, pages };
   }
 
-  #distribute(pages: readonly IntList[], slotsPerPage: number): void {
+  #distributeToPages(pages: readonly IntList[], slotsPerPage: number): void {
     for (let at = 0; at < this.entries; at++) {
       const slot = keySlot(this.#keys.values[at]!, pages.length * slotsPerPage);
       const page = (slot / slotsPerPage) | 0;

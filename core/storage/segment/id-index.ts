@@ -1,6 +1,11 @@
 /**
- * Reads a segment's ID index to find the blocks that may contain an identifier, such as a UUID, or
- * a metadata pair. The index covers the whole segment, so one cached lookup serves all row groups.
+ * Reads a segment's ID index to find the chunk blocks that may contain an identifier, such as a
+ * UUID, or a metadata pair. The index covers the whole segment, so one cached lookup serves all row
+ * groups.
+ *
+ * A "scheme" is a rule for finding identifiers in text and hashing them to keys. A key maps to a
+ * slot in one of the index's pages, which lists the blocks for that slot. A block's coverage flags
+ * say under which schemes it was indexed.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { IndexAccess, RowSet } from "../../ports/chunk-index.ts";
@@ -65,13 +70,17 @@ export class IdIndex {
     flag: number,
     access: IndexAccess,
   ): Promise<RowSet> {
-    const found = await this.#sections.cached(`ids ${alternatives.join(" ")}`, access, async () => {
-      const lists = await Promise.all(
-        alternatives.map((keys) => this.#blocksWithAll(keys, access)),
-      );
-      const value = new Set(lists.flat());
-      return { value, bytes: 32 * value.size };
-    });
+    const found = await this.#sections.loadCached(
+      `ids ${alternatives.join(" ")}`,
+      access,
+      async () => {
+        const lists = await Promise.all(
+          alternatives.map((keys) => this.#findBlocksWithAllKeys(keys, access)),
+        );
+        const value = new Set(lists.flat());
+        return { value, bytes: 32 * value.size };
+      },
+    );
     if (found.size === 0 && (group.coverage & flag) === flag) return "none";
     const { blockRows, coverage } = this.#footer;
     let bitmap: Int32Array | undefined;
@@ -83,12 +92,14 @@ export class IdIndex {
     return bitmap ?? "none";
   }
 
-  async #blocksWithAll(keys: readonly number[], access: IndexAccess): Promise<number[]> {
+  async #findBlocksWithAllKeys(keys: readonly number[], access: IndexAccess): Promise<number[]> {
     const { firstPage, pages, slotsPerPage } = this.#footer.directory.ids;
     if (pages === 0) return [];
     const slots = keys.map((key) => keySlot(key, pages * slotsPerPage));
     const loaded = await Promise.all(
-      slots.map((slot) => this.#sections.raw(firstPage + Math.floor(slot / slotsPerPage), access)),
+      slots.map((slot) =>
+        this.#sections.readRaw(firstPage + Math.floor(slot / slotsPerPage), access),
+      ),
     );
     const blocksAt = (index: number) =>
       findBlocks(loaded[index]!, slots[index]! % slotsPerPage, this.#footer.blockRows.length);
@@ -101,6 +112,10 @@ export class IdIndex {
   }
 }
 
+/**
+ * Returns the blocks listed for a slot. A page stores the gaps between its sorted entries, each of
+ * which is `slot * blockCount + block`.
+ */
 function findBlocks(page: Uint8Array, slot: number, blockCount: number): number[] {
   const cursor = new ByteCursor(page);
   const count = cursor.uvarint();

@@ -56,10 +56,12 @@ const ARRAY = 3;
 const NUMBER_BYTES = new Uint8Array(256);
 for (const char of "0123456789+-.eE") NUMBER_BYTES[char.charCodeAt(0)] = 1;
 
+/** A sequence of nested keys that has occurred in some line. */
 interface Path {
   readonly keys: readonly string[];
   /** The field number for each of TYPES, or -1. */
   readonly fields: number[];
+  /** The keys seen in objects at this path. */
   members: KeyTable | undefined;
   /** The last row that contained this path, used to detect duplicate keys. */
   lastRow: number;
@@ -72,7 +74,7 @@ export class JsonShapes {
   /** Path IDs by decoded path, since differently escaped keys can denote the same path. */
   readonly #pathIds = new Map<string, number>();
   readonly #budget = newKeyBudget();
-  readonly #root = this.#newTable([]);
+  readonly #root = this.#createKeyTable([]);
   /** The offset just after the most recently scanned value. */
   #valueEnd = 0;
 
@@ -85,6 +87,9 @@ export class JsonShapes {
     return this.#paths.length === MAX_KEYS || this.shapes.isFull;
   }
 
+  /**
+   * Records `text[start, end)` as the next row. `view` must be a view of the same bytes as `text`.
+   */
   addLine(text: Uint8Array, view: DataView, start: number, end: number): void {
     this.shapes.endRow(this.#scanLine(text, start, end), view);
   }
@@ -117,20 +122,20 @@ export class JsonShapes {
     return VALID;
   }
 
-  #scanMember(keys: KeyTable, text: Uint8Array, quote: number, end: number): number {
-    if (text[quote] !== QUOTE) return OBJECT_ERROR;
-    let key = keys.predict(text, quote + 1, end, QUOTE);
+  #scanMember(keys: KeyTable, text: Uint8Array, quoteOffset: number, end: number): number {
+    if (text[quoteOffset] !== QUOTE) return OBJECT_ERROR;
+    let key = keys.predict(text, quoteOffset + 1, end, QUOTE);
     if (key === undefined) {
-      const closing = stringEnd(text, quote + 1, end);
+      const closing = stringEnd(text, quoteOffset + 1, end);
       if (closing === NO_END) return MALFORMED;
-      key = keys.find(text, quote + 1, closing < 0 ? ~closing : closing);
+      key = keys.find(text, quoteOffset + 1, closing < 0 ? ~closing : closing);
     }
     if (key.isInvalid) return ESCAPE_ERROR;
     if (!key.wanted) return NO_SHAPE;
     const path = this.#paths[key.id]!;
     if (path.lastRow === this.shapes.row) return NO_SHAPE;
     path.lastRow = this.shapes.row;
-    let at = skipSpace(text, quote + key.bytes.length + 2, end);
+    let at = skipSpace(text, quoteOffset + key.bytes.length + 2, end);
     if (at >= end || text[at] !== COLON) return MALFORMED;
     at = skipSpace(text, at + 1, end);
     return at < end ? this.#scanValue(path, text, at, end) : MALFORMED;
@@ -158,7 +163,7 @@ export class JsonShapes {
       const valueEnd = blockEnd(text, start, end);
       if (valueEnd < 0) return OBJECT_ERROR;
       if (this.#addField(path, OBJECT, 0, 0, 0) !== VALID) return NO_SHAPE;
-      path.members ??= this.#newTable(path.keys);
+      path.members ??= this.#createKeyTable(path.keys);
       const outcome = this.#scanObject(path.members, text, start + 1, valueEnd);
       return outcome === VALID && this.#valueEnd === valueEnd ? VALID : NO_SHAPE;
     }
@@ -177,25 +182,26 @@ export class JsonShapes {
     type: number,
     start: number,
     end: number,
-    form: number,
+    escapeForm: number,
   ): number {
     if (fields[type]! < 0) {
       const column = type === SCALAR ? this.#columns.create(keys.join("_")) : -1;
       fields[type] = this.shapes.defineField({ path: keys, type: TYPES[type]!, column });
     }
-    return this.shapes.addField(fields[type]!, start, end, form) ? VALID : NO_SHAPE;
+    return this.shapes.addField(fields[type]!, start, end, escapeForm) ? VALID : NO_SHAPE;
   }
 
-  #newTable(parent: readonly string[]): KeyTable {
+  #createKeyTable(parent: readonly string[]): KeyTable {
     return new KeyTable((bytes): Key => {
       const key = unescapeText(bytes, 0, bytes.length);
       // U+FFFD may stand for any invalid byte, so such a key has no exact path.
-      const id = key === undefined || key.includes("\ufffd") ? -1 : this.#pathId([...parent, key]);
+      const id =
+        key === undefined || key.includes("\ufffd") ? -1 : this.#internPath([...parent, key]);
       return { bytes, id, wanted: id >= 0, isInvalid: key === undefined, inner: undefined };
     }, this.#budget);
   }
 
-  #pathId(keys: readonly string[]): number {
+  #internPath(keys: readonly string[]): number {
     const name = JSON.stringify(keys);
     const existing = this.#pathIds.get(name);
     if (existing !== undefined) return existing;

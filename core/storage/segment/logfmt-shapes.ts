@@ -21,6 +21,7 @@ const LOOSE = 1;
 
 const BACKSLASH = 0x5c;
 const UNDERSCORE = 0x5f;
+/** Maps each ASCII byte to itself if it is valid in a label name, and to `_` otherwise. */
 const SANITIZED = Uint8Array.from({ length: 128 }, (_, byte) =>
   /\w/.test(String.fromCharCode(byte)) ? byte : UNDERSCORE,
 );
@@ -37,8 +38,8 @@ export class LogfmtShapes {
    * Field numbers by name hash, so that words without a value can be looked up without allocating a
    * string.
    */
-  readonly #fields = new Map<number, number>();
-  readonly #bareWords = new IntList();
+  readonly #fieldsByHash = new Map<number, number>();
+  readonly #bareWordHashes = new IntList();
 
   constructor(columns: FieldColumns) {
     this.#columns = columns;
@@ -49,6 +50,10 @@ export class LogfmtShapes {
     return this.#names.length === MAX_KEYS || this.shapes.isFull;
   }
 
+  /**
+   * Records `text[start, end)` as the next row. `view` must be a view of the same bytes as `text`.
+   * A line without `=` has no fields and is not scanned.
+   */
   addLine(text: Uint8Array, view: DataView, start: number, end: number, hasEquals: boolean): void {
     this.shapes.endRow(hasEquals ? this.#scanLine(text, start, end) : LOOSE, view);
   }
@@ -59,22 +64,22 @@ export class LogfmtShapes {
     let variant = STRICT;
     scanner.start(text, start, end);
     this.#keys.restart();
-    this.#bareWords.length = 0;
+    this.#bareWordHashes.length = 0;
     while (scanner.next()) {
       if (scanner.error !== undefined) variant = LOOSE;
       else if (scanner.valueStart === scanner.keyEnd) {
         variant = LOOSE;
         if (!this.#addBareWord(text, scanner.keyStart, scanner.keyEnd)) return NO_SHAPE;
-      } else if (!this.#addPair(text, row)) return NO_SHAPE;
+      } else if (!this.#tryAddPair(text, row)) return NO_SHAPE;
     }
-    for (let at = 0; at < this.#bareWords.length; at++) {
-      const field = this.#fields.get(this.#bareWords.values[at]!);
+    for (let at = 0; at < this.#bareWordHashes.length; at++) {
+      const field = this.#fieldsByHash.get(this.#bareWordHashes.values[at]!);
       if (field !== undefined && this.#lastRows[field] === row) return NO_SHAPE;
     }
     return variant;
   }
 
-  #addPair(text: Uint8Array, row: number): boolean {
+  #tryAddPair(text: Uint8Array, row: number): boolean {
     const { keyStart, keyEnd, valueStart, valueEnd, escaped } = this.#scanner;
     const { id } = this.#keys.find(text, keyStart, keyEnd);
     if (id < 0 || this.#lastRows[id] === row) return false;
@@ -91,26 +96,27 @@ export class LogfmtShapes {
   /** Records a word that has no value. Returns false if it is an invalid key. */
   #addBareWord(text: Uint8Array, start: number, end: number): boolean {
     if (isAscii(text, start, end)) {
-      this.#bareWords.push(hashName(text, start, end));
+      this.#bareWordHashes.push(hashName(text, start, end));
       return true;
     }
     const { name, isInvalid } = logfmtKey(text.subarray(start, end));
-    this.#bareWords.push(hashName(utf8(name), 0, name.length));
+    this.#bareWordHashes.push(hashName(utf8(name), 0, name.length));
     return !isInvalid;
   }
 
   #newKey(bytes: Uint8Array): Key {
     const { name, isInvalid } = logfmtKey(bytes);
-    const id = isInvalid || name === "" || name.length > MAX_KEY_BYTES ? -1 : this.#fieldId(name);
+    const id =
+      isInvalid || name === "" || name.length > MAX_KEY_BYTES ? -1 : this.#internField(name);
     return { bytes, id, wanted: id >= 0, isInvalid, inner: undefined };
   }
 
-  #fieldId(name: string): number {
+  #internField(name: string): number {
     const hash = hashName(utf8(name), 0, name.length);
-    const existing = this.#fields.get(hash);
+    const existing = this.#fieldsByHash.get(hash);
     if (existing !== undefined) return this.#names[existing] === name ? existing : -1;
     if (this.#names.length === MAX_KEYS) return -1;
-    this.#fields.set(hash, this.#names.push(name) - 1);
+    this.#fieldsByHash.set(hash, this.#names.push(name) - 1);
     return this.shapes.defineField({ name, column: this.#columns.create(name) });
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Collects the structured metadata of one row group of an index segment. Each pair is stored in its
- * name's column if the size limits allow; otherwise its hash goes into the ID index, so that it can
- * still be searched.
+ * Collects the structured metadata of one row group (the lines of consecutive chunks) of an index
+ * segment. Each name-value pair is stored in its name's column if the size limits allow. Otherwise
+ * its hash goes into the ID index, which maps hashes to blocks, so that it can still be searched.
+ * Incoming names and values are "symbols": indexes into their chunk's string table.
  */
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block } from "../../model/block.ts";
@@ -26,10 +27,10 @@ export class MetadataBuilder {
   isComplete = true;
   /** Whether every name without a column is already in the normalized form that queries use. */
   isOverflowNormalized = true;
-  readonly #ids: IdIndexBuilder;
+  readonly #idIndex: IdIndexBuilder;
   readonly #buffer = new TextBuffer();
   /** The segment-wide block number of each row. */
-  readonly #blocks = new IntList();
+  readonly #blockByRow = new IntList();
   #symbols: readonly string[] | undefined;
   /** Caches the column and hash of each name, indexed by symbol. */
   #symbolNames: (NameEntry | undefined)[] = [];
@@ -40,12 +41,12 @@ export class MetadataBuilder {
   #symbolValues = new Int32Array(0);
 
   constructor(ids: IdIndexBuilder) {
-    this.#ids = ids;
+    this.#idIndex = ids;
   }
 
-  addBlock({ rows, metadata }: Block, block: number): void {
-    const firstRow = this.#blocks.length;
-    for (let row = 0; row < rows; row++) this.#blocks.push(block);
+  addBlock({ rows, metadata }: Block, blockNumber: number): void {
+    const firstRow = this.#blockByRow.length;
+    for (let row = 0; row < rows; row++) this.#blockByRow.push(blockNumber);
     if (metadata === undefined) return;
     const { symbols, firsts, pairs } = metadata;
     if (symbols !== this.#symbols) {
@@ -63,21 +64,21 @@ export class MetadataBuilder {
   }
 
   /** Moves the values that `keptIds` leaves out of a column to the id index. */
-  hashDropped(name: string, keptIds: Int32Array): void {
+  indexDroppedValues(name: string, keptIds: Int32Array): void {
     const { rows, ids, values } = this.columns.get(name)!;
     const nameHash = hashString(name);
     for (let at = 0; at < keptIds.length; at++) {
       const id = ids.values[at]!;
       if (id === keptIds[at]) continue;
-      this.#addKey(nameHash, values.hashes[id]!, rows.values[at]!);
+      this.#addToIdIndex(nameHash, values.hashes[id]!, rows.values[at]!);
     }
   }
 
   #addPair(symbols: readonly string[], row: number, name: number, value: number): void {
     const { column, hash } = (this.#symbolNames[name] ??= this.#resolveName(symbols[name] ?? ""));
     const text = symbols[value] ?? "";
-    if (column === undefined || this.#isRepeated(column, hash, row)) {
-      this.#addKey(hash, hashString(text, this.#buffer), row);
+    if (column === undefined || this.#evictIfRepeated(column, hash, row)) {
+      this.#addToIdIndex(hash, hashString(text, this.#buffer), row);
       return;
     }
     const cache = this.#symbolValues;
@@ -88,7 +89,7 @@ export class MetadataBuilder {
     const size = this.#buffer.encode(text);
     const id = column.intern(this.#buffer.view, 0, size, VERBATIM);
     column.add(row, id);
-    if (id === NO_VALUE) this.#addKey(hash, hashBytes(this.#buffer.view, 0, size), row);
+    if (id === NO_VALUE) this.#addToIdIndex(hash, hashBytes(this.#buffer.view, 0, size), row);
     else {
       cache[2 * value] = name + 1;
       cache[2 * value + 1] = id;
@@ -96,17 +97,17 @@ export class MetadataBuilder {
   }
 
   /** Whether the row has the name already. If so, its earlier value moves to the id index. */
-  #isRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
+  #evictIfRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
     const last = rows.length - 1;
     if (last < 0 || rows.values[last] !== row) return false;
     const earlier = ids.values[last]!;
-    if (earlier !== NO_VALUE) this.#addKey(nameHash, values.hashes[earlier]!, row);
+    if (earlier !== NO_VALUE) this.#addToIdIndex(nameHash, values.hashes[earlier]!, row);
     ids.values[last] = NO_VALUE;
     return true;
   }
 
-  #addKey(nameHash: number, valueHash: number, row: number): void {
-    this.#ids.add(pairKey(nameHash, valueHash), this.#blocks.values[row]!);
+  #addToIdIndex(nameHash: number, valueHash: number, row: number): void {
+    this.#idIndex.add(pairKey(nameHash, valueHash), this.#blockByRow.values[row]!);
   }
 
   #resolveName(name: string): NameEntry {

@@ -1,7 +1,11 @@
 /**
  * Encodes and decodes posting lists: the sorted numbers of the rows that contain a term. A list is
- * stored as gaps between rows, as runs of consecutive rows, or as a bitmap, whichever is smallest.
- * See FORMAT.md.
+ * stored as gaps between rows, as runs of consecutive rows, or as a bitmap, whichever is estimated
+ * to be smallest.
+ *
+ * A list starts with two varints: its first row, and `4 * count + mode`, where the count is that of
+ * its gaps, runs or bitmap words. Gaps and runs use exponential-Golomb codes, whose parameter
+ * ("order") is chosen per list. See FORMAT.md.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -27,7 +31,7 @@ export class PostingsEncoder {
   /** Writes `rows[from, end)`: at least one row, strictly ascending. */
   write(out: ByteWriter, rows: Int32Array, from: number, end: number): void {
     const count = end - from - 1;
-    const runs = this.#measure(rows, from, end);
+    const runs = this.#computeGapsAndRuns(rows, from, end);
     const gaps = chooseOrder(this.#gaps, count);
     const runGaps = chooseOrder(this.#runGaps, runs - 1);
     const runLengths = chooseOrder(this.#runLengths, runs);
@@ -57,7 +61,7 @@ export class PostingsEncoder {
   /**
    * Computes the gaps and runs of a list into the scratch arrays, and returns the number of runs.
    */
-  #measure(rows: Int32Array, from: number, end: number): number {
+  #computeGapsAndRuns(rows: Int32Array, from: number, end: number): number {
     let run = 0;
     let length = 0;
     for (let at = from + 1; at < end; at++) {

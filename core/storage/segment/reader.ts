@@ -1,4 +1,8 @@
-/** Opens a stored index segment and finds chunks in it. */
+/**
+ * Opens a stored index segment, a file that indexes the lines of many chunks. Opening reads only
+ * the footer, which lists the chunks. Each indexed chunk is a range of rows in a row group, whose
+ * data is fetched on demand.
+ */
 import type { Digests } from "../../model/digests.ts";
 import type { IndexAccess, IndexedChunk } from "../../ports/chunk-index.ts";
 import type { SegmentChunkRef } from "./chunk-table.ts";
@@ -6,7 +10,7 @@ import { decodeFooter, type Footer, readFooterSize } from "./footer.ts";
 import { GroupReader } from "./group-reader.ts";
 import { IdIndex } from "./id-index.ts";
 import type { SegmentSource } from "./section-reader.ts";
-import { damageError, readExactly, SectionReader } from "./section-reader.ts";
+import { createDamageError, readExactly, SectionReader } from "./section-reader.ts";
 
 const GUESSED_FOOTER_BYTES = 64 << 10;
 
@@ -20,7 +24,7 @@ export async function openSegment(source: SegmentSource, access: IndexAccess): P
     const { footer, memoryBytes } = await decodeFooter(stored, source.size, source.codecs);
     return new Segment(source, footer, memoryBytes);
   } catch (error) {
-    throw damageError(source, "footer", error);
+    throw createDamageError(source, "footer", error);
   }
 }
 
@@ -43,6 +47,7 @@ export class Segment {
     this.memoryBytes = memoryBytes;
   }
 
+  /** Locates a chunk's rows. Returns undefined if the segment does not index that chunk. */
   find(fingerprint: bigint, ref: SegmentChunkRef): IndexedChunk | undefined {
     const { chunks } = this.#footer;
     const at = chunks.find(fingerprint, ref);

@@ -54,8 +54,15 @@ export class SectionReader {
     this.#offsets = offsets;
   }
 
-  /** Concurrent callers share one call of `load`. Failures are not cached. */
-  cached<T>(name: string | number, access: IndexAccess, load: () => Promise<Sized<T>>): Promise<T> {
+  /**
+   * Returns the value cached under `name`, loading it on a miss. Concurrent callers share one load,
+   * and failures are not cached.
+   */
+  loadCached<T>(
+    name: string | number,
+    access: IndexAccess,
+    load: () => Promise<Sized<T>>,
+  ): Promise<T> {
     if (access.signal?.aborted) return Promise.reject(access.signal.reason);
     const { cache, id } = this.#source;
     const key = `${id}#${name}`;
@@ -70,8 +77,8 @@ export class SectionReader {
   }
 
   /** Reads a section that is stored uncompressed. */
-  raw(section: number, access: IndexAccess): Promise<Uint8Array> {
-    return this.cached(section, access, async () => {
+  readRaw(section: number, access: IndexAccess): Promise<Uint8Array> {
+    return this.loadCached(section, access, async () => {
       // A view would keep the whole coalesced range in memory.
       const value = new Uint8Array(await this.#read(section, access));
       return { value, bytes: value.length };
@@ -79,12 +86,12 @@ export class SectionReader {
   }
 
   /** Reads a compressed section, and caches the result of calling `decode` on its parts. */
-  decoded<T>(
+  readDecoded<T>(
     section: number,
     access: IndexAccess,
     decode: (parts: Uint8Array[]) => Sized<T>,
   ): Promise<T> {
-    return this.cached(section, access, async () => {
+    return this.loadCached(section, access, async () => {
       const stored = await this.#read(section, access);
       try {
         return decode(await decodeParts(stored, this.#source.codecs));
@@ -154,13 +161,17 @@ export class SectionReader {
   }
 
   #reportDamage(offset: number, cause: unknown): Corrupt {
-    const error = damageError(this.#source, `section at ${offset}`, cause);
+    const error = createDamageError(this.#source, `section at ${offset}`, cause);
     this.#source.onDamage?.(error);
     return error;
   }
 }
 
-export function damageError({ id }: SegmentSource, location: string, cause: unknown): Corrupt {
+export function createDamageError(
+  { id }: SegmentSource,
+  location: string,
+  cause: unknown,
+): Corrupt {
   const reason = cause instanceof Error ? cause.message : cause;
   return new Corrupt(`index segment ${id}: ${location}: ${reason}`, { cause });
 }
@@ -173,5 +184,5 @@ export async function readExactly(
 ): Promise<Uint8Array> {
   const bytes = await source.read(offset, length, access);
   if (bytes.length === length) return bytes;
-  throw damageError(source, `range at ${offset}`, `got ${bytes.length} of ${length} bytes`);
+  throw createDamageError(source, `range at ${offset}`, `got ${bytes.length} of ${length} bytes`);
 }

@@ -1,4 +1,8 @@
-/** Collects the sections of a segment and lays them out so that related ones are adjacent. */
+/**
+ * Assembles an index segment file from its sections: checksummed byte ranges that each hold one
+ * column or index page. Sections are sorted by kind and name, so that a query can fetch related
+ * ones in one request. Call `add` for each, then `layOut`, then `write`.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -33,6 +37,7 @@ export class Section {
     this.bytes = bytes;
   }
 
+  /** Makes the footer's JSON refer to this section by its number. */
   toJSON(): number {
     return this.number;
   }

@@ -1,6 +1,11 @@
 /**
- * Collects, encodes and decodes a row group's shapes for one parser. A shape is the list of fields
- * that the parser finds in a line.
+ * Records what one parser (JSON or logfmt) finds in each log line of an index segment's row group.
+ * A line's "shape" is its list of fields, without their values, plus a "variant": the outcome of
+ * parsing, such as an error. Lines share few shapes, so each row stores only a shape code, and the
+ * values go into one column per field. Code 0 means that queries must parse the line themselves.
+ *
+ * A parser calls `defineField` once for each distinct field. For each line it calls `addField` per
+ * value, and then `endRow`.
  */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { Shapes } from "../../ports/chunk-index.ts";
@@ -57,10 +62,10 @@ export class ShapesBuilder<
   readonly #codes = new IntList();
   #totalFields = 0;
   /** The current line: its variant and fields, and the start, end and form of each value. */
-  readonly #line = new Uint16Array(1 + MAX_LINE_FIELDS);
-  readonly #lineView = new DataView(this.#line.buffer);
+  readonly #currentShape = new Uint16Array(1 + MAX_LINE_FIELDS);
+  readonly #currentShapeView = new DataView(this.#currentShape.buffer);
   readonly #values = new Int32Array(3 * (1 + MAX_LINE_FIELDS));
-  #size = 1;
+  #currentShapeLength = 1;
 
   constructor(columns: FieldColumns, variants: readonly Omit<Shape, "fields">[]) {
     this.#columns = columns;
@@ -81,11 +86,14 @@ export class ShapesBuilder<
     return this.#fields.push(field) - 1;
   }
 
-  /** Adds a field to the current line. False if it has too many. */
+  /**
+   * Adds a field whose value is at [start, end) to the current line. `form` says how the value is
+   * escaped. Returns false if the line has too many fields.
+   */
   addField(field: number, start: number, end: number, form: number): boolean {
-    const at = this.#size++;
+    const at = this.#currentShapeLength++;
     if (at > MAX_LINE_FIELDS) return false;
-    this.#line[at] = field;
+    this.#currentShape[at] = field;
     this.#values[3 * at] = start;
     this.#values[3 * at + 1] = end;
     this.#values[3 * at + 2] = form;
@@ -98,26 +106,26 @@ export class ShapesBuilder<
    */
   endRow(variant: number, text: DataView): void {
     const { row } = this;
-    const code = variant < 0 ? NO_SHAPE : this.#shapeCode(variant);
+    const code = variant < 0 ? NO_SHAPE : this.#internShape(variant);
     const values = this.#values;
-    for (let at = 1; code !== NO_SHAPE && at < this.#size; at++) {
-      const column = this.#fieldColumns[this.#line[at]!];
+    for (let at = 1; code !== NO_SHAPE && at < this.#currentShapeLength; at++) {
+      const column = this.#fieldColumns[this.#currentShape[at]!];
       column?.add(
         row,
         column.intern(text, values[3 * at]!, values[3 * at + 1]!, values[3 * at + 2]!),
       );
     }
     this.#codes.push(code);
-    this.#size = 1;
+    this.#currentShapeLength = 1;
   }
 
-  #shapeCode(variant: number): number {
-    this.#line[0] = variant;
-    const id = this.#interner.intern(this.#lineView, 0, 2 * this.#size, 0);
+  #internShape(variant: number): number {
+    this.#currentShape[0] = variant;
+    const id = this.#interner.intern(this.#currentShapeView, 0, 2 * this.#currentShapeLength, 0);
     if (id < this.#shapes.length) return id + 1;
     if (this.isFull) return NO_SHAPE;
-    this.#totalFields += this.#size;
-    return this.#shapes.push(Array.from(this.#line.subarray(0, this.#size)));
+    this.#totalFields += this.#currentShapeLength;
+    return this.#shapes.push(Array.from(this.#currentShape.subarray(0, this.#currentShapeLength)));
   }
 
   encode(): Uint8Array[] {

@@ -1,4 +1,8 @@
-/** Tests the stored format of index segments, using a fixture of format version 1. */
+/**
+ * Tests compatibility with index segments that are already stored, using a fixture of format
+ * version 1. A change to a hash function or the tokenizer would pass round-trip tests, but lose
+ * matches in existing segments.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -9,8 +13,6 @@ import { openSegment } from "./reader.ts";
 import { binaryText, compareFields, hasRow, searchChecker } from "./testing/compare.ts";
 import { access, indexChunks, memorySource } from "./testing/segments.ts";
 
-// Tests compatibility with index segments that are already stored. A change to a hash function or
-// the tokenizer would pass round-trip tests, but lose matches in existing segments.
 test("a stored segment of version 1 gives correct results", async () => {
   const bytes = readFileSync(
     new URL("../../../fixtures/segment/version-1.segment", import.meta.url),

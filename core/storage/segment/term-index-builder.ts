@@ -1,10 +1,11 @@
 /**
- * Builds a row group's term index: a dictionary of terms (see terms.ts) and the list of rows that
- * contain each.
+ * Builds the inverted index for one row group (the lines of consecutive chunks) of an index
+ * segment. It consists of a dictionary of terms, which are runs of letters, spaces and common
+ * punctuation, and for each term a posting list of the rows that contain it.
  *
  * If the index would exceed its size budget, rare terms are split into words. If it is still too
- * large, rare words are moved to a Bloom filter. Special marker terms record the affected rows, so
- * that searches treat them as possible matches.
+ * large, rare words are moved to a Bloom filter. Reserved "marker" terms record the affected rows,
+ * so that searches treat them as possible matches.
  */
 import { hexValue } from "../../lib/bytes/ascii.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
@@ -58,7 +59,7 @@ export class TermIndexBuilder implements TermSink {
   #rowEnds = new IntList();
   /** By term: the last row that had it, plus one, and the number of rows that have it. */
   #lastRows = new Int32Array(1024);
-  #counts = new Int32Array(1024);
+  #rowCounts = new Int32Array(1024);
   /** The current line. */
   #text: Uint8Array = new Uint8Array(0);
   #view = toDataView(this.#text);
@@ -72,14 +73,16 @@ export class TermIndexBuilder implements TermSink {
     }
   }
 
-  /** Returns the union of the classes of the line's bytes. */
+  /**
+   * Indexes `text[start, end)` as the next row, and returns the union of its bytes' class flags.
+   */
   addLine(text: Uint8Array, view: DataView, start: number, end: number): number {
     this.#text = text;
     this.#view = view;
     this.#lineStart = start;
     this.#lineEnd = end;
     const seen = findTerms(text, start, end, this);
-    if ((seen & SPECIAL) !== 0) this.#markSpecial(text, start, end);
+    if ((seen & SPECIAL) !== 0) this.#markFoldingAndEscapes(text, start, end);
     this.#rowEnds.push(this.#occurrences.length);
     return seen;
   }
@@ -90,17 +93,17 @@ export class TermIndexBuilder implements TermSink {
    */
   addTerm(start: number, end: number, classes: number): void {
     if ((classes & NON_HEX) === 0) {
-      this.#add(MARKERS.hex);
+      this.#addOccurrence(MARKERS.hex);
       return;
     }
     const text = this.#text;
     const from = start > this.#lineStart ? skipHexWord(text, start, 1) : start;
     const to = end < this.#lineEnd ? skipHexWord(text, end - 1, -1) + 1 : end;
-    if (to - from < end - start) this.#add(MARKERS.hex);
-    this.#add(this.#terms.intern(this.#view, from, to, 0));
+    if (to - from < end - start) this.#addOccurrence(MARKERS.hex);
+    this.#addOccurrence(this.#terms.intern(this.#view, from, to, 0));
   }
 
-  #markSpecial(text: Uint8Array, start: number, end: number): void {
+  #markFoldingAndEscapes(text: Uint8Array, start: number, end: number): void {
     for (let at = start; at + 1 < end; at++) {
       const byte = text[at]!;
       if ((CLASSES[byte]! & SPECIAL) === 0) continue;
@@ -109,24 +112,24 @@ export class TermIndexBuilder implements TermSink {
         (byte === 0xc5 && next === 0xbf) ||
         (byte === 0xe2 && next === 0x84 && text[at + 2] === 0xaa)
       ) {
-        this.#add(MARKERS.folding);
+        this.#addOccurrence(MARKERS.folding);
       } else if (next === 0x75 && at + 6 <= end && text[at + 2] === 0x30 && text[at + 3] === 0x30) {
         const char = (16 * hexValue(text[at + 4]!) + hexValue(text[at + 5]!)) & 0xff;
         if (char === 0x3a || (CLASSES[char]! & (ALPHANUMERIC | CONNECTOR)) !== 0)
-          this.#add(MARKERS.escaped);
+          this.#addOccurrence(MARKERS.escaped);
       }
     }
   }
 
-  #add(term: number): void {
-    if (term >= this.#counts.length) {
-      this.#counts = growArray(this.#counts);
+  #addOccurrence(term: number): void {
+    if (term >= this.#rowCounts.length) {
+      this.#rowCounts = growArray(this.#rowCounts);
       this.#lastRows = growArray(this.#lastRows);
     }
     const stamp = this.#rowEnds.length + 1;
     if (this.#lastRows[term] === stamp) return;
     this.#lastRows[term] = stamp;
-    this.#counts[term]!++;
+    this.#rowCounts[term]!++;
     this.#occurrences.push(term);
   }
 
@@ -137,12 +140,12 @@ export class TermIndexBuilder implements TermSink {
     if (this.#findRareThreshold(dictionaryBudget, postingsBudget) > 0) {
       // Half of the dictionary is left for the words that splitting adds.
       this.#replaceRare(this.#findRareThreshold(dictionaryBudget / 2, postingsBudget), (term) =>
-        this.#split(term),
+        this.#splitIntoWords(term),
       );
-      const rareRowsMax = this.#findRareThreshold(dictionaryBudget, postingsBudget);
-      if (rareRowsMax > 0) {
-        filter = this.#buildFilter(rareRowsMax, FILTER_SHARE * lineBytes);
-        this.#replaceRare(rareRowsMax, () => this.#add(MARKERS.dropped));
+      const rareThreshold = this.#findRareThreshold(dictionaryBudget, postingsBudget);
+      if (rareThreshold > 0) {
+        filter = this.#buildFilter(rareThreshold, FILTER_SHARE * lineBytes);
+        this.#replaceRare(rareThreshold, () => this.#addOccurrence(MARKERS.dropped));
       }
     }
     return { ...this.#encode(), filter };
@@ -153,16 +156,16 @@ export class TermIndexBuilder implements TermSink {
    * the terms that occur in at most that many rows.
    */
   #findRareThreshold(dictionaryBudget: number, postingsBudget: number): number {
-    for (let rareRowsMax = 0; ; rareRowsMax = 2 * rareRowsMax + 1) {
+    for (let rareThreshold = 0; ; rareThreshold = 2 * rareThreshold + 1) {
       let textBytes = 0;
       let postingBits = 0;
       for (let term = MARKER_COUNT; term < this.#terms.count; term++) {
-        const count = this.#counts[term]!;
-        if (count <= rareRowsMax) continue;
+        const count = this.#rowCounts[term]!;
+        if (count <= rareThreshold) continue;
         textBytes += this.#terms.size(term) + TERM_OVERHEAD;
         postingBits += count * (1 + Math.clz32(count) - Math.clz32(this.#rowEnds.length));
       }
-      if (textBytes <= dictionaryBudget && postingBits <= 8 * postingsBudget) return rareRowsMax;
+      if (textBytes <= dictionaryBudget && postingBits <= 8 * postingsBudget) return rareThreshold;
     }
   }
 
@@ -170,30 +173,30 @@ export class TermIndexBuilder implements TermSink {
    * Rebuilds the occurrence lists, calling `replace` instead of adding each term whose row count is
    * at or below the threshold.
    */
-  #replaceRare(rareRowsMax: number, replace: (term: number) => void): void {
+  #replaceRare(rareThreshold: number, replace: (term: number) => void): void {
     const occurrences = this.#occurrences.values;
     const rowEnds = this.#rowEnds.view();
-    const counts = this.#counts;
+    const counts = this.#rowCounts;
     this.#occurrences = new IntList();
     this.#rowEnds = new IntList();
-    this.#counts = new Int32Array(counts.length);
+    this.#rowCounts = new Int32Array(counts.length);
     this.#lastRows.fill(0);
     for (let row = 0, at = 0; row < rowEnds.length; row++) {
       for (; at < rowEnds[row]!; at++) {
         const term = occurrences[at]!;
-        if (term < MARKER_COUNT || counts[term]! > rareRowsMax) this.#add(term);
+        if (term < MARKER_COUNT || counts[term]! > rareThreshold) this.#addOccurrence(term);
         else replace(term);
       }
       this.#rowEnds.push(this.#occurrences.length);
     }
   }
 
-  #split(term: number): void {
+  #splitIntoWords(term: number): void {
     const { bytes, view, offsets } = this.#terms;
     findWords(bytes, offsets[term]!, offsets[term + 1]!, (start, end) => {
       const isWhole = end - start === this.#terms.size(term);
-      if (!isWhole) this.#add(MARKERS.split);
-      this.#add(isWhole ? term : this.#terms.intern(view, start, end, 0));
+      if (!isWhole) this.#addOccurrence(MARKERS.split);
+      this.#addOccurrence(isWhole ? term : this.#terms.intern(view, start, end, 0));
     });
   }
 
@@ -201,12 +204,12 @@ export class TermIndexBuilder implements TermSink {
    * Builds the Bloom filter of rare words. Returns an empty one if the budget allows under two bits
    * per gram, which would be useless.
    */
-  #buildFilter(rareRowsMax: number, budget: number): Uint8Array {
+  #buildFilter(rareThreshold: number, budget: number): Uint8Array {
     const { view, offsets, count } = this.#terms;
     const dropped = new IntList();
     let grams = 0;
     for (let term = MARKER_COUNT; term < count; term++) {
-      if (this.#counts[term] === 0 || this.#counts[term]! > rareRowsMax) continue;
+      if (this.#rowCounts[term] === 0 || this.#rowCounts[term]! > rareThreshold) continue;
       dropped.push(term);
       grams += Math.max(0, this.#terms.size(term) - FILTER_GRAM + 1);
     }
@@ -218,7 +221,7 @@ export class TermIndexBuilder implements TermSink {
 
   #encode(): Omit<EncodedTerms, "filter"> {
     const { bytes, offsets, count } = this.#terms;
-    const ends = startOffsets(this.#counts, count);
+    const ends = startOffsets(this.#rowCounts, count);
     const rows = invert(this.#occurrences.view(), this.#rowEnds.view(), ends);
     const postings = new PostingPages(rows, this.#rowEnds.length);
     const text = new ByteWriter();
@@ -226,7 +229,7 @@ export class TermIndexBuilder implements TermSink {
     const addressDeltas = new IntList();
     let markers = 0;
     for (let term = 0, previous = 0; term < count; term++) {
-      const rowCount = this.#counts[term]!;
+      const rowCount = this.#rowCounts[term]!;
       if (rowCount === 0 && term >= MARKER_COUNT) continue;
       if (rowCount > 0 && term < MARKER_COUNT) markers |= 1 << term;
       writeCodePoints(text, bytes, offsets[term]!, offsets[term + 1]!);

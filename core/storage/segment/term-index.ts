@@ -1,7 +1,12 @@
 /**
- * Searches a row group's term index for a substring. The search string is split into terms by the
- * same rule as the lines (see terms.ts), and each is looked up as a substring of the dictionary.
- * The result is the rows that certainly match and those that possibly match.
+ * Searches the inverted index of a segment's row group for a substring. Its dictionary holds terms
+ * (runs of letters, spaces and common punctuation), each with a posting list of the rows that
+ * contain it. The search string is split into phrases by the same rule as the lines, and each
+ * phrase is looked up as a substring of the dictionary.
+ *
+ * The result is the rows that certainly match and those that possibly match. To save space, the
+ * builder splits or omits some terms, and lists the affected rows under reserved "marker" terms.
+ * Such rows may match without being found in the dictionary.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
@@ -22,7 +27,9 @@ interface Dictionary {
   /** Every term, followed by a newline, with one character per byte. */
   readonly text: string;
   lowerText?: string;
+  /** The end offset of each term in `text`. */
   readonly ends: Uint32Array;
+  /** The location of each term's posting list: `page * PAGE_BYTES + offset`. */
   readonly addresses: Uint32Array;
 }
 
@@ -51,7 +58,7 @@ export class TermIndex {
         if (!skipHex || (classes & NON_HEX) !== 0) terms.push(literal.subarray(start, end));
       },
     });
-    const phrases = longest(terms);
+    const phrases = takeLongest(terms);
     if (phrases[0]?.length === literal.length)
       return await this.#searchPhrase(literal, ignoreCase, access);
     const matches = await Promise.all(
@@ -64,9 +71,9 @@ export class TermIndex {
   }
 
   /** Returns the rows that have one of the MARKERS. */
-  async marked(marker: number, access: IndexAccess): Promise<RowSet> {
+  async rowsWithMarker(marker: number, access: IndexAccess): Promise<RowSet> {
     if (!this.#hasMarker(marker)) return "none";
-    const { addresses } = await this.#dictionary(access);
+    const { addresses } = await this.#loadDictionary(access);
     return await this.#readPostings([addresses[marker]!], access);
   }
 
@@ -88,11 +95,11 @@ export class TermIndex {
     const relevantMarkers: number[] = [MARKERS.split, MARKERS.dropped];
     if (isHex(words[0]!) || isHex(words.at(-1)!)) relevantMarkers.push(MARKERS.hex);
     const wordsToCheck = relevantMarkers.some((marker) => this.#hasMarker(marker))
-      ? longest(words)
+      ? takeLongest(words)
       : [];
     const [certain, marked, matches] = await Promise.all([
       this.#rowsContaining(phrase, ignoreCase, access),
-      Promise.all(relevantMarkers.map((marker) => this.marked(marker, access))),
+      Promise.all(relevantMarkers.map((marker) => this.rowsWithMarker(marker, access))),
       Promise.all(wordsToCheck.map((word) => this.#searchWord(word, ignoreCase, access))),
     ]);
     const candidates = matches
@@ -103,7 +110,7 @@ export class TermIndex {
 
   async #searchWord(word: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
     const lookups = [this.#rowsContaining(word, ignoreCase, access)];
-    if (isHex(word)) lookups.push(this.marked(MARKERS.hex, access));
+    if (isHex(word)) lookups.push(this.rowsWithMarker(MARKERS.hex, access));
     if (this.#hasMarker(MARKERS.dropped)) lookups.push(this.#searchDropped(word, access));
     const sets = await Promise.all(lookups);
     return { certain: sets[0]!, possible: sets.reduce(union) };
@@ -112,10 +119,10 @@ export class TermIndex {
   async #searchDropped(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
     const { gramFilter } = this.#group;
     if (gramFilter !== null && word.length >= FILTER_GRAM) {
-      if (!mayHaveGrams(await this.#sections.raw(gramFilter, access), toDataView(word)))
+      if (!mayHaveGrams(await this.#sections.readRaw(gramFilter, access), toDataView(word)))
         return "none";
     }
-    return await this.marked(MARKERS.dropped, access);
+    return await this.rowsWithMarker(MARKERS.dropped, access);
   }
 
   async #rowsContaining(
@@ -124,7 +131,7 @@ export class TermIndex {
     access: IndexAccess,
   ): Promise<RowSet> {
     return await this.#readPostings(
-      findLists(await this.#dictionary(access), needle, ignoreCase),
+      findPostingAddresses(await this.#loadDictionary(access), needle, ignoreCase),
       access,
     );
   }
@@ -140,15 +147,15 @@ export class TermIndex {
     const bitmap = newBitmap(rows);
     await Promise.all(
       Array.from(offsetsByPage, async ([page, offsets]) => {
-        const bytes = await this.#sections.raw(postings[page]!, access);
+        const bytes = await this.#sections.readRaw(postings[page]!, access);
         for (const offset of offsets) addPostings(bitmap, bytes, offset);
       }),
     );
     return bitmap;
   }
 
-  #dictionary(access: IndexAccess): Promise<Dictionary> {
-    return this.#sections.decoded(this.#group.terms, access, (parts) => {
+  #loadDictionary(access: IndexAccess): Promise<Dictionary> {
+    return this.#sections.readDecoded(this.#group.terms, access, (parts) => {
       const text = fromUtf8(parts[0]!);
       const ends = sumPlanes(parts, 1);
       const addresses = sumPlanes(parts, 1 + PLANES, ends.length);
@@ -158,7 +165,11 @@ export class TermIndex {
 }
 
 /** The posting list addresses of the terms that contain the needle. */
-function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boolean): number[] {
+function findPostingAddresses(
+  dictionary: Dictionary,
+  needle: Uint8Array,
+  ignoreCase: boolean,
+): number[] {
   const { ends, addresses } = dictionary;
   // All characters are below U+0100, so toLowerCase() preserves offsets and maps no other character
   // to an ASCII letter.
@@ -176,7 +187,7 @@ function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boole
   return lists;
 }
 
-function longest(runs: readonly Uint8Array[]): Uint8Array[] {
+function takeLongest(runs: readonly Uint8Array[]): Uint8Array[] {
   return [...runs].sort((a, b) => b.length - a.length).slice(0, MAX_LOOKUPS);
 }
 

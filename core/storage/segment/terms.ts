@@ -70,7 +70,7 @@ export const MARKERS = {
   dropped: 2,
   /** The line has U+212A or U+017F, which fold to ASCII letters. */
   folding: 3,
-  /** See `RowGroup.escapedRows`. */
+  /** The line has a `\u` escape of a character that can occur in a field name. */
   escaped: 4,
 } as const;
 export const MARKER_COUNT = 5;
@@ -85,6 +85,7 @@ export const PAGE_BYTES = 1 << 15;
 export const FILTER_GRAM = 5;
 const FILTER_HASHES = 3;
 
+/** Adds every gram of the word `text[start, end)` to the Bloom filter. */
 export function addGrams(filter: Uint8Array, text: DataView, start: number, end: number): void {
   for (let at = start; at + FILTER_GRAM <= end; at++) {
     let hash = hashGram(text, at, FILTER_GRAM);
@@ -94,6 +95,7 @@ export function addGrams(filter: Uint8Array, text: DataView, start: number, end:
   }
 }
 
+/** Returns false only if `word` is not a substring of any word in the Bloom filter. */
 export function mayHaveGrams(filter: Uint8Array, word: DataView): boolean {
   for (let at = 0; at + FILTER_GRAM <= word.byteLength; at++) {
     let hash = hashGram(word, at, FILTER_GRAM);

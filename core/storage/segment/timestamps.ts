@@ -30,9 +30,10 @@ export function blockTimestamps(all: readonly Block[]): Timestamps | undefined {
   const offsets = new Uint32Array(count);
   let at = 0;
   for (const { rows, times } of blocks) {
-    const lanes = new Int32Array(times.buffer, times.byteOffset, 2 * rows);
+    const timeWords = new Int32Array(times.buffer, times.byteOffset, 2 * rows);
     for (let row = 0; row < rows; row++) {
-      const ns = (lanes[2 * row + 1]! - baseHigh) * 2 ** 32 + ((lanes[2 * row]! >>> 0) - baseLow);
+      const ns =
+        (timeWords[2 * row + 1]! - baseHigh) * 2 ** 32 + ((timeWords[2 * row]! >>> 0) - baseLow);
       offsets[at++] = Math.ceil(ns / 1e6);
     }
   }

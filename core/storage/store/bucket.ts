@@ -1,6 +1,10 @@
 /**
- * Combines the chunk store, index and segments of one bucket. It can be written only if its schema
- * is known. If the schema spans several stores, each Bucket serves its own periods.
+ * Reads and writes the logs in one object store. It combines the chunks, the index files that map
+ * labels to chunks, and the index segments that index the lines themselves. A new chunk is first
+ * recorded in an in-memory index, the head, which `uploadIndex` writes out as index files.
+ *
+ * A bucket can be written only if its schema is known. If the schema spans several stores, each
+ * Bucket serves its own periods.
  */
 
 import { MemoryCache } from "../../lib/cache/cache.ts";
@@ -80,6 +84,7 @@ export interface BucketOptions {
 
 export class Bucket implements ChunkSink {
   readonly source: LogSource;
+  /** Creates the handle through which a query reads one stored chunk. */
   readonly span: StoreSource["span"];
   readonly schema: Schema | undefined;
   readonly objects: ObjectStore;
@@ -92,7 +97,7 @@ export class Bucket implements ChunkSink {
   readonly #options: BucketOptions;
   readonly #head = new IndexHead();
   readonly #ownsPeriod = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
-  #lastUpload = 0;
+  #lastUploadSeconds = 0;
 
   constructor(options: BucketOptions) {
     const { objects, codecs, clock, logger, limits, schema, form, cacheBytes } = options;
@@ -208,7 +213,7 @@ export class Bucket implements ChunkSink {
    */
   #nextUploadSeconds(): number {
     const seconds = Number(this.#options.clock.now() / NS_PER_SECOND);
-    this.#lastUpload = Math.max(this.#lastUpload + 1, seconds);
-    return this.#lastUpload;
+    this.#lastUploadSeconds = Math.max(this.#lastUploadSeconds + 1, seconds);
+    return this.#lastUploadSeconds;
   }
 }

@@ -9,6 +9,7 @@ interface Instruments {
   readonly clock: Clock;
 }
 
+/** Times every request except `list`. `name` is the name of the histogram. */
 export function meteredStore(
   store: ObjectStore,
   options: Instruments & { readonly name: string },
@@ -49,6 +50,10 @@ export async function countOutcome<T>(meter: Meter, name: string, run: () => T |
   }
 }
 
+/**
+ * Returns a function that runs and times one request. `emptyStatus` is the status recorded if the
+ * request returns undefined.
+ */
 function createRequestTimer(
   { meter, clock }: Instruments,
   name: string,

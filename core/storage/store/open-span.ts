@@ -1,6 +1,10 @@
 /**
- * Opens a span (a stored chunk, or in-memory blocks of one stream) as block handles that decode on
- * demand and update the query's statistics.
+ * Opens a span, which is a time range of one stream's data: either a stored chunk or blocks "held"
+ * in memory. The result is one handle per block, which decodes on demand and updates the query's
+ * statistics.
+ *
+ * A chunk may come with a `selection` that has, for each block, "all" or the positions of the rows
+ * to decode. "Symbols" are the chunk's table of metadata names and values.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -30,12 +34,15 @@ export interface OpenOptions {
   readonly stats?: ScanStats | undefined;
 }
 
-/** A corrupt chunk yields a warning and no blocks instead of failing the query. */
+/**
+ * Returns the span's block handles. A corrupt chunk yields a warning and no blocks instead of
+ * failing the query.
+ */
 export async function openSpan(data: SpanData, options: OpenOptions): Promise<BlockHandle[]> {
-  if (data.kind === "held") return data.blocks.map((block) => inMemoryHandle(block, options));
+  if (data.kind === "held") return data.blocks.map((block) => createInMemoryHandle(block, options));
   const { name } = data;
   try {
-    return chunkHandles(data, options);
+    return createChunkHandles(data, options);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     if (options.stats !== undefined) addWarning(options.stats, `chunk ${name}: ${error.message}`);
@@ -43,7 +50,7 @@ export async function openSpan(data: SpanData, options: OpenOptions): Promise<Bl
   }
 }
 
-function chunkHandles(
+function createChunkHandles(
   { name, chunk, selection }: Extract<SpanData, { kind: "chunk" }>,
   { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle[] {
@@ -57,7 +64,7 @@ function chunkHandles(
   let lookup: ReturnType<typeof openSymbols> | undefined;
   const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
     const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
-    if (rows !== "all" && rows.length <= SPARSE_SHARE * meta.rows) {
+    if (rows !== "all" && rows.length <= MAX_SPARSE_FRACTION * meta.rows) {
       lookup ??= openSymbols(chunk, table, codecs);
       const symbol = await lookup;
       return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), symbol);
@@ -89,7 +96,7 @@ function chunkHandles(
  * If at most this fraction of a block's rows is selected, symbols are decoded individually instead
  * of as a whole table.
  */
-const SPARSE_SHARE = 1 / 8;
+const MAX_SPARSE_FRACTION = 1 / 8;
 
 /** Codecs that keep only these rows of a block, and free the rest at once. */
 function withRowSelection(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): BlockCodecs {
@@ -103,7 +110,7 @@ function withRowSelection(codecs: Codecs, rows: readonly number[], chunk: Uint8A
   };
 }
 
-function inMemoryHandle(
+function createInMemoryHandle(
   block: InMemoryBlock,
   { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle {
@@ -123,7 +130,7 @@ function inMemoryHandle(
   return { minTime, maxTime, rows, bytes, read };
 }
 
-/** A corrupt block yields a warning instead of failing the query. */
+/** Reads a block. If it is corrupt, adds a query warning and returns undefined. */
 export async function readOrWarn(
   handle: BlockHandle,
   stats: ScanStats,

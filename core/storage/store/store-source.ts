@@ -40,7 +40,7 @@ const TYPICAL_KB = 1024;
  * For results with at most this many chunks, volumes use the exact sizes of small chunks. With
  * more, the index's rounding errors average out.
  */
-const EXACT_CHUNKS_MAX = 64;
+const MAX_CHUNKS_FOR_EXACT_SIZES = 64;
 
 interface StoreOptions {
   readonly chunks: ChunkStore;
@@ -76,7 +76,7 @@ export class StoreSource implements LogSource {
     }
     const pacer = new Pacer(clock, select.signal);
     const streams: StreamSpans[] = [];
-    const reader = this.#reader(select);
+    const reader = this.#createReadContext(select);
     for (const { stream, chunks } of found) {
       streams.push({ stream, spans: chunks.map((ref) => new ChunkSpan(reader, stream, ref)) });
       if (streams.length % 256 === 0) await pacer.step();
@@ -98,7 +98,7 @@ export class StoreSource implements LogSource {
 
   async volume(select: Select): Promise<StreamVolume[]> {
     let found = await this.#options.indexes.series(select, "sizes");
-    if (countChunks(found) <= EXACT_CHUNKS_MAX) {
+    if (countChunks(found) <= MAX_CHUNKS_FOR_EXACT_SIZES) {
       found = await Promise.all(found.map((series) => this.#withExactSizes(series, select)));
     }
     const window = { ...indexWindow(select), wholeKb: select.wholeKb };
@@ -111,10 +111,10 @@ export class StoreSource implements LogSource {
   /** Creates a span for a chunk, which need not be indexed yet. */
   span(select: Select, stream: StreamId, ref: ChunkRef): Span {
     if (select.stats !== undefined) select.stats.chunksRef++;
-    return new ChunkSpan(this.#reader(select), stream, ref);
+    return new ChunkSpan(this.#createReadContext(select), stream, ref);
   }
 
-  #reader(select: Select): ChunkReader {
+  #createReadContext(select: Select): ChunkReadContext {
     const averageSize = this.#averageSize;
     return { ...this.#options, select, averageSize, defaultKb: Math.ceil(averageSize.kb) };
   }
@@ -137,7 +137,7 @@ function countChunks(found: readonly IndexedSeries[]): number {
   return found.reduce((sum, { chunks }) => sum + chunks.length, 0);
 }
 
-interface ChunkReader extends StoreOptions {
+interface ChunkReadContext extends StoreOptions {
   readonly select: Select;
   /** A moving average of chunk size, used for chunks whose index records no size. */
   readonly averageSize: { kb: number };
@@ -155,10 +155,10 @@ class ChunkSpan implements StoredSpan, ChunkLocation {
   declare readonly fingerprint: bigint;
   declare readonly ref: ChunkRef;
   declare readonly index: ChunkIndex;
-  declare private readonly reader: ChunkReader;
+  declare private readonly reader: ChunkReadContext;
   declare private fetchedBytes: number;
 
-  constructor(reader: ChunkReader, stream: StreamId, ref: ChunkRef) {
+  constructor(reader: ChunkReadContext, stream: StreamId, ref: ChunkRef) {
     this.tenant = reader.select.tenant;
     this.fingerprint = stream.fingerprint;
     this.ref = ref;
@@ -167,10 +167,12 @@ class ChunkSpan implements StoredSpan, ChunkLocation {
     this.fetchedBytes = 0;
   }
 
+  /** The estimated uncompressed size. */
   get lineBytes(): number {
     return 1024 * (this.ref.entries === 0 ? this.reader.defaultKb : this.ref.kb);
   }
 
+  /** The estimated compressed size. */
   get bytes(): number {
     return (this.lineBytes / 1024) * COMPRESSED_BYTES_PER_KB;
   }

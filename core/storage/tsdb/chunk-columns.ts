@@ -5,7 +5,7 @@
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 
-const INSERTION_SORT_MAX = 16;
+const MAX_INSERTION_SORT_LENGTH = 16;
 
 export class ChunkColumns {
   count = 0;
@@ -50,7 +50,7 @@ export class ChunkColumns {
   sortUnique(): void {
     // Fast path: most series come from one file, in order already.
     if (this.#isOrdered()) return;
-    if (this.count <= INSERTION_SORT_MAX) {
+    if (this.count <= MAX_INSERTION_SORT_LENGTH) {
       this.#insertionSort();
       return;
     }

@@ -1,13 +1,21 @@
 /**
- * Encodes the chunks of one series, each as a delta from the previous chunk's end. Version 3
- * prepends a marker per page of chunks, so that readers can skip pages by time.
+ * Encodes and decodes the chunk references of one series in a TSDB index file. Each reference
+ * consists of its start (as a delta from the previous chunk's end), duration, size in KiB, entry
+ * count and checksum. Version 3 groups the references into pages, and precedes the list with a
+ * "marker" for each page. A marker holds the page's offset and time range, so that readers can skip
+ * pages.
  */
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { assert, Corrupt } from "../../model/errors.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
-import { CHUNK_BYTES_MIN, type IndexVersion, MARKERS_MIN_CHUNKS, PAGE_CHUNKS } from "./layout.ts";
+import {
+  CHUNKS_PER_PAGE,
+  type IndexVersion,
+  MIN_CHUNK_REF_BYTES,
+  MIN_CHUNKS_FOR_MARKERS,
+} from "./layout.ts";
 
 /** A half-open time range in Unix milliseconds: `fromMs` is included and `throughMs` is not. */
 export interface Window {
@@ -31,7 +39,7 @@ export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Wi
   let remaining = readCount(cursor);
   let page: PageMarker | undefined;
   if (version === 3) {
-    if (remaining >= MARKERS_MIN_CHUNKS && window !== UNBOUNDED_WINDOW) {
+    if (remaining >= MIN_CHUNKS_FOR_MARKERS && window !== UNBOUNDED_WINDOW) {
       const markers = readMarkers(cursor, remaining);
       page = markers.find((marker) => overlaps(marker, window));
       if (page === undefined) return list;
@@ -82,10 +90,10 @@ export class ChunkListWriter {
     }
     this.#list.reset();
     this.#markers.reset();
-    const pages = Math.ceil(count / PAGE_CHUNKS);
+    const pages = Math.ceil(count / CHUNKS_PER_PAGE);
     this.#markers.uvarint(pages);
-    for (let first = 0; first < count; first += PAGE_CHUNKS) {
-      const end = Math.min(first + PAGE_CHUNKS, count);
+    for (let first = 0; first < count; first += CHUNKS_PER_PAGE) {
+      const end = Math.min(first + CHUNKS_PER_PAGE, count);
       writeMarker(this.#markers, chunks, { first, end, offset: this.#list.size });
       writeList(this.#list, chunks, first, end);
     }
@@ -132,6 +140,7 @@ export function writeList(
   }
 }
 
+/** Whether a chunk, whose end is inclusive, overlaps a window, whose end is exclusive. */
 export function overlaps(chunk: Window, window: Window): boolean {
   return window.fromMs <= chunk.throughMs && window.throughMs > chunk.fromMs;
 }
@@ -141,7 +150,7 @@ function readCount(cursor: ByteCursor): number {
 }
 
 function checkedCount(cursor: ByteCursor, count: number): number {
-  if (count * CHUNK_BYTES_MIN > cursor.left) {
+  if (count * MIN_CHUNK_REF_BYTES > cursor.left) {
     throw new Corrupt(`${count} chunks claimed in ${cursor.left} bytes`);
   }
   return count;

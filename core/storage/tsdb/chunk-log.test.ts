@@ -51,7 +51,7 @@ function toChunkRefs({
   }));
 }
 
-const CHUNK = fc.record(
+const chunkArbitrary = fc.record(
   {
     fromMs: fc.integer({ min: 1_698_000_000_000, max: 1_698_000_000_009 }),
     throughMs: fc.integer({ min: 1_698_000_000_010, max: 1_698_000_000_012 }),
@@ -61,18 +61,19 @@ const CHUNK = fc.record(
   },
   { noNullPrototype: true },
 );
-const SERIES = 5;
-const STEPS = fc.array(
-  fc.tuple(fc.nat(SERIES - 1), fc.array(CHUNK, { maxLength: 4 }), fc.boolean()),
+const SERIES_COUNT = 5;
+/** Generates appends, each as a series number, its chunks, and whether to compact afterwards. */
+const stepsArbitrary = fc.array(
+  fc.tuple(fc.nat(SERIES_COUNT - 1), fc.array(chunkArbitrary, { maxLength: 4 }), fc.boolean()),
   { maxLength: 60 },
 );
 
 test("take() returns a series' chunks sorted and deduplicated, regardless of when the log was compacted", () => {
   fc.assert(
-    fc.property(STEPS, fc.integer({ min: 1, max: 400 }), (steps, openBytes) => {
+    fc.property(stepsArbitrary, fc.integer({ min: 1, max: 400 }), (steps, openBytes) => {
       const log = new ChunkLog(openBytes);
-      const records = new Float64Array(SERIES).fill(NO_RECORD);
-      const expected = Array.from({ length: SERIES }, () => new Map<string, ChunkRef>());
+      const records = new Float64Array(SERIES_COUNT).fill(NO_RECORD);
+      const expected = Array.from({ length: SERIES_COUNT }, () => new Map<string, ChunkRef>());
       const compact = () => {
         const open = [...records.keys()].filter((series) => log.isOpen(records[series]!));
         log.compact(Uint32Array.from(open), records);

@@ -16,7 +16,7 @@ import type { RawSeries } from "./series-walk.ts";
 
 const PAGE_BYTES = 256 * 1024;
 /** 7.5 MiB. The open buffer doubles when it grows, so this limit keeps it within 8 MiB. */
-const OPEN_BYTES = 15 << 19;
+const DEFAULT_MAX_OPEN_BYTES = 15 << 19;
 
 /** The offset that stands for "no record". */
 export const NO_RECORD = 0;
@@ -31,18 +31,18 @@ interface Page {
 const NO_BYTES = new Uint8Array(0);
 
 export class ChunkLog {
-  readonly #openBytes: number;
+  readonly #maxOpenBytes: number;
   readonly #pages: Page[] = [];
-  readonly #open = new ByteWriter();
+  readonly #openBuffer = new ByteWriter();
   /** The log offset of the open buffer. Offsets start at 1, because 0 is NO_RECORD. */
-  #start = 1;
+  #openBufferStart = 1;
   readonly #columns = new ChunkColumns();
   /** Scratch space for the record offsets of the series being read. */
   readonly #offsets: number[] = [];
 
   /** `openBytes` is the size at which the open buffer needs compacting. */
-  constructor(openBytes = OPEN_BYTES) {
-    this.#openBytes = openBytes;
+  constructor(openBytes = DEFAULT_MAX_OPEN_BYTES) {
+    this.#maxOpenBytes = openBytes;
   }
 
   /**
@@ -51,32 +51,34 @@ export class ChunkLog {
    */
   append(previousRecord: number, { bytes, chunksAt, end, count }: RawSeries): number {
     if (count === 0) return previousRecord;
-    const at = this.#start + this.#open.size;
-    this.#open.uvarint(previousRecord === NO_RECORD ? 0 : at - previousRecord);
-    this.#open.uvarint(count);
-    this.#open.slice(bytes, chunksAt, end);
+    const at = this.#openBufferStart + this.#openBuffer.size;
+    this.#openBuffer.uvarint(previousRecord === NO_RECORD ? 0 : at - previousRecord);
+    this.#openBuffer.uvarint(count);
+    this.#openBuffer.slice(bytes, chunksAt, end);
     return at;
   }
 
   get isFull(): boolean {
-    return this.#open.size >= this.#openBytes;
+    return this.#openBuffer.size >= this.#maxOpenBytes;
   }
 
   get isCompacted(): boolean {
-    return this.#open.size === 0;
+    return this.#openBuffer.size === 0;
   }
 
+  /** Whether the record at this offset is still in the open buffer. */
   isOpen(record: number): boolean {
-    return record >= this.#start;
+    return record >= this.#openBufferStart;
   }
 
   /**
-   * Moves the open buffer into pages, combining each series' open records into one. Series are
-   * written in the given order, and `records` is updated with their new offsets.
+   * Moves the open buffer into pages, combining each series' open records into one. `series` lists
+   * the series numbers in the order to write them. `records` maps a series number to the offset of
+   * its newest record, and is updated in place.
    */
   compact(series: Uint32Array, records: Float64Array): void {
     // New pages start after the open buffer, whose offsets the chains still use.
-    let start = this.#start + this.#open.size;
+    let start = this.#openBufferStart + this.#openBuffer.size;
     const page = new ByteWriter(PAGE_BYTES);
     let count = 0;
     const flushPage = () => {
@@ -86,20 +88,20 @@ export class ChunkLog {
       page.reset();
     };
     // The cursor is reused, since one per series would double the work.
-    const cursor = new ByteCursor(this.#open.view());
-    for (const number of series) {
+    const cursor = new ByteCursor(this.#openBuffer.view());
+    for (const seriesNumber of series) {
       const at = start + page.size;
-      const previousRecord = this.#readOpen(records[number]!, cursor);
+      const previousRecord = this.#readOpen(records[seriesNumber]!, cursor);
       page.uvarint(previousRecord === NO_RECORD ? 0 : at - previousRecord);
       page.uvarint(this.#columns.count);
       writeList(page, this.#columns);
-      records[number] = at;
+      records[seriesNumber] = at;
       count++;
       if (page.size >= PAGE_BYTES) flushPage();
     }
     if (count > 0) flushPage();
-    this.#start = start;
-    this.#open.reset();
+    this.#openBufferStart = start;
+    this.#openBuffer.reset();
   }
 
   /**
@@ -133,7 +135,7 @@ export class ChunkLog {
     const offsets = this.#offsets;
     let at = record;
     while (this.isOpen(at)) {
-      cursor.at = at - this.#start;
+      cursor.at = at - this.#openBufferStart;
       at = readPreviousOffset(cursor, at);
       offsets.push(cursor.at);
     }

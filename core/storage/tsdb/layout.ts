@@ -21,11 +21,11 @@ export const LIST_ALIGN = 4;
  * The number of chunks per page that the version 3 writer uses. Readers take the count from each
  * page's marker.
  */
-export const PAGE_CHUNKS = 16;
+export const CHUNKS_PER_PAGE = 16;
 /** A reader uses page markers to skip pages only if a series has at least this many chunks. */
-export const MARKERS_MIN_CHUNKS = 64;
+export const MIN_CHUNKS_FOR_MARKERS = 64;
 /** A chunk takes at least four varints and a checksum. */
-export const CHUNK_BYTES_MIN = 8;
+export const MIN_CHUNK_REF_BYTES = 8;
 
 /** The sampling interval of the fingerprint table, in series. */
 export const FINGERPRINT_STEP = 1024;
@@ -35,4 +35,4 @@ export const LABEL_INDEX_KEYS = 1;
 export const POSTINGS_KEYS = 2;
 
 /** Largest index file that we hold in memory, decompressed. */
-export const INDEX_SIZE_MAX = 2 ** 31 - 1;
+export const MAX_INDEX_SIZE = 2 ** 31 - 1;

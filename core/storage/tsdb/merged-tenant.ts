@@ -1,6 +1,8 @@
 /**
- * Accumulates one tenant's series while index files are merged, combining duplicates. To save
- * memory, labels are stored as string IDs in typed arrays, and chunks in a ChunkLog.
+ * Accumulates one tenant's series while index files are merged, combining duplicates. Series are
+ * numbered in order of first appearance, and a hash table finds them by fingerprint. To save
+ * memory, labels are stored as string IDs in typed arrays. Chunk references go into a ChunkLog,
+ * which links the records of each series, so only the offset of the newest record is kept here.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
@@ -10,14 +12,14 @@ import type { RawSeries } from "./series-walk.ts";
 export class MergedTenant {
   /** The strings by ID; append-only and shared by all tenants. */
   readonly texts: readonly string[];
-  readonly #log = new ChunkLog();
+  readonly #chunkLog = new ChunkLog();
   #count = 0;
   #fingerprintHigh = new Uint32Array(256);
   #fingerprintLow = new Uint32Array(256);
   /** Series s has the labels `#pairs[2 * #firsts[s]]` up to `#pairs[2 * #firsts[s + 1]]`. */
   #firsts = new Uint32Array(257);
   #pairs = new Uint32Array(2048);
-  #records = new Float64Array(256);
+  #newestRecords = new Float64Array(256);
   /** Open addressing by fingerprint: the number of a series plus one, 0 for a free slot. */
   #slots = new Uint32Array(1024);
 
@@ -30,12 +32,13 @@ export class MergedTenant {
   }
 
   /**
-   * Adds a series' chunks. A series is identified by its fingerprint and its `count` label pairs.
+   * Adds the chunks of `raw` to its series. `pairs` starts with the series' `count` labels, as
+   * alternating name and value IDs.
    */
   add(raw: RawSeries, pairs: Uint32Array, count: number): void {
     const series = this.#findOrAdd(raw, pairs, count);
-    this.#records[series] = this.#log.append(this.#records[series]!, raw);
-    if (this.#log.isFull) this.#compactLog();
+    this.#newestRecords[series] = this.#chunkLog.append(this.#newestRecords[series]!, raw);
+    if (this.#chunkLog.isFull) this.#compactLog();
   }
 
   getFingerprint(series: number): bigint {
@@ -48,13 +51,13 @@ export class MergedTenant {
   }
 
   /**
-   * Removes a series' chunks, sorted and deduplicated. Calling in fingerprint order frees memory
-   * progressively.
+   * Moves a series' chunks into `chunks`, sorted and deduplicated. Calling in fingerprint order
+   * frees memory progressively.
    */
   takeChunks(series: number, chunks: ChunkColumns): void {
-    if (!this.#log.isCompacted) this.#compactLog();
-    this.#log.take(this.#records[series]!, chunks);
-    this.#records[series] = NO_RECORD;
+    if (!this.#chunkLog.isCompacted) this.#compactLog();
+    this.#chunkLog.take(this.#newestRecords[series]!, chunks);
+    this.#newestRecords[series] = NO_RECORD;
   }
 
   #compactLog(): void {
@@ -63,11 +66,11 @@ export class MergedTenant {
     const series = new Uint32Array(this.#count);
     let count = 0;
     for (let number = 0; number < this.#count; number++) {
-      if (this.#log.isOpen(this.#records[number]!)) series[count++] = number;
+      if (this.#chunkLog.isOpen(this.#newestRecords[number]!)) series[count++] = number;
     }
     const ordered = series.subarray(0, count);
     ordered.sort((a, b) => high[a]! - high[b]! || low[a]! - low[b]!);
-    this.#log.compact(ordered, this.#records);
+    this.#chunkLog.compact(ordered, this.#newestRecords);
   }
 
   #findOrAdd(raw: RawSeries, pairs: Uint32Array, count: number): number {
@@ -107,7 +110,7 @@ export class MergedTenant {
     this.#fingerprintLow[series] = low;
     this.#pairs.set(pairs.subarray(0, 2 * count), 2 * first);
     this.#firsts[series + 1] = first + count;
-    this.#records[series] = NO_RECORD;
+    this.#newestRecords[series] = NO_RECORD;
     return series;
   }
 
@@ -115,7 +118,7 @@ export class MergedTenant {
     if (this.#count >= this.#fingerprintHigh.length) {
       this.#fingerprintHigh = growArray(this.#fingerprintHigh);
       this.#fingerprintLow = growArray(this.#fingerprintLow);
-      this.#records = growArray(this.#records);
+      this.#newestRecords = growArray(this.#newestRecords);
       this.#firsts = growArray(this.#firsts);
     }
     const end = 2 * (this.#firsts[this.#count - 1]! + count);

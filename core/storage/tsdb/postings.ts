@@ -1,6 +1,8 @@
 /**
- * The inverted index from label pairs to series. The offset table is sorted by name and value
- * bytes, and lists are read on demand. The first entry, with an empty name, lists every series.
+ * Reads the inverted index of a TSDB file. For each label name and value, a "postings list" holds
+ * the ascending references of the series that have that label. An offset table, sorted by name and
+ * value bytes, locates the lists, which are read on demand. Its first entry has an empty name and
+ * lists every series.
  */
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -11,10 +13,10 @@ import { readSection } from "./section.ts";
 import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
 /** The smallest table entry: one byte each for the key count, two string lengths and an offset. */
-const ENTRY_BYTES_MIN = 4;
+const MIN_ENTRY_BYTES = 4;
 
 /** The memory per entry: two 32-bit value offsets and a 64-bit list offset. */
-const ENTRY_HELD_BYTES = 16;
+const MEMORY_PER_ENTRY = 16;
 
 /** The entries of one label name: `first` up to, not including, `end`. */
 interface NameEntries {
@@ -36,7 +38,7 @@ export class Postings {
    */
   readonly #valueStarts: Uint32Array;
   readonly #valueEnds: Uint32Array;
-  readonly #listsAt: Float64Array;
+  readonly #listOffsets: Float64Array;
 
   /** Takes the payload of the postings offset table. */
   constructor(bytes: Uint8Array, table: ByteCursor) {
@@ -44,12 +46,12 @@ export class Postings {
     this.#base = table.at;
     this.#texts = new TextRegion(bytes, table.at, table.end);
     const count = table.u32();
-    if (count * ENTRY_BYTES_MIN > table.left) {
+    if (count * MIN_ENTRY_BYTES > table.left) {
       throw new Corrupt(`${count} postings claimed in ${table.left} bytes`);
     }
     this.#valueStarts = new Uint32Array(count);
     this.#valueEnds = new Uint32Array(count);
-    this.#listsAt = new Float64Array(count);
+    this.#listOffsets = new Float64Array(count);
     this.#readTable(table, count);
   }
 
@@ -57,7 +59,7 @@ export class Postings {
   get heldBytes(): number {
     let texts = 0;
     for (const { values } of this.#names.values()) texts += values?.length ?? 0;
-    const columns = ENTRY_HELD_BYTES * this.#listsAt.length;
+    const columns = MEMORY_PER_ENTRY * this.#listOffsets.length;
     return columns + texts * (SLICE_BYTES + 8) + this.#texts.heldBytes;
   }
 
@@ -94,13 +96,13 @@ export class Postings {
       else high = middle;
     }
     if (low === entries.end || this.#compareValue(low, target) !== 0) return NO_REFS;
-    return this.#read(low);
+    return this.#readList(low);
   }
 
   /** The series with the value at this index of `values(name)`. */
   listAt(name: string, index: number): Refs {
     const entries = this.#names.get(name);
-    return entries === undefined ? NO_REFS : this.#read(entries.first + index);
+    return entries === undefined ? NO_REFS : this.#readList(entries.first + index);
   }
 
   /** Every series of the file. */
@@ -134,7 +136,7 @@ export class Postings {
       this.#valueStarts[entry] = table.at - this.#base;
       table.skip(valueSize);
       this.#valueEnds[entry] = table.at - this.#base;
-      this.#listsAt[entry] = table.uvarint();
+      this.#listOffsets[entry] = table.uvarint();
     }
     if (table.left > 0) throw new Corrupt(`${table.left} bytes after ${count} postings`);
   }
@@ -156,8 +158,8 @@ export class Postings {
     return size - target.length;
   }
 
-  #read(entry: number): Refs {
-    const payload = readSection(this.#bytes, this.#listsAt[entry]!, "postings list");
+  #readList(entry: number): Refs {
+    const payload = readSection(this.#bytes, this.#listOffsets[entry]!, "postings list");
     const count = payload.u32();
     if (4 * count !== payload.left) {
       throw new Corrupt(`${count} series claimed in ${payload.left} bytes of postings`);

@@ -1,6 +1,8 @@
 /**
- * Reads an in-memory index file, resolving matchers to series and chunks. Shared tables are
- * verified on open; series and postings lists are verified when read.
+ * Reads a TSDB index file held in memory, resolving label matchers to series and their chunks. The
+ * file has a table of label strings ("symbols"), the series in fingerprint order, and for each
+ * label a "postings list" of references to the series that have it. Shared tables are verified on
+ * open; series and postings lists are verified when read.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
@@ -125,10 +127,10 @@ export class IndexReader {
   select(matchers: readonly CompiledMatcher[]): Refs {
     const { refs, untested } = select(this.#postings, matchers);
     if (untested.length === 0) return refs;
-    const cursor = this.#cursor();
+    const cursor = this.#createCursor();
     return refs.filter((reference) => {
       cursor.seek(reference);
-      return cursor.passes(untested);
+      return cursor.matches(untested);
     });
   }
 
@@ -138,7 +140,7 @@ export class IndexReader {
    */
   seriesCache(bytesMax: number, omittedLabel?: string): SeriesCache {
     const isFull = (bytes: number) => this.heldBytes + bytes >= bytesMax;
-    return new SeriesCache(this.#cursor(), this.#symbols, { isFull, omittedLabel });
+    return new SeriesCache(this.#createCursor(), this.#symbols, { isFull, omittedLabel });
   }
 
   /** Reads every series and postings list, and throws Corrupt if any is damaged. */
@@ -160,7 +162,7 @@ export class IndexReader {
     { shard }: SeriesOptions,
   ): Generator<SeriesCursor, void> {
     const refs = this.select(matchers);
-    const cursor = this.#cursor();
+    const cursor = this.#createCursor();
     if (shard === undefined) {
       for (const reference of refs) {
         cursor.seek(reference);
@@ -179,7 +181,7 @@ export class IndexReader {
     }
   }
 
-  #cursor(): SeriesCursor {
+  #createCursor(): SeriesCursor {
     return new SeriesCursor(this.bytes, this.#toc, this.version, this.#symbols);
   }
 
@@ -189,7 +191,7 @@ export class IndexReader {
   #verifyVersion(): void {
     const [first] = this.#postings.all();
     if (first === undefined) return;
-    const cursor = this.#cursor();
+    const cursor = this.#createCursor();
     cursor.seek(first);
     cursor.labels();
     cursor.chunks(UNBOUNDED_WINDOW);

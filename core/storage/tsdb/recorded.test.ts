@@ -22,14 +22,16 @@ const VECTORS: Record<"v2" | "v3" | "v3-pages", string> = JSON.parse(
   readFileSync(join(FIXTURES, "vectors.json"), "utf8"),
 );
 
-const A = { labels: createLabels({ app: "a", env: "x" }), fingerprint: 0x4b4cfa794560761cn };
-const B = { labels: createLabels({ app: "b" }), fingerprint: 0x2051f58e9c6d0d02n };
+const SERIES_A = { labels: createLabels({ app: "a", env: "x" }), fingerprint: 0x4b4cfa794560761cn };
+const SERIES_B = { labels: createLabels({ app: "b" }), fingerprint: 0x2051f58e9c6d0d02n };
 const A_CHUNKS = [
-  ref(1700000000000, 1700000001000, 0xdeadbeef, 3, 10),
-  ref(1700000000500, 1700000000600, 0x01020304, 1, 200),
+  createChunkRef(1700000000000, 1700000001000, 0xdeadbeef, 3, 10),
+  createChunkRef(1700000000500, 1700000000600, 0x01020304, 1, 200),
 ];
-const B_CHUNKS = [ref(1700000002000, 1700000003000, 5, 0, 1)];
-const PAGES = Array.from({ length: 18 }, (_, i) => ref(1000 + 10 * i, 1015 + 10 * i, i, i, 2));
+const B_CHUNKS = [createChunkRef(1700000002000, 1700000003000, 5, 0, 1)];
+const MULTI_PAGE_CHUNKS = Array.from({ length: 18 }, (_, i) =>
+  createChunkRef(1000 + 10 * i, 1015 + 10 * i, i, i, 2),
+);
 
 test("IndexReader reads the test vectors recorded from Loki", () => {
   for (const version of [2, 3] as const) {
@@ -40,13 +42,13 @@ test("IndexReader reads the test vectors recorded from Loki", () => {
     assert.deepEqual(
       [...reader.wholeSeries()],
       [
-        { ...B, chunks: B_CHUNKS },
-        { ...A, chunks: A_CHUNKS },
+        { ...SERIES_B, chunks: B_CHUNKS },
+        { ...SERIES_A, chunks: A_CHUNKS },
       ],
     );
   }
   const pages = IndexReader.open(fromHex(VECTORS["v3-pages"]));
-  assert.deepEqual([...pages.wholeSeries()][0]?.chunks, PAGES);
+  assert.deepEqual([...pages.wholeSeries()][0]?.chunks, MULTI_PAGE_CHUNKS);
 });
 
 test("IndexWriter reproduces the test vectors recorded from Loki", () => {
@@ -55,29 +57,32 @@ test("IndexWriter reproduces the test vectors recorded from Loki", () => {
     write(writer);
     assert.equal(toHex(writer.finish()), VECTORS[name], name);
   };
-  const both = (writer: IndexWriter) => {
-    writer.add(A.labels, A.fingerprint, A_CHUNKS);
-    writer.add(B.labels, B.fingerprint, B_CHUNKS);
+  const addBothSeries = (writer: IndexWriter) => {
+    writer.add(SERIES_A.labels, SERIES_A.fingerprint, A_CHUNKS);
+    writer.add(SERIES_B.labels, SERIES_B.fingerprint, B_CHUNKS);
   };
-  check("v2", both);
-  check("v3", both);
-  check("v3-pages", (writer) => writer.add(createLabels({ a: "b" }), 0x608891b6a4fd3588n, PAGES));
+  check("v2", addBothSeries);
+  check("v3", addBothSeries);
+  check("v3-pages", (writer) =>
+    writer.add(createLabels({ a: "b" }), 0x608891b6a4fd3588n, MULTI_PAGE_CHUNKS),
+  );
   // Order and repetition of what is added make no difference.
   check("v2", (writer) => {
-    writer.add(B.labels, B.fingerprint, B_CHUNKS);
-    for (const chunk of A_CHUNKS.toReversed()) writer.add(A.labels, A.fingerprint, [chunk]);
-    both(writer);
+    writer.add(SERIES_B.labels, SERIES_B.fingerprint, B_CHUNKS);
+    for (const chunk of A_CHUNKS.toReversed())
+      writer.add(SERIES_A.labels, SERIES_A.fingerprint, [chunk]);
+    addBothSeries(writer);
   });
 });
 
 test("IndexWriter reproduces the recorded index files byte for byte", () => {
-  const files = indexFiles(join(FIXTURES, "recorded"));
+  const files = listIndexFiles(join(FIXTURES, "recorded"));
   assert.equal(files.length, 6);
   for (const file of files) checkRecorded(file);
 });
 
 test("IndexWriter reproduces the index of every recorded bucket byte for byte", () => {
-  const files = indexFiles(BUCKETS);
+  const files = listIndexFiles(BUCKETS);
   assert.ok(files.length > 0);
   for (const file of files) checkRecorded(file);
 });
@@ -106,13 +111,13 @@ function checkRecorded(path: string): void {
   }
 }
 
-function indexFiles(folder: string): string[] {
+function listIndexFiles(folder: string): string[] {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".tsdb.gz"))
     .map((path) => join(folder, path));
 }
 
-function ref(
+function createChunkRef(
   fromMs: number,
   throughMs: number,
   checksum: number,

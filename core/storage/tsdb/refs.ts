@@ -1,4 +1,7 @@
-/** Set operations on ascending lists of series references. */
+/**
+ * Set operations on ascending lists of series references, the integers that identify series within
+ * a TSDB index file.
+ */
 import { truncateArray } from "../../lib/bytes/copy.ts";
 
 export type Refs = Uint32Array;
@@ -59,16 +62,17 @@ export function lowerBound(refs: Refs, target: number, low = 0): number {
   return low;
 }
 
+/** Calls `visit` for each of `refs`, saying whether it also occurs in `among`. */
 function forEachMembership(
   refs: Refs,
   among: Refs,
   visit: (reference: number, isMember: boolean) => void,
 ) {
-  const search = among.length > BINARY_SEARCH_RATIO * refs.length;
+  const useBinarySearch = among.length > BINARY_SEARCH_RATIO * refs.length;
   let at = 0;
   for (let index = 0; index < refs.length; index++) {
     const reference = refs[index]!;
-    if (search) at = lowerBound(among, reference, at);
+    if (useBinarySearch) at = lowerBound(among, reference, at);
     else while (at < among.length && among[at]! < reference) at++;
     visit(reference, among[at] === reference);
   }

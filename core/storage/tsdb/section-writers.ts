@@ -1,4 +1,11 @@
-/** Writes the index sections before and after the series, in file order. See FORMAT.md. */
+/**
+ * Writes the sections of a TSDB index file that precede and follow the series. See FORMAT.md.
+ *
+ * "Symbols" are the sorted label names and values, which other sections refer to by number. A label
+ * pair's "rank" is its position among all pairs, sorted by name and value. A label index lists the
+ * values of one name, and a postings list the series that have one pair; each kind has a table of
+ * offsets.
+ */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { FINGERPRINT_STEP, LABEL_INDEX_KEYS, LIST_ALIGN, POSTINGS_KEYS } from "./layout.ts";
@@ -80,8 +87,8 @@ function writePostings(
   refs: Uint32Array,
   pairCount: number,
 ): Float64Array {
-  const { firsts, members } = seriesByPair(series, refs, pairCount);
-  const lists = new Float64Array(pairCount + 1);
+  const { firsts, members } = groupSeriesByPair(series, refs, pairCount);
+  const listOffsets = new Float64Array(pairCount + 1);
   const writeList = (list: Uint32Array): number => {
     pad(out, LIST_ALIGN);
     const at = out.size;
@@ -91,18 +98,18 @@ function writePostings(
     });
     return at;
   };
-  lists[0] = writeList(refs);
+  listOffsets[0] = writeList(refs);
   for (let pair = 0; pair < pairCount; pair++) {
-    lists[pair + 1] = writeList(members.subarray(firsts[pair]!, firsts[pair + 1]!));
+    listOffsets[pair + 1] = writeList(members.subarray(firsts[pair]!, firsts[pair + 1]!));
   }
-  return lists;
+  return listOffsets;
 }
 
 /**
  * Groups series by label pair with a counting sort. The series of pair p are `members[firsts[p],
  * firsts[p + 1])`, ascending.
  */
-function seriesByPair(
+function groupSeriesByPair(
   series: readonly PendingSeries[],
   refs: Uint32Array,
   pairCount: number,
@@ -121,7 +128,7 @@ function seriesByPair(
 function writeLabelIndicesTable(
   out: ByteWriter,
   names: readonly NamePairs[],
-  lists: readonly number[],
+  listOffsets: readonly number[],
   symbols: EncodedSymbols,
 ): void {
   writeSection(out, () => {
@@ -129,7 +136,7 @@ function writeLabelIndicesTable(
     names.forEach(({ nameSymbol }, index) => {
       out.uvarint(LABEL_INDEX_KEYS);
       writeSymbol(out, symbols, nameSymbol);
-      out.uvarint(lists[index]!);
+      out.uvarint(listOffsets[index]!);
     });
   });
 }
@@ -137,20 +144,20 @@ function writeLabelIndicesTable(
 function writePostingsTable(
   out: ByteWriter,
   pairs: readonly RankedPair[],
-  lists: Float64Array,
+  listOffsets: Float64Array,
   symbols: EncodedSymbols,
 ): void {
   writeSection(out, () => {
-    out.u32(lists.length);
+    out.u32(listOffsets.length);
     out.uvarint(POSTINGS_KEYS);
     out.string("");
     out.string("");
-    out.uvarint(lists[0]!);
+    out.uvarint(listOffsets[0]!);
     pairs.forEach(({ nameSymbol, valueSymbol }, rank) => {
       out.uvarint(POSTINGS_KEYS);
       writeSymbol(out, symbols, nameSymbol);
       writeSymbol(out, symbols, valueSymbol);
-      out.uvarint(lists[rank + 1]!);
+      out.uvarint(listOffsets[rank + 1]!);
     });
   });
 }
@@ -188,17 +195,17 @@ export interface TrailerContent {
 /** `base` is the file offset of `out`'s first byte, a multiple of 16. */
 export function writeTrailer(out: ByteWriter, content: TrailerContent, base = 0): void {
   const { encoded, pairs, series, refs, symbolsAt, seriesAt, fromMs, throughMs } = content;
-  const at = () => base + out.size;
-  const labelIndicesAt = at();
+  const fileOffset = () => base + out.size;
+  const labelIndicesAt = fileOffset();
   const names = groupPairsByName(pairs);
   const labelIndices = writeLabelIndices(out, names, pairs).map((offset) => base + offset);
-  const postingsAt = at();
+  const postingsAt = fileOffset();
   const postings = writePostings(out, series, refs, pairs.length).map((offset) => base + offset);
-  const labelIndicesTableAt = at();
+  const labelIndicesTableAt = fileOffset();
   writeLabelIndicesTable(out, names, labelIndices, encoded);
-  const postingsTableAt = at();
+  const postingsTableAt = fileOffset();
   writePostingsTable(out, pairs, postings, encoded);
-  const fingerprintOffsetsAt = at();
+  const fingerprintOffsetsAt = fileOffset();
   writeFingerprints(out, series, refs);
   writeToc(out, {
     symbols: symbolsAt,

@@ -13,7 +13,7 @@ import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { overlaps } from "./chunk-list.ts";
 import { IndexReader } from "./reader.ts";
-import { FINGERPRINT_MAX, getShardRange, type Shard } from "./shard.ts";
+import { getShardRange, MAX_FINGERPRINT, type Shard } from "./shard.ts";
 import { IndexWriter } from "./writer.ts";
 
 const RUNS = { seed: 20231028, numRuns: 300 };
@@ -189,7 +189,7 @@ test("a shard of a large file is found through the table of fingerprints", () =>
     [high],
   );
   assert.equal(
-    [...reader.series([], 0, 10, { shard: { low: 0n, high: FINGERPRINT_MAX } })].length,
+    [...reader.series([], 0, 10, { shard: { low: 0n, high: MAX_FINGERPRINT } })].length,
     5000,
   );
 });

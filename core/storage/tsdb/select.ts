@@ -1,4 +1,8 @@
-/** Resolves matchers to series by uniting, intersecting and subtracting postings lists. */
+/**
+ * Resolves label matchers to series by uniting, intersecting and subtracting postings lists. A
+ * postings list holds the sorted references of the series that have one label value. A matcher with
+ * literal values looks its lists up directly; any other must scan all values of its label.
+ */
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import type { Postings } from "./postings.ts";
 import { intersect, type Refs, subtract, union } from "./refs.ts";
@@ -16,18 +20,20 @@ export interface SelectedRefs {
 }
 
 /**
- * A matcher that accepts a missing label excludes series; any other includes them. Direct lookups
- * run first, since they are cheap and narrow the candidates.
+ * Returns the candidate series, and the matchers that the caller must still test on them. A matcher
+ * that accepts a missing label is applied by subtracting the series that it rejects; any other is
+ * applied by intersection. Direct intersections run first, since they are cheap and narrow the
+ * candidates.
  */
 export function select(postings: Postings, matchers: readonly CompiledMatcher[]): SelectedRefs {
   const direct = matchers.filter((matcher) => getLookupValues(matcher) !== undefined);
   const scanned = matchers.filter((matcher) => getLookupValues(matcher) === undefined);
 
   let refs: Refs | undefined;
-  const keep = direct
+  const requiredLists = direct
     .filter((matcher) => !matcher.matchesEmpty)
     .map((matcher) => lookUpPostings(postings, matcher));
-  for (const list of keep.sort((a, b) => a.length - b.length)) {
+  for (const list of requiredLists.sort((a, b) => a.length - b.length)) {
     refs = refs === undefined ? list : intersect(refs, list);
     if (refs.length === 0) return { refs, untested: [] };
   }
@@ -36,9 +42,10 @@ export function select(postings: Postings, matchers: readonly CompiledMatcher[])
   for (const matcher of scanned.sort((a, b) => Number(a.matchesEmpty) - Number(b.matchesEmpty))) {
     const count = postings.valueCount(matcher.name);
     if (refs !== undefined && refs.length * CANDIDATE_COST < count) untested.push(matcher);
-    else if (matcher.matchesEmpty) refs = subtract(refs ?? postings.all(), scan(postings, matcher));
+    else if (matcher.matchesEmpty)
+      refs = subtract(refs ?? postings.all(), scanPostings(postings, matcher));
     else {
-      const list = scan(postings, matcher);
+      const list = scanPostings(postings, matcher);
       refs = refs === undefined ? list : intersect(refs, list);
     }
   }
@@ -60,7 +67,7 @@ function lookUpPostings(postings: Postings, matcher: CompiledMatcher): Refs {
  * Unites the postings of the matching values, or of the non-matching ones if the matcher accepts a
  * missing label.
  */
-function scan(postings: Postings, matcher: CompiledMatcher): Refs {
+function scanPostings(postings: Postings, matcher: CompiledMatcher): Refs {
   const { name, matchesEmpty } = matcher;
   const lists: Refs[] = [];
   postings.values(name).forEach((value, index) => {

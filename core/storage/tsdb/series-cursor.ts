@@ -1,4 +1,8 @@
-/** A cursor over the series of an index file: seek to one, then read its labels or chunks. */
+/**
+ * A cursor over the series of a TSDB index file: seek to one, then read its labels or chunks. A
+ * series is stored as a length, a body and a checksum. The body holds the fingerprint, the labels
+ * as references into the file's string table ("symbols"), and the chunk list.
+ */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { type CompiledMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -15,22 +19,22 @@ export class SeriesCursor {
   readonly #toc: Toc;
   readonly #version: IndexVersion;
   readonly #symbols: SymbolTable;
-  readonly #head: ByteCursor;
+  readonly #sectionCursor: ByteCursor;
   /** Limited to the current series' body. */
   #body: ByteCursor;
   #fingerprint = 0n;
   /** The current series' labels, as alternating name and value symbols. */
   #pairs = new Uint32Array(64);
   #pairCount = 0;
-  #chunksAt = 0;
+  #chunksOffset = 0;
 
   constructor(bytes: Uint8Array, toc: Toc, version: IndexVersion, symbols: SymbolTable) {
     this.#bytes = bytes;
     this.#toc = toc;
     this.#version = version;
     this.#symbols = symbols;
-    this.#head = new ByteCursor(bytes, toc.series, toc.labelIndices);
-    this.#body = this.#head;
+    this.#sectionCursor = new ByteCursor(bytes, toc.series, toc.labelIndices);
+    this.#body = this.#sectionCursor;
   }
 
   get fingerprint(): bigint {
@@ -44,16 +48,16 @@ export class SeriesCursor {
     if (at < series || at >= labelIndices) {
       throw new Corrupt(`series ${reference} at ${at}, series are in ${series} to ${labelIndices}`);
     }
-    this.#head.at = at;
-    const size = this.#head.uvarint();
-    const start = this.#head.at;
+    this.#sectionCursor.at = at;
+    const size = this.#sectionCursor.uvarint();
+    const start = this.#sectionCursor.at;
     const end = start + size;
     if (end + CHECKSUM_BYTES > labelIndices) {
       throw new Corrupt(`series at ${at} claims ${size} bytes, series end at ${labelIndices}`);
     }
     verifyChecksum(this.#bytes, start, end, "series");
     this.#body = new ByteCursor(this.#bytes, start, end);
-    this.#readHead(this.#body);
+    this.#readFingerprintAndLabels(this.#body);
   }
 
   /** The labels as alternating name and value symbols. The view is valid until the next `seek`. */
@@ -74,16 +78,16 @@ export class SeriesCursor {
 
   /** The chunks that overlap the window, in the order of their start. */
   chunks(window: Window): ChunkRef[] {
-    this.#body.at = this.#chunksAt;
+    this.#body.at = this.#chunksOffset;
     return readChunks(this.#body, this.#version, window);
   }
 
   /** Whether the labels pass all matchers. */
-  passes(matchers: readonly CompiledMatcher[]): boolean {
+  matches(matchers: readonly CompiledMatcher[]): boolean {
     return matchesAll(matchers, this.labels());
   }
 
-  #readHead(body: ByteCursor): void {
+  #readFingerprintAndLabels(body: ByteCursor): void {
     this.#fingerprint = body.u64();
     const count = body.uvarint();
     if (2 * count > body.left) {
@@ -96,6 +100,6 @@ export class SeriesCursor {
       this.#pairs[index] = symbol;
     }
     this.#pairCount = count;
-    this.#chunksAt = body.at;
+    this.#chunksOffset = body.at;
   }
 }

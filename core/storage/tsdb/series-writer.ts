@@ -1,4 +1,8 @@
-/** Writes the series section of an index file. See FORMAT.md. */
+/**
+ * Writes the series section of a TSDB index file. Each series is a length, a body and a checksum.
+ * The body holds the fingerprint, the labels as indexes into the file's string table ("symbols"),
+ * and the chunk list. See FORMAT.md.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -14,7 +18,7 @@ import { pad } from "./section.ts";
 export interface PendingSeries {
   readonly pairs: Uint32Array;
   readonly fingerprint: bigint;
-  /** The upper 53 bits of the fingerprint as a double, which decides nearly every comparison. */
+  /** A fast sort key, unrelated to the ranks of pairs: the upper 53 bits of the fingerprint. */
   readonly rank: number;
 }
 
@@ -75,6 +79,10 @@ export class SeriesWriter {
   }
 }
 
+/**
+ * Writes the series in the given order. Returns their time range and their references, which are
+ * file offsets divided by the alignment.
+ */
 export function writeSeries(
   out: ByteWriter,
   version: 2 | 3,

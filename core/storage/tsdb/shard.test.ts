@@ -1,7 +1,7 @@
 /** Tests that the shards of an index cover all fingerprints without gaps or overlaps. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FINGERPRINT_MAX, getShardRange } from "./shard.ts";
+import { getShardRange, MAX_FINGERPRINT } from "./shard.ts";
 
 test("getShardRange() splits fingerprints by their upper bits", () => {
   for (const shardCount of [1, 2, 4, 1024]) {
@@ -15,6 +15,6 @@ test("getShardRange() splits fingerprints by their upper bits", () => {
       }
       next = high + 1n;
     }
-    assert.equal(next, FINGERPRINT_MAX + 1n);
+    assert.equal(next, MAX_FINGERPRINT + 1n);
   }
 });

@@ -14,14 +14,14 @@ export interface FingerprintRange {
   readonly high: bigint;
 }
 
-export const FINGERPRINT_MAX = 2n ** 64n - 1n;
+export const MAX_FINGERPRINT = 2n ** 64n - 1n;
 
 export function getShardRange({ index, of: shardCount }: Shard): FingerprintRange {
   assert(
     isPowerOfTwo(shardCount) && index >= 0 && index < shardCount,
     `shard ${index} of ${shardCount}`,
   );
-  const step = (FINGERPRINT_MAX + 1n) / BigInt(shardCount);
+  const step = (MAX_FINGERPRINT + 1n) / BigInt(shardCount);
   return { low: BigInt(index) * step, high: BigInt(index + 1) * step - 1n };
 }
 

@@ -14,7 +14,7 @@ export const TENANT_LABEL = "__loki_tenant__";
 /** The folder beside the tables where delete requests are kept. */
 export const DELETE_REQUESTS = "delete_requests";
 
-const SUFFIX = ".tsdb";
+const TSDB_SUFFIX = ".tsdb";
 /** Ends the names of compressed files. */
 export const GZIP_SUFFIX = ".gz";
 
@@ -95,18 +95,18 @@ export type IndexFileName =
 /**
  * A file name keeps this many trailing characters of the node name, which ends with its start time.
  */
-const NODE_MAX = 128;
+const MAX_NODE_NAME_LENGTH = 128;
 
 /**
  * Formats the name of an ingester's TSDB file: `<seconds>-<node>.tsdb`. The node name is sanitized,
  * because a slash would put the file in a folder that queries do not read.
  */
 export function ingesterFileName(unixSeconds: number, node: string): string {
-  return `${unixSeconds}-${sanitizeNodeName(node)}${SUFFIX}`;
+  return `${unixSeconds}-${sanitizeNodeName(node)}${TSDB_SUFFIX}`;
 }
 
 function sanitizeNodeName(node: string): string {
-  return node.replace(/[^\w.-]/g, "_").slice(-NODE_MAX);
+  return node.replace(/[^\w.-]/g, "_").slice(-MAX_NODE_NAME_LENGTH);
 }
 
 /** Formats the name of a compacted file: `<seconds>-compactor-<from>-<through>-<checksum>.tsdb`. */
@@ -115,7 +115,7 @@ export function compactedFileName(
   file: { readonly fromMs: number; readonly throughMs: number; readonly checksum: number },
 ): string {
   const { fromMs, throughMs, checksum } = file;
-  return `${unixSeconds}-compactor-${fromMs}-${throughMs}-${checksum.toString(16)}${SUFFIX}`;
+  return `${unixSeconds}-compactor-${fromMs}-${throughMs}-${checksum.toString(16)}${TSDB_SUFFIX}`;
 }
 
 /**
@@ -134,14 +134,14 @@ export function boltCompactedName(unixSeconds: number): string {
 }
 
 /** Table numbers from this value are days; as weeks they would be in the next century. */
-const DAILY_TABLE_NUMBER_MIN = 7305;
+const MIN_DAILY_TABLE_NUMBER = 7305;
 
 /**
  * Infers a table's length without a schema. BoltDB indexes had weekly tables, whose numbers would
  * be days before 1990.
  */
 export function tableDays(key: string, number: number): 1 | 7 {
-  return number < DAILY_TABLE_NUMBER_MIN && isBoltKey(key) ? 7 : 1;
+  return number < MIN_DAILY_TABLE_NUMBER && isBoltKey(key) ? 7 : 1;
 }
 
 /** Whether a key in a table's folder is that of an index file, of either kind. */
@@ -157,8 +157,8 @@ export function isBoltKey(key: string): boolean {
 /** Parses an index file name, with or without `.gz`. Returns undefined for other names. */
 export function parseFileName(name: string): IndexFileName | undefined {
   const plain = name.endsWith(GZIP_SUFFIX) ? name.slice(0, -GZIP_SUFFIX.length) : name;
-  if (!plain.endsWith(SUFFIX)) return parseBoltName(plain);
-  const stem = plain.slice(0, -SUFFIX.length);
+  if (!plain.endsWith(TSDB_SUFFIX)) return parseBoltName(plain);
+  const stem = plain.slice(0, -TSDB_SUFFIX.length);
   const compacted = /^(\d{1,19})-compactor-(\d{1,16})-(\d{1,16})-([0-9a-f]{1,8})$/.exec(stem);
   if (compacted !== null) {
     return {

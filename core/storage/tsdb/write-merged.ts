@@ -26,7 +26,10 @@ export type Sink = (piece: Uint8Array) => void | Promise<void>;
 
 const FLUSH_BYTES = 1 << 20;
 
-/** Consumes the merged chunks, freeing memory as the file grows. */
+/**
+ * Writes the index file to `sink`. This consumes the chunks of `merged`, freeing memory as the file
+ * grows.
+ */
 export async function writeIndex(
   merged: MergedTenant,
   version: 2 | 3,
@@ -72,8 +75,9 @@ export async function writeIndex(
 type RankedSeries = PendingSeries & { readonly number: number };
 
 /**
- * Sorts the contents into file order: symbols by bytes, label pairs by symbols, and series by
- * fingerprint and labels.
+ * Sorts the contents into file order: label strings ("symbols") by bytes, label pairs by symbols,
+ * and series by fingerprint and labels. Each series refers to its pairs by their sorted position
+ * ("rank").
  */
 function sortContents(merged: MergedTenant): {
   symbols: string[];

@@ -22,7 +22,7 @@ type FullSeries = PendingSeries & { readonly chunks: ChunkRef[] };
 export class IndexWriter {
   readonly #version: 2 | 3;
   readonly #series = new Map<string, FullSeries>();
-  readonly #names = new Map<string, Map<string, number>>();
+  readonly #pairIdsByLabel = new Map<string, Map<string, number>>();
   readonly #pairs: Pair[] = [];
   #finished = false;
 
@@ -83,8 +83,8 @@ export class IndexWriter {
         `label ${name} comes after ${previousName} in a series`,
       );
       previousName = name;
-      let values = this.#names.get(name);
-      if (values === undefined) this.#names.set(name, (values = new Map()));
+      let values = this.#pairIdsByLabel.get(name);
+      if (values === undefined) this.#pairIdsByLabel.set(name, (values = new Map()));
       let number = values.get(value);
       if (number === undefined) {
         number = this.#pairs.length;
@@ -96,7 +96,10 @@ export class IndexWriter {
     return numbers;
   }
 
-  /** Sorts symbols by bytes and pairs by symbols, and returns each pair's rank. */
+  /**
+   * Sorts the label strings ("symbols") by bytes and the label pairs by symbols. `rankOf` maps each
+   * pair's ID to its sorted position.
+   */
   #sortSymbols(): { symbols: string[]; pairs: RankedPair[]; rankOf: Uint32Array } {
     const texts = new Set<string>();
     for (const { name, value } of this.#pairs) texts.add(name).add(value);

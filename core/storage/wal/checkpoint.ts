@@ -7,7 +7,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { assert } from "../../model/errors.ts";
 import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { type CheckpointSeries, encodeCheckpointSeries } from "./checkpoint-record.ts";
-import { framedSizeMax, frameRecord, padPage } from "./frame.ts";
+import { frameRecord, maxFramedSize, padPage } from "./frame.ts";
 import { checkpointName, parseCheckpoint, SEGMENT_SIZE, segmentName } from "./layout.ts";
 
 /** Records are gathered until they are this large, then written together. */
@@ -78,7 +78,7 @@ class CheckpointWriter {
   }
 
   async add(record: Uint8Array): Promise<void> {
-    if (this.#offset > 0 && this.#offset + framedSizeMax(record.length) > this.#segmentSize) {
+    if (this.#offset > 0 && this.#offset + maxFramedSize(record.length) > this.#segmentSize) {
       await this.#finishSegment();
     }
     this.#file ??= await this.#nextSegment();

@@ -1,6 +1,11 @@
 /**
- * Encodes and decodes the rows of an entries record. Timestamps are deltas from the record's first
- * entry, computed in 32-bit halves because a BigInt per row would dominate the cost.
+ * Encodes and decodes the log entries ("rows") in a write-ahead log record. Each row is a timestamp
+ * delta from the record's first entry (`base`), the length-prefixed line, a count of metadata
+ * pairs, and their names and values. Deltas are computed in 32-bit halves, because a BigInt per row
+ * would dominate the cost.
+ *
+ * In memory, row i has the metadata pairs from `firsts[i]` up to `firsts[i + 1]`, each being two
+ * indexes into `symbols`.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
@@ -22,7 +27,7 @@ export class RowWriter {
 
   constructor(out: ByteWriter, base: bigint) {
     this.#out = out;
-    [this.#baseLow, this.#baseHigh] = splitLanes(base);
+    [this.#baseLow, this.#baseHigh] = splitInt64(base);
   }
 
   /**
@@ -34,15 +39,15 @@ export class RowWriter {
     if (text !== this.#text) this.#view = toDataView((this.#text = text));
     const out = this.#out;
     const delta = this.#delta;
-    const lanes = toLanes(rows.times);
-    const pairs = metadata && new PairWriter(metadata);
+    const timeWords = toLanes(rows.times);
+    const pairs = metadata && new MetadataWriter(metadata);
     const count = selection === undefined ? rows.rows : selection.length;
     out.uvarint(count);
     for (let index = 0; index < count; index++) {
       const row = selection === undefined ? index : selection[index]!;
-      const low = lanes[2 * row]!;
+      const low = timeWords[2 * row]!;
       delta[0] = low - this.#baseLow;
-      delta[1] = lanes[2 * row + 1]! - this.#baseHigh - (low < this.#baseLow ? 1 : 0);
+      delta[1] = timeWords[2 * row + 1]! - this.#baseHigh - (low < this.#baseLow ? 1 : 0);
       out.varint64From(delta, 0);
       out.uvarint(ends[row]! - starts[row]!);
       out.copy(this.#view!, starts[row]!, ends[row]!);
@@ -56,7 +61,7 @@ export class RowWriter {
  * Writes structured metadata. Each string is UTF-8-encoded once; later uses copy its bytes from
  * earlier in the output, combining adjacent strings into one copy.
  */
-class PairWriter {
+class MetadataWriter {
   readonly #column: MetadataColumn;
   /**
    * The start and end offset of each symbol in the output. The end is 0 until the symbol is first
@@ -95,17 +100,17 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
   // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
   if (count > cursor.left / 2) throw new Corrupt(`${count} entries in ${cursor.left} bytes`);
   const times = new BigInt64Array(count);
-  const lanes = toLanes(times);
+  const timeWords = toLanes(times);
   const starts = new Uint32Array(count);
   const ends = new Uint32Array(count);
-  const metadata = options.metadata ? new PairReader(count) : undefined;
-  const [baseLow, baseHigh] = splitLanes(base);
+  const metadata = options.metadata ? new MetadataReader(count) : undefined;
+  const [baseLow, baseHigh] = splitInt64(base);
 
   for (let row = 0; row < count; row++) {
-    cursor.varint64Into(lanes, row);
-    const low = lanes[2 * row]! + baseLow;
-    lanes[2 * row] = low;
-    lanes[2 * row + 1] = lanes[2 * row + 1]! + baseHigh + (low > 0xffffffff ? 1 : 0);
+    cursor.varint64Into(timeWords, row);
+    const low = timeWords[2 * row]! + baseLow;
+    timeWords[2 * row] = low;
+    timeWords[2 * row + 1] = timeWords[2 * row + 1]! + baseHigh + (low > 0xffffffff ? 1 : 0);
     const size = cursor.uvarint();
     starts[row] = cursor.at;
     cursor.skip(size);
@@ -121,7 +126,7 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
 const STRING_CACHE = new TextCache();
 
 /** Gathers the structured metadata of rows: names and values in one table of symbols. */
-class PairReader {
+class MetadataReader {
   readonly #firsts: Uint32Array;
   readonly #symbols = new Map<string, number>();
   readonly #pairs: number[] = [];
@@ -158,6 +163,6 @@ class PairReader {
   }
 }
 
-function splitLanes(value: bigint): [low: number, high: number] {
+function splitInt64(value: bigint): [low: number, high: number] {
   return [Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n))];
 }

@@ -1,7 +1,7 @@
 /** Splits write-ahead log records into checksummed fragments that never cross a page boundary. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
-import { FRAGMENT, FRAGMENT_DATA_MAX, FRAGMENT_HEADER_SIZE, PAGE_SIZE } from "./layout.ts";
+import { FRAGMENT, FRAGMENT_HEADER_SIZE, MAX_FRAGMENT_DATA, PAGE_SIZE } from "./layout.ts";
 
 /**
  * Appends a record's fragments to `out`, laid out for segment offset `offset`, and returns the next
@@ -36,8 +36,8 @@ export function padPage(out: ByteWriter, offset: number): number {
 }
 
 /** An upper bound on a record's framed size, at any offset. */
-export function framedSizeMax(size: number): number {
-  const fragments = Math.ceil(size / FRAGMENT_DATA_MAX) + 1;
+export function maxFramedSize(size: number): number {
+  const fragments = Math.ceil(size / MAX_FRAGMENT_DATA) + 1;
   return size + (fragments + 1) * FRAGMENT_HEADER_SIZE;
 }
 

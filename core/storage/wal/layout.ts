@@ -1,4 +1,8 @@
-/** File names and constants of the write-ahead log. See FORMAT.md. */
+/**
+ * File names and constants of the write-ahead log. The log is a sequence of numbered files
+ * ("segments") made of fixed-size pages. Each record is stored as one or more fragments, none of
+ * which crosses a page. See FORMAT.md.
+ */
 
 /**
  * Segments are divided into pages, so that a corrupt length loses one page instead of the segment.
@@ -9,7 +13,7 @@ export const PAGE_SIZE = 32_768;
 export const FRAGMENT_HEADER_SIZE = 7;
 
 /** The maximum data size of a fragment. */
-export const FRAGMENT_DATA_MAX = PAGE_SIZE - FRAGMENT_HEADER_SIZE;
+export const MAX_FRAGMENT_DATA = PAGE_SIZE - FRAGMENT_HEADER_SIZE;
 
 /** The size at which a new segment is started: 512 MiB. */
 export const SEGMENT_SIZE = 4 * 128 * 1024 * 1024;
@@ -18,7 +22,7 @@ export const SEGMENT_SIZE = 4 * 128 * 1024 * 1024;
  * The maximum size of a record that is written or reassembled. Loki has no limit, but its records
  * hold at most one 100 MB push or the chunks of one stream.
  */
-export const RECORD_SIZE_MAX = 256 * 1024 * 1024;
+export const MAX_RECORD_SIZE = 256 * 1024 * 1024;
 
 /** Fragment types, stored in the low three bits of a fragment's first byte. */
 export const FRAGMENT = { padding: 0, full: 1, first: 2, middle: 3, last: 4 } as const;

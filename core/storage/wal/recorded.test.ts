@@ -1,4 +1,8 @@
-/** Reads the WALs recorded from Loki (fixtures/wal) and rewrites them byte for byte. */
+/**
+ * Reads the WALs recorded from Loki (fixtures/wal) and rewrites them byte for byte. The fixtures
+ * are named after the Loki version: "291" is 2.9.1 and "37" is 3.7. A "mixed" WAL has both a
+ * checkpoint and later records.
+ */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
@@ -48,7 +52,7 @@ async function computeDigest(records: readonly WalRecord[]) {
   return { lines: lines.length, sha256 };
 }
 
-async function expected(part: "first" | "second") {
+async function readExpectedDigest(part: "first" | "second") {
   const path = new URL("../../../fixtures/wal/digests.json", import.meta.url);
   return JSON.parse(await readFile(path, "utf8"))[part];
 }
@@ -92,8 +96,8 @@ test("the entries records hold the lines that were pushed", async () => {
     const { records } = await readRecords(await recordedWal(name));
     return computeDigest(records.map(({ record }) => record));
   };
-  assert.deepEqual(await summarize("nocheckpoint-291"), await expected("first"));
-  assert.deepEqual(await summarize("mixed-291"), await expected("second"));
+  assert.deepEqual(await summarize("nocheckpoint-291"), await readExpectedDigest("first"));
+  assert.deepEqual(await summarize("mixed-291"), await readExpectedDigest("second"));
 });
 
 test("the checkpoint records hold valid streams with the expected total entry count", async () => {

@@ -62,13 +62,13 @@ async function read(disk: SimDisk) {
   return { tenants: tenants.join(" "), damage, report };
 }
 
-const S0 = "s0r0 s0r1 s0r2 s0r3";
-const S1 = "s1r0 s1r1 s1r2 s1r3";
-const S2 = "s2r0 s2r1 s2r2 s2r3";
+const SEGMENT_0_RECORDS = "s0r0 s0r1 s0r2 s0r3";
+const SEGMENT_1_RECORDS = "s1r0 s1r1 s1r2 s1r3";
+const SEGMENT_2_RECORDS = "s2r0 s2r1 s2r2 s2r3";
 
 test("replay() reads segments in order and reports totals", async () => {
   const { tenants, report } = await read(await createSegments(2, 0, 1));
-  assert.equal(tenants, `${S0} ${S1} ${S2}`);
+  assert.equal(tenants, `${SEGMENT_0_RECORDS} ${SEGMENT_1_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(report, {
     checkpoint: undefined,
     segments: 3,
@@ -94,7 +94,7 @@ test("a flipped byte loses only its record", async () => {
     return bytes;
   });
   const { tenants, damage } = await read(disk);
-  assert.equal(tenants, `${S0} s1r0 s1r1 s1r3 ${S2}`);
+  assert.equal(tenants, `${SEGMENT_0_RECORDS} s1r0 s1r1 s1r3 ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, [`corrupt 00000001 ${2 * FRAMED_RECORD_BYTES}`]);
 });
 
@@ -104,7 +104,7 @@ test("truncation inside a record loses only that record, in any segment", async 
     disk.damage(name, (bytes) => bytes.slice(0, 3 * FRAMED_RECORD_BYTES + 12));
   }
   const { tenants, damage } = await read(disk);
-  assert.equal(tenants, `${S0} s1r0 s1r1 s1r2 s2r0 s2r1 s2r2`);
+  assert.equal(tenants, `${SEGMENT_0_RECORDS} s1r0 s1r1 s1r2 s2r0 s2r1 s2r2`);
   assert.deepEqual(damage, [
     `torn 00000001 ${3 * FRAMED_RECORD_BYTES}`,
     `torn 00000002 ${3 * FRAMED_RECORD_BYTES}`,
@@ -115,7 +115,7 @@ test("a segment cut between records is not damaged", async () => {
   const disk = await createSegments(0, 1, 2);
   disk.damage("00000001", (bytes) => bytes.slice(0, 3 * FRAMED_RECORD_BYTES));
   const { tenants, damage } = await read(disk);
-  assert.equal(tenants, `${S0} s1r0 s1r1 s1r2 ${S2}`);
+  assert.equal(tenants, `${SEGMENT_0_RECORDS} s1r0 s1r1 s1r2 ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, []);
 });
 
@@ -126,7 +126,7 @@ test("a non-zero padding byte loses no records", async () => {
     return bytes;
   });
   const { tenants, damage } = await read(disk);
-  assert.equal(tenants, `${S0} ${S1} ${S2}`);
+  assert.equal(tenants, `${SEGMENT_0_RECORDS} ${SEGMENT_1_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, [`corrupt 00000001 ${4 * FRAMED_RECORD_BYTES}`]);
 });
 
@@ -138,7 +138,7 @@ test("a well-framed but undecodable record is reported and skipped", async () =>
   for (const bytes of undecodable) offset = frameRecord(out, offset, bytes);
   await put(disk, "00000001", out.view());
   const { tenants, report } = await read(disk);
-  assert.equal(tenants, `${S0} after`);
+  assert.equal(tenants, `${SEGMENT_0_RECORDS} after`);
   assert.deepEqual(
     report.damage.map(({ kind, offset: at, what }) => [kind, at, what]),
     [
@@ -151,12 +151,12 @@ test("a well-framed but undecodable record is reported and skipped", async () =>
 
 test("missing segments are holes, unless a checkpoint covers them", async () => {
   const middle = await read(await createSegments(0, 2));
-  assert.equal(middle.tenants, `${S0} ${S2}`);
+  assert.equal(middle.tenants, `${SEGMENT_0_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(middle.damage, ["hole 00000002 0"]);
   assert.equal(middle.report.damage[0]!.what, "00000001 missing before it");
 
   const first = await read(await createSegments(2));
-  assert.equal(first.tenants, S2);
+  assert.equal(first.tenants, SEGMENT_2_RECORDS);
   assert.equal(first.report.damage[0]!.what, "00000000 to 00000001 missing before it");
 
   const disk = await createSegments(3, 5);
@@ -172,7 +172,7 @@ test("a checkpoint replaces the segments up to its index", async () => {
   await writeCheckpoint(disk, 1, [createCheckpointSeries("new"), createCheckpointSeries("er")]);
   await put(disk, "checkpoint.000002.tmp/00000000", utf8("never finished"));
   const { tenants, damage, report } = await read(disk);
-  assert.equal(tenants, `new er ${S2}`);
+  assert.equal(tenants, `new er ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, []);
   assert.equal(report.checkpoint, "checkpoint.000001");
 });
@@ -185,7 +185,7 @@ test("a damaged checkpoint makes replay read the segments that it covers", async
     return bytes;
   });
   const { tenants, damage, report } = await read(disk);
-  assert.equal(tenants, `two ${S0} ${S1} ${S2}`);
+  assert.equal(tenants, `two ${SEGMENT_0_RECORDS} ${SEGMENT_1_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, ["corrupt checkpoint.000001/00000000 0"]);
   assert.equal(report.bytes, 4 * PAGE_SIZE);
 });

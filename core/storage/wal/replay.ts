@@ -8,8 +8,8 @@ import { Corrupt } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { latestCheckpoint } from "./checkpoint.ts";
 import {
+  MAX_RECORD_SIZE,
   parseSegmentNames,
-  RECORD_SIZE_MAX,
   SNAPPY_FLAG,
   segmentName,
   ZSTD_FLAG,
@@ -47,15 +47,18 @@ export interface ReplayReport {
   readonly bytes: number;
   /** Records given to the visitor. */
   readonly records: number;
-  /** How often each kind of damage was met. */
+  /**
+   * The number of corrupt records, of records cut off by the end of a segment (`torn`), and of gaps
+   * in the segment numbers (`holes`).
+   */
   readonly corrupt: number;
   readonly torn: number;
   readonly holes: number;
-  /** The first cases of damage, up to REPORTED_DAMAGE_MAX. */
+  /** The first 100 cases of damage. */
   readonly damage: readonly Damage[];
 }
 
-const REPORTED_DAMAGE_MAX = 100;
+const MAX_REPORTED_DAMAGE = 100;
 
 export async function replay(
   disk: WalDisk,
@@ -103,8 +106,8 @@ class Replay {
   readonly #visit: RecordVisitor;
   readonly #options: ReplayOptions;
   readonly #sizes = new Map<string, number>();
-  #total = 0;
-  #done = 0;
+  #totalBytes = 0;
+  #bytesRead = 0;
   #segments = 0;
   #records = 0;
   readonly #counts = { corrupt: 0, torn: 0, hole: 0 };
@@ -125,7 +128,7 @@ class Replay {
     for (const { path } of segments) {
       const size = await this.#disk.size(path);
       this.#sizes.set(path, size);
-      this.#total += size;
+      this.#totalBytes += size;
     }
   }
 
@@ -159,10 +162,10 @@ class Replay {
     const visitor = {
       record: (raw: RawRecord) => this.#visitRecord(raw, path),
       damage: (damage: Omit<Damage, "segment">) => this.#reportDamage({ ...damage, segment: path }),
-      progress: (done: number) => onProgress?.(this.#done + done, this.#total),
+      progress: (done: number) => onProgress?.(this.#bytesRead + done, this.#totalBytes),
     };
     await readSegment(source, visitor, signal);
-    this.#done += size;
+    this.#bytesRead += size;
     this.#segments++;
   }
 
@@ -171,7 +174,7 @@ class Replay {
     return {
       checkpoint,
       segments: this.#segments,
-      bytes: this.#done,
+      bytes: this.#bytesRead,
       records: this.#records,
       corrupt,
       torn,
@@ -195,14 +198,14 @@ class Replay {
 
   #reportDamage(damage: Damage): void {
     this.#counts[damage.kind]++;
-    if (this.#damage.length < REPORTED_DAMAGE_MAX) this.#damage.push(damage);
+    if (this.#damage.length < MAX_REPORTED_DAMAGE) this.#damage.push(damage);
     this.#options.onDamage?.(damage);
   }
 }
 
 function decompressRecord({ bytes, flags }: RawRecord): Uint8Array {
   if (flags === 0) return bytes;
-  if (flags === SNAPPY_FLAG) return snappyDecodeBlock(bytes, RECORD_SIZE_MAX);
+  if (flags === SNAPPY_FLAG) return snappyDecodeBlock(bytes, MAX_RECORD_SIZE);
   if (flags === ZSTD_FLAG)
     throw new Corrupt(`zstd record of ${bytes.length} bytes is not supported`);
   throw new Corrupt(`record has compression flags ${flags}`);

@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { fromHex, fromUtf8, toHex, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Random } from "../../sim/random.ts";
-import { framedSizeMax, frameRecord, padPage } from "./frame.ts";
-import { FRAGMENT_DATA_MAX, PAGE_SIZE } from "./layout.ts";
+import { frameRecord, maxFramedSize, padPage } from "./frame.ts";
+import { MAX_FRAGMENT_DATA, PAGE_SIZE } from "./layout.ts";
 import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
@@ -55,10 +55,10 @@ test("frameRecord() gives the bytes of the format", () => {
 });
 
 test("readSegment() round-trips records near the page size at every offset", async () => {
-  const sizes = [0, 1, FRAGMENT_DATA_MAX - 20, FRAGMENT_DATA_MAX, FRAGMENT_DATA_MAX + 1, 100_000];
+  const sizes = [0, 1, MAX_FRAGMENT_DATA - 20, MAX_FRAGMENT_DATA, MAX_FRAGMENT_DATA + 1, 100_000];
   for (const first of sizes) {
     for (let shortfall = 0; shortfall <= 16; shortfall++) {
-      const filler = Math.max(0, PAGE_SIZE - (framedSizeMax(first) % PAGE_SIZE) - shortfall);
+      const filler = Math.max(0, PAGE_SIZE - (maxFramedSize(first) % PAGE_SIZE) - shortfall);
       const records = [first, filler, 3, 0, 50_000, 1].map((size, index) =>
         new Uint8Array(size).fill(index + 1),
       );
@@ -79,11 +79,11 @@ test("readSegment() round-trips records near the page size at every offset", asy
   }
 });
 
-test("no record takes more than framedSizeMax()", () => {
-  for (const size of [0, 1, 100, FRAGMENT_DATA_MAX, FRAGMENT_DATA_MAX + 1, 200_000]) {
+test("a framed record never exceeds its computed size bound", () => {
+  for (const size of [0, 1, 100, MAX_FRAGMENT_DATA, MAX_FRAGMENT_DATA + 1, 200_000]) {
     for (const offset of [0, 1, 1000, PAGE_SIZE - 20, PAGE_SIZE - 8, PAGE_SIZE - 7]) {
       const end = frameRecord(new ByteWriter(), offset, new Uint8Array(size));
-      assert.ok(end - offset <= framedSizeMax(size), `${size} bytes at ${offset}`);
+      assert.ok(end - offset <= maxFramedSize(size), `${size} bytes at ${offset}`);
     }
   }
 });

@@ -1,7 +1,10 @@
 /**
- * Reads a segment's pages and reassembles fragments into records. Loki stops at the first damage;
- * here a damaged fragment loses only its record. Reading resumes at the next fragment, or at the
- * next page if that cannot be located.
+ * Reads the records of one write-ahead log file (a "segment"). The file consists of 32 KiB pages,
+ * and each record of one or more fragments that never cross a page. A fragment has a type byte
+ * (full, first, middle or last), a 16-bit size, a CRC-32C and its data.
+ *
+ * Loki stops at the first damage; here a damaged fragment loses only its record. Reading resumes at
+ * the next fragment, or at the next page if that cannot be located.
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
@@ -10,15 +13,15 @@ import {
   FRAGMENT_FLAGS,
   FRAGMENT_HEADER_SIZE,
   FRAGMENT_TYPE_MASK,
+  MAX_RECORD_SIZE,
   PAGE_SIZE,
-  RECORD_SIZE_MAX,
 } from "./layout.ts";
 
 /** The bytes held in memory at a time, besides the record being assembled. */
 const WINDOW_SIZE = 32 * PAGE_SIZE;
 
 /** Limits the slow checksum searches per page. */
-const SEARCHES_MAX = 32;
+const MAX_SEARCHES_PER_PAGE = 32;
 
 /** The reader takes ownership of the bytes that `read` returns. */
 export interface SegmentSource {
@@ -56,7 +59,7 @@ export async function readSegment(
     const bytes = await input.read(offset, Math.min(WINDOW_SIZE, input.size - offset));
     const window = padToPages(bytes);
     for (let page = 0; page < window.length; page += PAGE_SIZE) {
-      for (const record of reader.page(window, page, offset)) {
+      for (const record of reader.readPage(window, page, offset)) {
         const visited = visitor.record(record);
         if (visited !== undefined) await visited;
       }
@@ -81,17 +84,17 @@ function padToPages(bytes: Uint8Array): Uint8Array {
 
 /** Assembles records across the pages of one segment. */
 class PageReader {
-  readonly #size: number;
+  readonly #segmentSize: number;
   readonly #visitor: SegmentVisitor;
-  #parts: Uint8Array[] = [];
-  #partsSize = 0;
-  #offset = 0;
+  #fragments: Uint8Array[] = [];
+  #recordSize = 0;
+  #recordOffset = 0;
   #flags = 0;
   /** True after damage, so that the remaining fragments of a lost record are not reported again. */
   #skipping = false;
 
   constructor(size: number, visitor: SegmentVisitor) {
-    this.#size = size;
+    this.#segmentSize = size;
     this.#visitor = visitor;
   }
 
@@ -99,13 +102,13 @@ class PageReader {
    * Yields the records that end in the page at `start`. `base` is the window's offset in the
    * segment.
    */
-  *page(window: Uint8Array, start: number, base: number): Generator<RawRecord> {
+  *readPage(window: Uint8Array, start: number, base: number): Generator<RawRecord> {
     const end = start + PAGE_SIZE;
     let searches = 0;
     for (let at = start; at < end && !isPadding(window, at, end); ) {
       const problem = this.#validate(window, at, end, base);
       if (problem !== undefined) {
-        const next = resync(window, at, end, { search: searches++ < SEARCHES_MAX });
+        const next = resync(window, at, end, { search: searches++ < MAX_SEARCHES_PER_PAGE });
         this.#reportDamage(
           this.#isTruncated(window, at, next, base) ? "torn" : "corrupt",
           base + at,
@@ -124,7 +127,7 @@ class PageReader {
 
   #validate(window: Uint8Array, at: number, end: number, base: number): string | undefined {
     // A truncated header, padded with zeros, could look like an empty fragment.
-    const left = this.#size - base - at;
+    const left = this.#segmentSize - base - at;
     if (left < FRAGMENT_HEADER_SIZE)
       return `fragment header ends with its segment after ${left} bytes`;
     return validateFragment(window, at, end);
@@ -132,28 +135,32 @@ class PageReader {
 
   /** Whether a damaged fragment is one that the segment's end cut off, and nothing is left after it. */
   #isTruncated(window: Uint8Array, at: number, next: number, base: number): boolean {
-    if (base + next < this.#size) return false;
+    if (base + next < this.#segmentSize) return false;
     const header = base + at + FRAGMENT_HEADER_SIZE;
-    return header > this.#size || header + claimedSize(window, at) > this.#size;
+    return header > this.#segmentSize || header + claimedSize(window, at) > this.#segmentSize;
   }
 
   /** Reports an unfinished record at the end of the segment as torn. */
   finish(): void {
-    if (this.#parts.length === 0) return;
+    if (this.#fragments.length === 0) return;
     this.#reportDamage(
       "torn",
-      this.#offset,
-      `record ends with its segment after ${this.#partsSize} bytes`,
+      this.#recordOffset,
+      `record ends with its segment after ${this.#recordSize} bytes`,
     );
   }
 
   /** Adds a valid fragment and returns the record that it completes, if any. */
-  #addFragment(head: number, data: Uint8Array, offset: number): RawRecord | undefined {
-    const type = head & FRAGMENT_TYPE_MASK;
-    const flags = head & FRAGMENT_FLAGS;
+  #addFragment(typeByte: number, data: Uint8Array, offset: number): RawRecord | undefined {
+    const type = typeByte & FRAGMENT_TYPE_MASK;
+    const flags = typeByte & FRAGMENT_FLAGS;
     if (type === FRAGMENT.full || type === FRAGMENT.first) {
-      if (this.#parts.length > 0) {
-        this.#reportDamage("corrupt", this.#offset, `record continues with fragment type ${type}`);
+      if (this.#fragments.length > 0) {
+        this.#reportDamage(
+          "corrupt",
+          this.#recordOffset,
+          `record continues with fragment type ${type}`,
+        );
         // Either this fragment's type is damaged or the previous record lost its end. Only a
         // fragment in the middle of a page is certainly not a continuation.
         if (offset % PAGE_SIZE === 0) return undefined;
@@ -163,7 +170,7 @@ class PageReader {
       this.#begin(data, offset, flags);
       return undefined;
     }
-    if (this.#parts.length === 0) {
+    if (this.#fragments.length === 0) {
       if (!this.#skipping)
         this.#reportDamage("corrupt", offset, `fragment type ${type} begins a record`);
       return undefined;
@@ -172,36 +179,40 @@ class PageReader {
       this.#reportDamage("corrupt", offset, `compression changes from ${this.#flags} to ${flags}`);
       return undefined;
     }
-    if (this.#partsSize + data.length > RECORD_SIZE_MAX) {
-      this.#reportDamage("corrupt", this.#offset, `record is larger than ${RECORD_SIZE_MAX} bytes`);
+    if (this.#recordSize + data.length > MAX_RECORD_SIZE) {
+      this.#reportDamage(
+        "corrupt",
+        this.#recordOffset,
+        `record is larger than ${MAX_RECORD_SIZE} bytes`,
+      );
       return undefined;
     }
-    this.#parts.push(data);
-    this.#partsSize += data.length;
+    this.#fragments.push(data);
+    this.#recordSize += data.length;
     return type === FRAGMENT.last ? this.#complete() : undefined;
   }
 
   #begin(data: Uint8Array, offset: number, flags: number): void {
-    this.#parts = [data];
-    this.#partsSize = data.length;
-    this.#offset = offset;
+    this.#fragments = [data];
+    this.#recordSize = data.length;
+    this.#recordOffset = offset;
     this.#flags = flags;
   }
 
   #complete(): RawRecord {
-    const bytes = new Uint8Array(this.#partsSize);
+    const bytes = new Uint8Array(this.#recordSize);
     let at = 0;
-    for (const part of this.#parts) {
+    for (const part of this.#fragments) {
       bytes.set(part, at);
       at += part.length;
     }
-    this.#parts = [];
-    return { bytes, offset: this.#offset, flags: this.#flags };
+    this.#fragments = [];
+    return { bytes, offset: this.#recordOffset, flags: this.#flags };
   }
 
   #reportDamage(kind: Damage["kind"], offset: number, problem: string): void {
-    this.#parts = [];
-    this.#partsSize = 0;
+    this.#fragments = [];
+    this.#recordSize = 0;
     this.#skipping = true;
     this.#visitor.damage({ kind, offset, what: problem });
   }

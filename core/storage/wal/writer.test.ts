@@ -10,7 +10,7 @@ import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { type Fault, Faults } from "../../sim/faults.ts";
-import { PAGE_SIZE, parseSegmentNames, RECORD_SIZE_MAX } from "./layout.ts";
+import { MAX_RECORD_SIZE, PAGE_SIZE, parseSegmentNames } from "./layout.ts";
 import { readSegment } from "./segment-reader.ts";
 import { type WalOptions, WalWriter } from "./writer.ts";
 
@@ -294,7 +294,7 @@ test("continuous logging does not starve roll()", async () => {
 
 test("an oversized record is rejected before any write", async () => {
   const { wal, disk } = await openWal();
-  const large = new Uint8Array(RECORD_SIZE_MAX + 1);
+  const large = new Uint8Array(MAX_RECORD_SIZE + 1);
   await assert.rejects(wal.log(large), LimitExceeded);
   assert.deepEqual(await disk.list(""), []);
 });

@@ -11,12 +11,12 @@ import type { Clock } from "../../ports/clock.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
-import { framedSizeMax, frameRecord, padPage } from "./frame.ts";
+import { frameRecord, maxFramedSize, padPage } from "./frame.ts";
 import {
+  MAX_RECORD_SIZE,
   PAGE_SIZE,
   parseCheckpoint,
   parseSegmentNames,
-  RECORD_SIZE_MAX,
   SEGMENT_SIZE,
   segmentName,
 } from "./layout.ts";
@@ -54,8 +54,9 @@ export class WalWriter {
   #pendingProbe: Promise<void> | undefined;
 
   /**
-   * Continues after the last segment; the first log() creates the next. Opening writes nothing, so
-   * a server can start on a full disk. Partial checkpoints are removed.
+   * Opens the log to continue after its last segment (numbered file), and removes partial
+   * checkpoints. The next segment is not created until it is needed, so a server can start on a
+   * full disk.
    */
   static async open(disk: WalDisk, options: WalOptions): Promise<WalWriter> {
     const names = await disk.list("");
@@ -88,8 +89,8 @@ export class WalWriter {
     if (list.length === 0) return;
     let size = 0;
     for (const record of list) {
-      if (record.length > RECORD_SIZE_MAX) throw createSizeError(record.length);
-      size += framedSizeMax(record.length);
+      if (record.length > MAX_RECORD_SIZE) throw createSizeError(record.length);
+      size += maxFramedSize(record.length);
     }
     await new Promise<void>((resolve, reject) => {
       this.#pending.push({ records: list, size, resolve, reject });
@@ -197,11 +198,11 @@ export class WalWriter {
   }
 
   #takeBatch(): PendingWrite[] {
-    const sizeMax = this.#segments.batchSizeMax;
+    const maxSize = this.#segments.maxBatchSize;
     let size = 0;
     let count = 0;
     for (const { size: writeSize } of this.#pending) {
-      if (count > 0 && size + writeSize > sizeMax) break;
+      if (count > 0 && size + writeSize > maxSize) break;
       size += writeSize;
       count++;
     }
@@ -226,7 +227,7 @@ export class WalWriter {
 function createSizeError(size: number): LimitExceeded {
   return new LimitExceeded(
     "wal_record_size",
-    `wal record is ${size} bytes, ${RECORD_SIZE_MAX} are allowed`,
+    `wal record is ${size} bytes, ${MAX_RECORD_SIZE} are allowed`,
   );
 }
 
@@ -245,10 +246,10 @@ interface SegmentOptions {
 }
 
 /** Most bytes of records that are framed and written at once. */
-const BATCH_SIZE_MAX = 8 * 1024 * 1024;
+const MAX_BATCH_SIZE = 8 * 1024 * 1024;
 
 /** A buffer that grew beyond this size is discarded. */
-const RETAINED_BUFFER_MAX = 2 * BATCH_SIZE_MAX;
+const MAX_RETAINED_BUFFER = 2 * MAX_BATCH_SIZE;
 
 /** Records that are written together. */
 interface RecordGroup {
@@ -269,7 +270,7 @@ interface Segment {
 
 export class SegmentWriter {
   /** The batch size limit, which only the records of a single call may exceed. */
-  readonly batchSizeMax: number;
+  readonly maxBatchSize: number;
   readonly #disk: WalDisk;
   readonly #options: SegmentOptions;
   readonly #logger: Logger;
@@ -287,7 +288,7 @@ export class SegmentWriter {
     this.#logger = options.logger ?? NOOP_LOGGER;
     this.#meter = options.meter ?? NOOP_METER;
     this.#segmentSize = options.segmentSize ?? SEGMENT_SIZE;
-    this.batchSizeMax = Math.min(BATCH_SIZE_MAX, this.#segmentSize);
+    this.maxBatchSize = Math.min(MAX_BATCH_SIZE, this.#segmentSize);
     this.#nextIndex = next;
   }
 
@@ -373,7 +374,7 @@ export class SegmentWriter {
     const count = batch.reduce((sum, { records }) => sum + records.length, 0);
     this.#meter.count("loki_ingester_wal_records_logged_total", count);
     this.#meter.count("loki_ingester_wal_logged_bytes_total", buffer.size);
-    if (buffer.size > RETAINED_BUFFER_MAX) this.#buffer = new ByteWriter(64 * 1024);
+    if (buffer.size > MAX_RETAINED_BUFFER) this.#buffer = new ByteWriter(64 * 1024);
     return segment;
   }
 

@@ -39,6 +39,7 @@ export interface Plan {
   readonly s3: boolean;
   readonly compaction: Compaction | undefined;
   readonly cluster: boolean;
+  /** Whether to also measure the latency of `/ready` under load. */
   readonly ready: boolean;
 }
 
@@ -66,25 +67,29 @@ export class Measurement {
     const { compaction, cluster, ready } = this.#plan;
     const start = () => subject.start(this.#storage);
     let name = this.#name;
-    yield await this.#read(name, start, {
-      ...(await this.#write()),
-      ...(ready && (await this.#readiness())),
+    yield await this.#measureQueries(name, start, {
+      ...(await this.#measureIngest()),
+      ...(ready && (await this.#measureReadiness())),
     });
     if (subject instanceof Lokits && compaction) {
       console.error(`${name}: compacting`);
       name += ", compacted";
       const compactionMs = await subject.compact(this.#storage, compaction);
-      yield await this.#read(name, start, {
+      yield await this.#measureQueries(name, start, {
         "compaction CPU ms": compactionMs,
         "stored MB": this.#storedMb(),
       });
     }
     if (subject instanceof Lokits && cluster)
-      yield await this.#read(`${name}, cluster`, () => subject.startCluster(this.#storage), {});
+      yield await this.#measureQueries(
+        `${name}, cluster`,
+        () => subject.startCluster(this.#storage),
+        {},
+      );
     await this.#bucket?.stop();
   }
 
-  async #write(): Promise<Rows> {
+  async #measureIngest(): Promise<Rows> {
     console.error(`${this.#name}: ingesting`);
     const server = await this.#subject.start(this.#storage);
     const { pid } = server.processes.get("all")!;
@@ -95,7 +100,7 @@ export class Measurement {
     rows["CPU ms until idle"] = cpuMs(pid);
     rows["peak MB, writing"] = peakBytes(pid) / 2 ** 20;
     rows["CPU ms with shutdown"] = await stopServer(server);
-    // Queries must find every line in the bucket.
+    // Remove the WAL, so that queries read every line from the bucket.
     rmSync(join(this.#storage.folder, "wal"), { recursive: true, force: true });
     rows["stored MB"] = this.#storedMb();
     if (this.#bucket) {
@@ -125,7 +130,7 @@ export class Measurement {
   }
 
   /** Measures the latency of `/ready` while a fresh server ingests and is queried. */
-  async #readiness(): Promise<Rows> {
+  async #measureReadiness(): Promise<Rows> {
     console.error(`${this.#name}: probing readiness under ingest and queries`);
     const { queries } = this.#plan;
     const server = await this.#subject.start({ folder: join(this.#storage.folder, "readiness") });
@@ -148,7 +153,7 @@ export class Measurement {
     return { "/ready p99 ms": quantile(probes, 0.99), "/ready max ms": quantile(probes, 1) };
   }
 
-  async #read(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column> {
+  async #measureQueries(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column> {
     const { queries } = this.#plan;
     const bucket = this.#bucket;
     const answers: QueryMeasurement[] = [];

@@ -1,6 +1,7 @@
 /**
- * A cluster's logs: 40 services of very different volume, pods that come and go, and OpenTelemetry
- * metadata on half of them. Words, field names and message templates all follow from the seed.
+ * Generates the logs that the fleet benchmark ingests. They imitate a cluster: 40 services of very
+ * different volume, pods that come and go, and OpenTelemetry metadata on half of the services.
+ * Words, field names and message templates are all derived from the seed.
  */
 import { CorpusRandom } from "../corpus-random.ts";
 
@@ -31,6 +32,7 @@ export interface Service {
   readonly format: Format;
   readonly hasOtel: boolean;
   readonly replicas: number;
+  /** How long a pod lives before it is replaced. */
   readonly podSeconds: number;
   /**
    * The service's field names. `few` has low cardinality, `many` has high cardinality, `number` is
@@ -38,6 +40,7 @@ export interface Service {
    */
   readonly fields: Readonly<Record<"few" | "number" | "many" | "rare" | "outer", string>>;
   readonly message: () => string;
+  /** Draws a word from the service's small set of values. */
   readonly kind: () => string;
 }
 
@@ -67,7 +70,7 @@ export class Workload {
     this.spanSeconds = days * 86_400;
     this.#vocabulary = times(600, () => this.#word());
     this.namespaces = times(5, () => this.#word());
-    this.services = times(40, (index) => this.#service(index));
+    this.services = times(40, (index) => this.#createService(index));
   }
 
   *entries(): Generator<Entry> {
@@ -78,17 +81,17 @@ export class Workload {
       const ms = Math.floor((START_SECONDS + second) * 1000);
       const key = `${service.name}/${this.#int(service.replicas)}/${Math.floor(second / service.podSeconds)}`;
       const level = this.#level();
-      if (!pods.has(key)) pods.set(key, this.#pod(service));
+      if (!pods.has(key)) pods.set(key, this.#createPod(service));
       const { labels, resource } = pods.get(key)!;
       const id = this.#happens(0.4) ? this.#uuid() : undefined;
       const trace = service.hasOtel &&
         this.#happens(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
-      const sampled = (DRAWS * index) / this.#lines - 0.5;
-      if (id && sampled > this.requestIds.length) this.requestIds.push(id);
-      if (trace && sampled > this.traceIds.length) this.traceIds.push(trace.trace_id);
+      const samplesDue = (DRAWS * index) / this.#lines - 0.5;
+      if (id && samplesDue > this.requestIds.length) this.requestIds.push(id);
+      if (trace && samplesDue > this.traceIds.length) this.traceIds.push(trace.trace_id);
       yield {
         labels,
-        line: this.#line(service, new Date(ms).toISOString(), level, id),
+        line: this.#generateLine(service, new Date(ms).toISOString(), level, id),
         seconds: Math.floor(ms / 1000),
         nanos: (ms % 1000) * 1e6 + this.#int(1e6),
         metadata: { detected_level: level, ...(service.hasOtel && resource), ...trace },
@@ -96,7 +99,7 @@ export class Workload {
     }
   }
 
-  #line(service: Service, time: string, level: string, id: string | undefined): string {
+  #generateLine(service: Service, time: string, level: string, id: string | undefined): string {
     const { name, fields, message, kind } = service;
     const values = () => ({
       [fields.few]: kind(),
@@ -148,8 +151,8 @@ export class Workload {
     }
   }
 
-  #service(index: number): Service {
-    const templates = times(40, () => this.#template());
+  #createService(index: number): Service {
+    const templates = times(40, () => this.#createTemplate());
     const kinds = times(4 + this.#int(12), () => this.#word());
     return {
       name: this.#word(),
@@ -170,7 +173,7 @@ export class Workload {
     };
   }
 
-  #template(): () => string {
+  #createTemplate(): () => string {
     const words = times(3 + this.#int(6), () => this.#vocabulary[this.#zipf(600)]!);
     const variable = this.random.pick([
       () => "",
@@ -186,7 +189,7 @@ export class Workload {
     };
   }
 
-  #pod({ name, namespace }: Service): Pod {
+  #createPod({ name, namespace }: Service): Pod {
     return {
       labels: `{cluster="prod", namespace="${namespace}", pod="${name}-${this.#hex(9)}", service_name="${name}"}`,
       resource: {

@@ -20,7 +20,7 @@ import {
 
 const withoutGit = skip || (!existsSync(join(ROOT, ".git")) && "this is no clone");
 const NPM = ["npm", "--no-audit", "--no-fund", "--prefer-offline", "--no-update-notifier"];
-const INSTALLED_MB_MAX = 220;
+const MAX_INSTALLED_MB = 220;
 
 const oldestNodeDir = new StagingDir();
 const OLDEST_BIN = join(oldestNodeDir.path, "node_modules/.bin");
@@ -52,18 +52,18 @@ test("a clone installs within the size limit, and it and its npm pack pass the s
   const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", "node_modules", "dist"], clone))!;
   const sizeMb = Math.ceil(Number(bytes) / 1e6);
   console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
-  assert.ok(sizeMb <= INSTALLED_MB_MAX, `${sizeMb} MB`);
+  assert.ok(sizeMb <= MAX_INSTALLED_MB, `${sizeMb} MB`);
   await runSmokeTest({
     lokits: [...asNobody(OLDEST_BIN), "node", join(clone, "cmd/launch.mjs")],
     cwd: createDataFolder(stage),
   });
-  await whileInstalled(join(clone, npmPack([], clone)));
+  await checkInstallation(join(clone, npmPack([], clone)));
 });
 
 test("an installation from a git URL passes the smoke test", { skip: withoutGit }, async () => {
   using stage = new StagingDir();
   runTool(["git", "clone", "--quiet", "--bare", ROOT, stage.path]);
-  await whileInstalled(`git+file://${stage.path}`);
+  await checkInstallation(`git+file://${stage.path}`);
 });
 
 for (const runtime of ["node", "deno"]) {
@@ -76,7 +76,7 @@ for (const runtime of ["node", "deno"]) {
   });
 }
 
-const PROGRAM = `
+const LIBRARY_TEST_PROGRAM = `
 import * as lokits from "lokits";
 import worker from "lokits/worker";
 
@@ -96,14 +96,14 @@ test("the npm package depends only on Bun, passes the smoke test, and is a typed
     "--out",
     out.path,
   ]).trim();
-  await whileInstalled(file, (project) => {
+  await checkInstallation(file, (project) => {
     const { path } = project;
     const names = readdirSync(join(path, "node_modules")).filter((name) => !name.startsWith("."));
     assert.deepEqual(names.sort(), ["@oven", "bun", "lokits"]);
     runTool(["npx", "--no", "--offline", "lokits", "demo"], path);
     project.write("app.log", "fine\nthe key has expired\n");
     runTool(["tar", "-czf", "logs.tgz", "app.log"], path);
-    project.write("program.mjs", PROGRAM);
+    project.write("program.mjs", LIBRARY_TEST_PROGRAM);
     const runtimes = [
       [join(OLDEST_BIN, "node")],
       ...["node", "deno", "bun"].map((name) => testedRuntime(name)),
@@ -120,7 +120,10 @@ test("the npm package depends only on Bun, passes the smoke test, and is a typed
         ],
       );
     }
-    project.write("typed.mts", `${PROGRAM}// @ts-expect-error\nlokits.openServer(3100);\n`);
+    project.write(
+      "typed.mts",
+      `${LIBRARY_TEST_PROGRAM}// @ts-expect-error\nlokits.openServer(3100);\n`,
+    );
     runTool(
       [
         join(ROOT, "node_modules/.bin/tsc"),
@@ -139,7 +142,7 @@ test("the npm package depends only on Bun, passes the smoke test, and is a typed
  * Installs as root in an empty project, runs as the user `nobody`, and checks that uninstalling is
  * clean.
  */
-async function whileInstalled(
+async function checkInstallation(
   source: string,
   extraChecks?: (project: StagingDir) => void,
 ): Promise<void> {

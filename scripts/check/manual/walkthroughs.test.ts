@@ -34,7 +34,10 @@ function toScript(blocks: readonly CodeBlock[]): string {
 
 const page = (name: string) => toScript(codeBlocks(`docs/${name}.md`));
 
-/** Alerts sent to port 9093 are written to alerts.json. */
+/**
+ * Runs the steps as one bash script in a temporary folder, and asserts that it succeeds. A fake
+ * Alertmanager replaces port 9093 and appends the alerts it receives to alerts.json.
+ */
 function runWalkthrough(...steps: string[]): Promise<void> {
   return inFolder(async (cwd) => {
     const receiver = createServer(async (request, response) => {

@@ -3,7 +3,7 @@
  * containing a literal. SIMD compares three bytes of the literal at 16 positions at once. Each
  * candidate is then verified byte by byte, and a match skips the rest of its line.
  */
-import { FLAG, LITERAL_MAX, NEWLINE } from "../../../core/analysis/logfile/line-counter.ts";
+import { FLAG, MAX_LITERAL, NEWLINE } from "../../../core/analysis/logfile/line-counter.ts";
 
 /** Offsets of the first, middle and last byte of the literal. */
 const PROBES = [
@@ -28,7 +28,7 @@ export const LINE_COUNT = `
       ${PROBES.map(
         (offset, index) => `
         (local.set $byte${index} (i8x16.splat (i32.load8_u ${offset})))
-        (local.set $case${index} (i8x16.splat (i32.load8_u offset=${LITERAL_MAX} ${offset})))`,
+        (local.set $case${index} (i8x16.splat (i32.load8_u offset=${MAX_LITERAL} ${offset})))`,
       ).join("")}
       (block $done (loop $scan
         (br_if $done (i32.ge_u (local.get $at) (local.get $end)))
@@ -42,7 +42,7 @@ export const LINE_COUNT = `
           (local.set $index (i32.const 0))
           (loop $compare
             (br_if $candidates (i32.ne (i32.load8_u (local.get $index))
-              (i32.or (i32.load8_u offset=${LITERAL_MAX} (local.get $index))
+              (i32.or (i32.load8_u offset=${MAX_LITERAL} (local.get $index))
                 (i32.load8_u (i32.add (local.get $hit) (local.get $index))))))
             (local.set $index (i32.add (local.get $index) (i32.const 1)))
             (br_if $compare (i32.ne (local.get $index) (local.get $length)))))

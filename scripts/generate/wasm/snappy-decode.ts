@@ -1,4 +1,10 @@
-/** The snappy decoder in WebAssembly text. snappy-kernel.ts documents the element format. */
+/**
+ * The snappy decoder, as WebAssembly text that build.ts assembles. Compressed data is a sequence of
+ * elements. Each starts with a tag byte, and is either a literal (raw bytes) or a copy of `size`
+ * bytes from `offset` bytes back in the output. A table-driven fast path handles common elements,
+ * and a fully checked path handles the rest. `$at` is the input position and `$out` the output
+ * position.
+ */
 import { TAGS } from "../../../core/lib/compress/snappy-kernel.ts";
 
 /**
@@ -30,13 +36,18 @@ const COPY_REPEATED = `
     (br_if $copy (i32.lt_u (local.get $out) (local.get $copyEnd))))`;
 
 /** The maximum length of a copy, or of a short literal including its tag. */
-const FAST_PATH_MAX = 64;
+const MAX_FAST_PATH_BYTES = 64;
 
+/**
+ * Emits a load from the lookup table at address TAGS, which has four 16-bit fields per tag byte:
+ * the output size, the input bytes consumed, the mask that extracts a copy's offset from the
+ * following bytes (0 for a literal), and a constant to add to that offset.
+ */
 const loadTagField = (field: number) =>
   `(i32.load16_u offset=${TAGS + 2 * field} (local.get $entry))`;
 const [SIZE, CONSUMED, MASK, ADDED] = [0, 1, 2, 3].map(loadTagField);
 
-const move = (offset: number) =>
+const copy16At = (offset: number) =>
   `(v128.store offset=${offset} (local.get $out) (v128.load offset=${offset} (local.get $from)))`;
 
 /**
@@ -59,8 +70,8 @@ const FAST_PATH = `
     (local.set $from
       (select (local.get $from) (i32.add (local.get $at) (i32.const 1)) (local.get $mask)))
     (local.set $at (i32.add (local.get $at) ${CONSUMED}))
-    ${move(0)} ${move(16)}
-    (if (i32.gt_u (local.get $size) (i32.const 32)) (then ${move(32)} ${move(48)}))
+    ${copy16At(0)} ${copy16At(16)}
+    (if (i32.gt_u (local.get $size) (i32.const 32)) (then ${copy16At(32)} ${copy16At(48)}))
     (local.set $out (i32.add (local.get $out) (local.get $size)))
     (br $usual)))`;
 
@@ -74,8 +85,8 @@ export const DECODE = `
   (local $base i32) (local $tag i32) (local $size i32) (local $offset i32)
   (local $from i32) (local $copyEnd i32) (local $wide i32)
   (local $entry i32) (local $mask i32) (local $atLast i32) (local $outLast i32)
-  (local.set $atLast (i32.sub (local.get $end) (i32.const ${FAST_PATH_MAX})))
-  (local.set $outLast (i32.sub (local.get $outEnd) (i32.const ${FAST_PATH_MAX})))
+  (local.set $atLast (i32.sub (local.get $end) (i32.const ${MAX_FAST_PATH_BYTES})))
+  (local.set $outLast (i32.sub (local.get $outEnd) (i32.const ${MAX_FAST_PATH_BYTES})))
   (local.set $base (local.get $out))
   (block $damaged
     (block $done (loop $element ${FAST_PATH}

@@ -1,7 +1,18 @@
-/** The snappy encoder in WebAssembly text. snappy-kernel.ts documents the element format. */
+/**
+ * The snappy encoder, as WebAssembly text that build.ts assembles. Its output is a sequence of
+ * elements: literals (raw bytes), and copies of `size` bytes from `offset` bytes back. The encoder
+ * finds a repeated four-byte sequence with a hash table and extends the match as far as it can. It
+ * emits the bytes before the match as a literal, and the match as copies.
+ *
+ * `$at` is the input position and `$out` the output position. Each function that writes output
+ * returns the new `$out`.
+ */
 import { COPY_16 } from "./snappy-decode.ts";
 
-const LITERAL = `
+/**
+ * Emits the bytes from $from to $end as one literal: a tag, up to two length bytes, and the data.
+ */
+const EMIT_LITERAL = `
 (func $literal (param $from i32) (param $end i32) (param $out i32) (result i32)
   (local $last i32) (local $copyEnd i32)
   (local.set $last (i32.sub (i32.sub (local.get $end) (local.get $from)) (i32.const 1)))
@@ -26,7 +37,7 @@ const LITERAL = `
  * Emits a match as copy elements of at most 64 bytes. The second to last is shortened if the last
  * would otherwise have fewer than 4.
  */
-const MATCH = `
+const EMIT_MATCH = `
 (func $match (param $size i32) (param $offset i32) (param $out i32) (result i32)
   (local $piece i32)
   (block $short (loop $long
@@ -51,7 +62,7 @@ const MATCH = `
   (i32.add (local.get $out) (i32.const 3)))`;
 
 /** The slot in the hash table of the four bytes at $at. */
-const SLOT = `
+const HASH_SLOT = `
 (func $slot (param $at i32) (param $table i32) (param $shift i32) (result i32)
   (i32.add (local.get $table) (i32.shl
     (i32.shr_u (i32.mul (i32.load (local.get $at)) (i32.const 0x1e35a7bd)) (local.get $shift))
@@ -61,7 +72,7 @@ const SLOT = `
  * Looks up four-byte sequences in a hash table of earlier positions, with larger steps the longer
  * nothing matches. $bits is log2 of the table size; 0 emits the input as one literal.
  */
-const FIND = `
+const ENCODE_FUNCTION = `
 (func $encode (export "encode")
   (param $at i32) (param $end i32) (param $out i32) (param $table i32) (param $bits i32) (result i32)
   (local $base i32) (local $literal i32) (local $limit i32) (local $next i32) (local $seen i32)
@@ -130,4 +141,4 @@ const FIND = `
       (call $literal (local.get $literal) (local.get $end) (local.get $out)))))
   (local.get $out))`;
 
-export const ENCODE = `${SLOT} ${LITERAL} ${MATCH} ${FIND}`;
+export const ENCODE = `${HASH_SLOT} ${EMIT_LITERAL} ${EMIT_MATCH} ${ENCODE_FUNCTION}`;

@@ -31,6 +31,7 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     await cluster.run(name);
     await cluster.ready(name);
   };
+  /** Creates a fault that `set` turns on, and turns off again after `seconds`. */
   const createTimedFault = (
     description: string,
     seconds: number,

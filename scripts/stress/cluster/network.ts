@@ -1,7 +1,7 @@
 /**
- * A network that can be partitioned. Each member has its own namespace, attached to a bridge in
- * this process's namespace. That one is new too, so the host's network is untouched and everything
- * disappears with the processes.
+ * A virtual network in which cluster members can be cut off for fault tests. Each member has its
+ * own Linux network namespace, attached to a bridge. The test process and the bridge also run in a
+ * new namespace, so the host's network is untouched and everything disappears with the processes.
  */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -47,6 +47,7 @@ export class Network {
     return HUB.replace(/1$/, `${2 + [...this.#keepers.keys()].indexOf(name)}`);
   }
 
+  /** Returns the command prefix that runs a program in a member's namespace. */
   enter(name: string): readonly string[] {
     return ["nsenter", "--net", `--target=${this.#keepers.get(name)}`];
   }

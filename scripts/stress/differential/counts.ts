@@ -45,7 +45,7 @@ interface JsonLine {
  * The maximum number of values that `top_values` returns. Larger sets are not compared by value,
  * because ties are broken arbitrarily.
  */
-const VALUES_MAX = 10_000;
+const MAX_VALUES = 10_000;
 
 export function httpGet(url: string): Get {
   return (path, params) => fetch(`${url}/loki/api/v1/${path}?${new URLSearchParams(params)}`);
@@ -53,7 +53,7 @@ export function httpGet(url: string): Get {
 
 export async function queryCounts(get: Get, request: CountParams): Promise<CountResult> {
   const { route, query, start, end, step, label = "" } = request;
-  const params = { query, start: start!, end: end!, step: `${step}`, limit: `${VALUES_MAX}` };
+  const params = { query, start: start!, end: end!, step: `${step}`, limit: `${MAX_VALUES}` };
   const response = await get(route!, { ...params, by: label, field: label });
   if (!response.ok) return await toErrorResult(response);
   const { data } = (await response.json()) as { data: JsonCounts };
@@ -61,7 +61,7 @@ export async function queryCounts(get: Get, request: CountParams): Promise<Count
   counts.add("lines", data.lines ?? 0);
   counts.add("distinct", data.distinct ?? 0);
   if (data.storedLevels === false) counts.add("detected levels", 1);
-  if ((data.distinct ?? 0) <= VALUES_MAX)
+  if ((data.distinct ?? 0) <= MAX_VALUES)
     for (const { value, lines } of data.values ?? []) counts.add(`value ${value}`, lines);
   for (const { name, lines } of data.fields ?? []) counts.add(`field ${name}`, lines);
   for (const { value, level, counts: points } of data.series ?? [])
@@ -90,7 +90,7 @@ export async function countLines(get: Get, request: CountParams): Promise<CountR
     const distinct = new Set(values).size;
     counts.add("lines", values.length);
     counts.add("distinct", distinct);
-    if (distinct <= VALUES_MAX) for (const value of values) counts.add(`value ${value}`, 1);
+    if (distinct <= MAX_VALUES) for (const value of values) counts.add(`value ${value}`, 1);
   } else {
     if (lines.some(({ labels }) => !labels["detected_level"])) counts.add("detected levels", 1);
     for (const { labels, line, timestamp } of lines) {

@@ -113,7 +113,9 @@ interface Profile {
   readonly padding?: number;
 }
 
-/** `maxLines` bounds each stream. */
+/**
+ * Generates the streams and delete requests for a seed, with at most `maxLines` lines per stream.
+ */
 export function generateData(seed: number, maxLines = Infinity): Dataset {
   const random = new Random(seed);
   const streams: Stream[] = [];
@@ -198,30 +200,30 @@ export function timeSlice(streams: readonly Stream[], from: number, to: number):
 
 function generateEntries(random: Random, profile: Profile): Entry[] {
   const rate = profile.lines < 50 ? 0.2 : random.pick([0.01, 0.03, 0.15]);
-  const has = (quirk: Quirk) => profile.quirks.includes(quirk) && random.chance(rate);
+  const drawsQuirk = (quirk: Quirk) => profile.quirks.includes(quirk) && random.chance(rate);
   const hasMetadata = random.chance(0.6);
   const hasIdInMetadata = random.chance(0.5);
   const seen = new Set<string>();
   return generateTimes(random, profile.lines).flatMap((time) => {
-    const format = has("foreign") ? "text" : random.pick(profile.formats);
-    const pairs = generateFields(random, has);
+    const format = drawsQuirk("foreign") ? "text" : random.pick(profile.formats);
+    const pairs = generateFields(random, drawsQuirk);
     const padding = Array.from({ length: profile.padding ?? 0 }, () =>
       random.pick(["lorem", "ipsum", "dolor"]),
     );
     const printed = PRINTERS[format](
       padding.length > 0 ? [...pairs, ["body", padding.join(" ")]] : pairs,
       random,
-      has("syntax"),
+      drawsQuirk("syntax"),
     );
-    const line = has("truncated")
+    const line = drawsQuirk("truncated")
       ? [...printed].slice(0, random.int(0, printed.length)).join("")
       : printed;
     const metadata = {
       ...(hasMetadata &&
         random.chance(0.9) && { zone: `z${random.int(0, 3)}`, shard: `${random.int(0, 12)}` }),
       ...(hasMetadata && hasIdInMetadata && { span: hex(random, 12) }),
-      ...(has("unicode") && { zone: random.pick(NON_ASCII) }),
-      ...(has("collisions") && {
+      ...(drawsQuirk("unicode") && { zone: random.pick(NON_ASCII) }),
+      ...(drawsQuirk("collisions") && {
         [random.pick([
           "level",
           "ms",
@@ -260,7 +262,7 @@ function generateTimes(random: Random, count: number): bigint[] {
 
 type Field = [name: string, value: string];
 
-function generateFields(random: Random, has: (quirk: Quirk) => boolean): Field[] {
+function generateFields(random: Random, drawsQuirk: (quirk: Quirk) => boolean): Field[] {
   const fields: Record<string, string> = {
     level: random.pick(LEVELS),
     method: random.pick(["GET", "GET", "POST", "PUT"]),
@@ -277,18 +279,21 @@ function generateFields(random: Random, has: (quirk: Quirk) => boolean): Field[]
   };
   for (const name of TEXT_FIELDS) {
     for (const [quirk, values] of Object.entries(ODD_VALUES))
-      if (has(quirk as Quirk)) fields[name] = random.pick(values);
+      if (drawsQuirk(quirk as Quirk)) fields[name] = random.pick(values);
   }
-  if (has("numbers")) fields[random.pick(["ms", "status", "req_cost"])] = random.pick(ODD_NUMBERS);
-  if (has("numbers")) fields["took"] = random.pick(["1m2.5s", "1h", "0", "-2s", "5", "1d"]);
-  if (has("numbers")) fields["size"] = random.pick(["1.5 MB", "12", "1,024", "2mib", "big"]);
-  const pairs = Object.entries(fields).filter(() => !has("missing"));
+  if (drawsQuirk("numbers"))
+    fields[random.pick(["ms", "status", "req_cost"])] = random.pick(ODD_NUMBERS);
+  if (drawsQuirk("numbers")) fields["took"] = random.pick(["1m2.5s", "1h", "0", "-2s", "5", "1d"]);
+  if (drawsQuirk("numbers")) fields["size"] = random.pick(["1.5 MB", "12", "1,024", "2mib", "big"]);
+  const pairs = Object.entries(fields).filter(() => !drawsQuirk("missing"));
   const insert = (name: string) =>
     pairs.splice(random.int(0, pairs.length + 1), 0, [name, `${random.int(1, 4)}`]);
-  if (has("duplicates"))
+  if (drawsQuirk("duplicates"))
     insert(random.pick(["level", "ms", "status", "id", "req.cost", "req-cost"]));
-  if (has("collisions")) insert(random.pick(["app", "env", "workers", "zone", "shard", "span"]));
-  if (has("collisions")) insert(random.pick(["level_extracted", "ms_extracted", "env_extracted"]));
+  if (drawsQuirk("collisions"))
+    insert(random.pick(["app", "env", "workers", "zone", "shard", "span"]));
+  if (drawsQuirk("collisions"))
+    insert(random.pick(["level_extracted", "ms_extracted", "env_extracted"]));
   return pairs;
 }
 

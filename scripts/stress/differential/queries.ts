@@ -1,6 +1,12 @@
 /**
- * Generates requests from the whole LogQL grammar. Each is built around one real entry, so that most have a result, and
- * around one label name, so that stages often meet on the same label.
+ * Generates random LogQL requests for the differential test, which compares the results of
+ * different read paths.
+ *
+ * Each request is built around one entry of the dataset, so that most requests have a result, and
+ * around one "focus" label, so that its stages often interact. Most methods of QueryGenerator
+ * produce one construct of the grammar; `#choose` picks among `[weight, generator]` pairs. A query
+ * is built as a Tree: pieces of text with `simpler` replacements, which are used to shrink a
+ * failing query.
  */
 import { Random } from "../../../core/sim/random.ts";
 import {
@@ -50,7 +56,7 @@ const APP_WEIGHTS = {
 const NUMERIC = ["ms", "status", "req_cost", "workers", "shard"];
 const UNWRAPPABLE = [...NUMERIC, "took", "size"];
 /** Grouping by these gives about one series for each line. */
-const MANY_VALUES = ["ms", "req_cost", "took", "size", "id", "span"];
+const HIGH_CARDINALITY_LABELS = ["ms", "req_cost", "took", "size", "id", "span"];
 const RARE_NAMES = [
   "level_extracted",
   "env_extracted",
@@ -192,7 +198,7 @@ class QueryGenerator {
       start: `${center - random.pick([0n, 600n, 3600n]) * SECOND}`,
       end: `${center + random.pick([600n, 1800n]) * SECOND}`,
       step: random.pick([60, 437, 600, 3600]),
-      label: route === "line_counts" && random.chance(0.3) ? "" : this.#name(),
+      label: route === "line_counts" && random.chance(0.3) ? "" : this.#pickLabelName(),
     };
     return { tree, request };
   }
@@ -202,7 +208,7 @@ class QueryGenerator {
     const random = this.#random;
     const { fields, metadata, format, line, time } = this.#entry;
     this.#labels = { ...fields, ...metadata, ...this.#stream.labels };
-    this.#focus = random.pick(this.#names());
+    this.#focus = random.pick(this.#labelNames());
     const escaped = Object.keys(fields).filter((name) => !line.includes(fields[name]!));
     const isEscaped = line.includes("\\") && escaped.length > 0;
     const name = isEscaped ? random.pick(escaped) : this.#focus;
@@ -264,18 +270,18 @@ class QueryGenerator {
     return { parts: [text], simpler: text === single ? [] : [single] };
   }
 
-  #name(isAllowed: (name: string) => boolean = () => true): string {
+  #pickLabelName(isAllowed: (name: string) => boolean = () => true): string {
     const random = this.#random;
     if (random.chance(0.45) && isAllowed(this.#focus)) return this.#focus;
     if (random.chance(0.07)) return random.pick(RARE_NAMES);
-    return random.pick(this.#names().filter(isAllowed));
+    return random.pick(this.#labelNames().filter(isAllowed));
   }
 
-  #names(): string[] {
+  #labelNames(): string[] {
     return Object.keys(this.#labels).filter((name) => /^\w+$/.test(name));
   }
 
-  #value(name: string): string {
+  #pickLabelValue(name: string): string {
     const other = this.#random.pick(this.#stream.entries);
     return (
       (this.#random.chance(0.15)
@@ -382,19 +388,19 @@ class QueryGenerator {
   }
 
   #matcher(name: string): string {
-    const value = this.#value(name);
+    const value = this.#pickLabelValue(name);
     return this.#choose(
       [5, () => `${name}=${quote(value)}`],
       [2, () => `${name}!=${quote(this.#random.pick(["", value]))}`],
       [
         3,
         () =>
-          `${name}${this.#random.pick(["=~", "=~", "!~"])}${quote(this.#regex(value, this.#value(name)))}`,
+          `${name}${this.#random.pick(["=~", "=~", "!~"])}${quote(this.#regex(value, this.#pickLabelValue(name)))}`,
       ],
     );
   }
 
-  #condition(name = this.#name()): Tree {
+  #condition(name = this.#pickLabelName()): Tree {
     const random = this.#random;
     if (random.chance(0.15)) {
       const left = this.#condition(name);
@@ -406,7 +412,7 @@ class QueryGenerator {
     }
     if (random.chance(0.25)) return this.#matcher(name);
     const compare = (operand: string) => `${name} ${random.pick(COMPARISONS)} ${operand}`;
-    if (NUMERIC.includes(name)) return compare(`${Number(this.#value(name)) || 0}`);
+    if (NUMERIC.includes(name)) return compare(`${Number(this.#pickLabelValue(name)) || 0}`);
     if (name === "took") return compare(random.pick(["1ms", "250ms", "1s", "1m2.5s"]));
     if (name === "size") return compare(random.pick(["500B", "1KiB", "300kB"]));
     if (name === "addr") return `addr ${random.pick(["=", "!="])} ${this.#ip()}`;
@@ -415,7 +421,7 @@ class QueryGenerator {
 
   #parser(format: Format): Tree {
     const random = this.#random;
-    const field = () => this.#name((name) => name in this.#entry.fields || name === "app");
+    const field = () => this.#pickLabelName((name) => name in this.#entry.fields || name === "app");
     const path = (name: string) => (format === "json" ? name.replace("req_", "req.") : name);
     const extractions = () =>
       optional(
@@ -450,8 +456,8 @@ class QueryGenerator {
   }
 
   #template(): string {
-    const a = this.#name();
-    const b = this.#name();
+    const a = this.#pickLabelName();
+    const b = this.#pickLabelName();
     return quote(
       this.#random.pick([
         `{{.${a}}}`,
@@ -471,23 +477,24 @@ class QueryGenerator {
   }
 
   #rename(): string {
-    const target = this.#name();
+    const target = this.#pickLabelName();
     const isAlike = (name: string) =>
       name !== target && NUMERIC.includes(name) === NUMERIC.includes(target);
-    const source = this.#random.pick([...this.#names().filter(isAlike), this.#focus]);
+    const source = this.#random.pick([...this.#labelNames().filter(isAlike), this.#focus]);
     this.#labels = { ...this.#labels, [target]: this.#labels[source] ?? "" };
     return `${target}=${source}`;
   }
 
   #stage(): Tree {
     const random = this.#random;
-    const selected = () => (random.chance(0.25) ? this.#matcher(this.#name()) : this.#name());
+    const selected = () =>
+      random.chance(0.25) ? this.#matcher(this.#pickLabelName()) : this.#pickLabelName();
     // A `!=` line filter right behind a name would be read as a matcher; an empty filter between them prevents that.
     return this.#choose<Tree>(
       [40, () => sequence(" | ", this.#condition())],
       [10, () => sequence(optional(' |= ""'), this.#lineFilter())],
       [16, () => ` | label_format ${this.#rename()}`],
-      [7, () => ` | label_format ${this.#name()}=${this.#template()}`],
+      [7, () => ` | label_format ${this.#pickLabelName()}=${this.#template()}`],
       [6, () => ` | line_format ${this.#template()}`],
       [7, () => sequence(" | drop ", this.#list(selected))],
       [6, () => sequence(" | keep ", optional(`${this.#focus}, `), this.#list(selected))],
@@ -513,7 +520,7 @@ class QueryGenerator {
     const favorites =
       purpose === "unwrap"
         ? [...UNWRAPPABLE, "ms", "ms"]
-        : [...this.#names(), "level", "user", "path", "method", "id", "span"];
+        : [...this.#labelNames(), "level", "user", "path", "method", "id", "span"];
     this.#focus = random.pick(favorites.filter((name) => name in parsed));
     this.#labels = unparsed;
     const stages = [
@@ -529,7 +536,7 @@ class QueryGenerator {
       stages.push(optional(this.#stage()));
     if (hasParser && purpose !== "unwrap")
       stages.push(
-        this.#maybe(purpose === "lines" ? 0.1 : this.#guardChance(), () =>
+        this.#maybe(purpose === "lines" ? 0.1 : this.#errorFilterChance(), () =>
           random.pick([' | __error__=""', " | drop __error__, __error_details__"]),
         ),
       );
@@ -537,7 +544,7 @@ class QueryGenerator {
   }
 
   /** How often a metric query filters out pipeline errors, which would otherwise be its whole result. */
-  #guardChance(): number {
+  #errorFilterChance(): number {
     return ["json", "logfmt"].includes(this.#stream.labels["app"]!) ? 0.3 : 0.85;
   }
 
@@ -550,7 +557,7 @@ class QueryGenerator {
           () =>
             sequence(
               " | distinct ",
-              this.#list(() => this.#name()),
+              this.#list(() => this.#pickLabelName()),
             ),
         ],
         [
@@ -558,7 +565,7 @@ class QueryGenerator {
           () =>
             sequence(
               " | sort by ",
-              this.#list(() => this.#name() + random.pick(["", " asc", " desc"])),
+              this.#list(() => this.#pickLabelName() + random.pick(["", " asc", " desc"])),
             ),
         ],
         [1, () => ` | ${random.pick(["first", "last"])} ${random.pick([1, 2, 10])}`],
@@ -574,10 +581,12 @@ class QueryGenerator {
   #grouping(): Tree {
     const random = this.#random;
     const name = () =>
-      this.#name((candidate) => !MANY_VALUES.includes(candidate) || random.chance(0.03));
+      this.#pickLabelName(
+        (candidate) => !HIGH_CARDINALITY_LABELS.includes(candidate) || random.chance(0.03),
+      );
     if (random.chance(0.92)) return sequence(" by (", optional(this.#list(name)), ")");
     return sequence(
-      ` without (${MANY_VALUES.join(", ")}, addr, msg, user, path, body, shard, `,
+      ` without (${HIGH_CARDINALITY_LABELS.join(", ")}, addr, msg, user, path, body, shard, `,
       this.#list(name),
       ")",
     );
@@ -621,13 +630,13 @@ class QueryGenerator {
         pipeline,
         ` | unwrap ${conversion === undefined ? name : `${conversion}(${name})`}`,
         this.#maybe(0.3, () => sequence(" | ", this.#condition())),
-        this.#maybe(this.#guardChance(), () => ' | __error__=""'),
+        this.#maybe(this.#errorFilterChance(), () => ' | __error__=""'),
       ),
     );
   }
 
   /** A range aggregation, nearly always grouped: without that, a parser makes a series of every line. */
-  #leaf(): Metric {
+  #rangeAggregation(): Metric {
     const random = this.#random;
     const grouped = (inner: Metric) =>
       random.chance(0.04) ? inner : this.#aggregate(inner, random.chance(0.85) ? "sum" : undefined);
@@ -735,7 +744,8 @@ class QueryGenerator {
 
   #metric(depth: number): Metric {
     const random = this.#random;
-    if (depth === 0 || random.chance(0.7)) return random.chance(0.1) ? this.#ratio() : this.#leaf();
+    if (depth === 0 || random.chance(0.7))
+      return random.chance(0.1) ? this.#ratio() : this.#rangeAggregation();
     const inner = this.#metric(depth - 1);
     const wrap = (before: Tree, after: string): Metric => ({
       tree: { parts: [before, inner.tree, after], simpler: [inner.tree] },
@@ -759,8 +769,8 @@ class QueryGenerator {
                 "or",
                 "and on ()",
                 "unless",
-                `and ignoring (${this.#name()})`,
-                `or on (${this.#name()})`,
+                `and ignoring (${this.#pickLabelName()})`,
+                `or on (${this.#pickLabelName()})`,
               ]),
               other,
             ),
@@ -791,7 +801,7 @@ class QueryGenerator {
       [1, () => this.#binary(constant("100"), this.#operator(inner), inner)],
       [0.5, () => this.#binary(inner, "^", constant("2"))],
       [1, () => this.#binary(inner, "or", constant("vector(0)"))],
-      [1, () => wrap("label_replace(", `, "copy", "$1", "${this.#name()}", "(.).*")`)],
+      [1, () => wrap("label_replace(", `, "copy", "$1", "${this.#pickLabelName()}", "(.).*")`)],
       [4, withVector],
     );
   }
@@ -808,7 +818,7 @@ class QueryGenerator {
         () =>
           sequence(
             "variants(",
-            this.#list(() => this.#leaf().tree),
+            this.#list(() => this.#rangeAggregation().tree),
             ") of (",
             this.#selector,
             " [5m])",

@@ -1,10 +1,14 @@
-/** Query text as a tree in which each node knows its simpler replacements, so that a failing query can be shrunk. */
+/**
+ * Literal text, or a node whose text is its concatenated `parts`. Shrinking may replace the node
+ * with any tree in `simpler`.
+ */
 export type Tree = string | { readonly parts: readonly Tree[]; readonly simpler: readonly Tree[] };
 
 export function sequence(...parts: Tree[]): Tree {
   return { parts, simpler: [] };
 }
 
+/** Like `sequence`, but shrinking may remove the whole node. */
 export function optional(...parts: Tree[]): Tree {
   return { parts, simpler: [""] };
 }

@@ -1,6 +1,8 @@
 /**
  * The setups of the differential test. Each stores and reads the same lines in a different way, and
- * all must return the same results. To add one, extend `SETUPS`.
+ * must return the same results as a reference server that does a plain scan. A setup also reports
+ * "evidence": counters which prove that it used the read path it is meant to test. In this file,
+ * "index" means the index segments over chunk contents. To add a setup, extend `SETUPS`.
  */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";

@@ -4,9 +4,9 @@
  */
 import { listIndexLocations } from "../../../cmd/server/compactor/compactor.ts";
 import {
+  createLocalFlusher,
   findRequestsMatchingWal,
   flushDelayMs,
-  localFlush,
 } from "../../../cmd/server/compactor/flush-barrier.ts";
 import { startAndRepeatDeletes } from "../../../cmd/server/compactor/missed-deletes.ts";
 import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
@@ -29,9 +29,9 @@ import type { RingMembers } from "../../../core/ports/ring.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
 import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
 import {
+  createFlushBarrier,
+  createRemoteFlusher,
   type FlushForDeletes,
-  flushBarrier,
-  remoteFlush,
   serveFlush,
 } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
@@ -209,7 +209,7 @@ export class Deployment {
       const waiting = await findRequestsMatchingWal(requests, this.servers[0]!.disk, CODECS);
       return requests.filter((request) => !waiting.has(request));
     };
-    const barrier = this.#isClustered ? this.#barrier(context, []) : byWal;
+    const barrier = this.#isClustered ? this.#createFlushBarrier(context, []) : byWal;
     const options = {
       ...this.#passOptions(context, barrier),
       verifyAllIndexes: true,
@@ -224,7 +224,10 @@ export class Deployment {
     process.exit();
   }
 
-  /** A new process that reads the bucket alone and does not hide the lines of delete requests. */
+  /**
+   * Returns a querier in a new process that reads only the bucket. It does not filter by delete
+   * requests, so it shows what is really stored.
+   */
   auditor(): Querier {
     const context = openContext(new SimProcess(this.#env, "auditor"), this.#setup);
     return new Querier({ ...context, sources: [context.buckets.source] });
@@ -244,10 +247,10 @@ export class Deployment {
     if (roles.includes("compactor")) {
       const flushes = this.withRole("ingester").map(({ name: peer }): [string, FlushForDeletes] => [
         peer,
-        local?.flush ?? ((...call) => remoteFlush(peers.at(peer))(...call)),
+        local?.flush ?? ((...call) => createRemoteFlusher(peers.at(peer))(...call)),
       ]);
       new Compactor({
-        ...this.#passOptions(context, this.#barrier(context, flushes)),
+        ...this.#passOptions(context, this.#createFlushBarrier(context, flushes)),
         compactionIntervalMs: PASS_INTERVAL_MS,
         retentionIntervalMs: 0,
       }).start();
@@ -287,7 +290,7 @@ export class Deployment {
     const uploaded = new UploadedChunks(buckets, context);
     const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
     const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
-    const flush = localFlush({ lifecycle, logger, patterns: undefined });
+    const flush = createLocalFlusher({ lifecycle, logger, patterns: undefined });
     await recallCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
       this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(logger));
@@ -316,9 +319,12 @@ export class Deployment {
     return [ingesters, withIngesterChunks({ buckets, index: buckets.source, names })];
   }
 
-  #barrier({ clock, logger }: Context, flushes: [string, FlushForDeletes][]): FlushBarrier {
+  #createFlushBarrier(
+    { clock, logger }: Context,
+    flushes: [string, FlushForDeletes][],
+  ): FlushBarrier {
     const delayMs = flushDelayMs({ ingester: this.#settings });
-    return flushBarrier({
+    return createFlushBarrier({
       ingesters: () => new Map(flushes),
       flushDelayMs: delayMs,
       clock,
@@ -350,7 +356,10 @@ export class Deployment {
     };
   }
 
-  /** Without replication a query needs every ingester, so no replica can mask a loss. */
+  /**
+   * Builds a fixed ring of the ingesters. The replication factor is 1, so that no replica can mask
+   * a lost line.
+   */
   #staticRing(): StoredRing {
     const members: RingMembers = new Map(
       this.withRole("ingester").map(({ name }, token) => [

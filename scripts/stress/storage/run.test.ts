@@ -6,7 +6,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runStorage } from "./run.ts";
 
-const EVERYTHING = {
+/**
+ * Enables chunk merging and recompression, and sets the probabilities of kills, failed requests and
+ * slow requests, and the lag of listings.
+ */
+const ALL_FAULTS_SETUP = {
   joins: true,
   packs: true,
   kill: 0.003,
@@ -17,7 +21,9 @@ const EVERYTHING = {
 
 for (const [seed, topology] of (["single", "cron", "cluster"] as const).entries()) {
   test(`the storage invariants hold under faults: ${topology}`, async () => {
-    const { violations, counts } = await runStorage(seed, { setup: { ...EVERYTHING, topology } });
+    const { violations, counts } = await runStorage(seed, {
+      setup: { ...ALL_FAULTS_SETUP, topology },
+    });
     assert.deepEqual(violations, []);
     for (const name of ["acknowledged", "answers", "deletes", "expired", "kills", "staleListings"])
       assert.ok(counts[name]! > 0, `the run had no ${name}`);
@@ -28,7 +34,7 @@ test("a seed reproduces every request and log line", async () => {
   const trace = async () => {
     const lines: string[] = [];
     await runStorage(4, {
-      setup: { ...EVERYTHING, segments: true },
+      setup: { ...ALL_FAULTS_SETUP, segments: true },
       print: (line) => lines.push(line),
     });
     return lines;

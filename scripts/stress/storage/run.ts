@@ -19,8 +19,8 @@ import {
   SimEnvironment,
 } from "./environment.ts";
 
-const FAULTY_MS = 40 * MINUTE_MS;
-const RECOVERY_MAX_MS = 6 * HOUR_MS;
+const FAULT_PHASE_MS = 40 * MINUTE_MS;
+const MAX_RECOVERY_MS = 6 * HOUR_MS;
 const TENANTS = ["ann", "bob"].map(literalTenant);
 /**
  * `ageMs` is the age of a stream's lines when they are pushed. Lines of the last stream pass the
@@ -111,7 +111,7 @@ class StorageRun {
     env.faults = this.#setup;
     env.bucket.onPut = (key) => this.#observePut(key);
     this.#deployment = new Deployment(env, this.#setup, (error) =>
-      this.#violate("no recovery", `a server did not start: ${error}`),
+      this.#recordViolation("no recovery", `a server did not start: ${error}`),
     );
     for (const tenant of [...TENANTS, ...TENANTS, ...TENANTS]) this.#addUser(tenant);
   }
@@ -119,19 +119,22 @@ class StorageRun {
   async run(): Promise<Report> {
     const { clock, random, counts } = this.#env;
     const { servers } = this.#deployment;
-    this.#schedule(32, () => this.#push());
-    this.#schedule(20, () => this.#queryServer());
-    this.#schedule(3, () => this.#delete());
-    this.#schedule(this.#setup.topology === "cron" ? 6 : 2, () => this.#deployment.compact());
-    this.#schedule(3, () =>
+    this.#scheduleRandomly(32, () => this.#push());
+    this.#scheduleRandomly(20, () => this.#queryServer());
+    this.#scheduleRandomly(3, () => this.#delete());
+    this.#scheduleRandomly(this.#setup.topology === "cron" ? 6 : 2, () =>
+      this.#deployment.compact(),
+    );
+    this.#scheduleRandomly(3, () =>
       random
         .pick(servers)
         .running?.lifecycle?.flusher.flush()
         .catch(() => {}),
     );
-    if (this.#setup.kill > 0) this.#schedule(2, () => random.pick(servers).running?.process.kill());
+    if (this.#setup.kill > 0)
+      this.#scheduleRandomly(2, () => random.pick(servers).running?.process.kill());
     this.#deployment.onReady = () => void this.#queryServer();
-    await clock.advance(FAULTY_MS);
+    await clock.advance(FAULT_PHASE_MS);
     await this.#recover();
     await this.#audit();
     return {
@@ -141,9 +144,9 @@ class StorageRun {
     };
   }
 
-  #schedule(times: number, action: () => unknown): void {
+  #scheduleRandomly(times: number, action: () => unknown): void {
     const { clock, random } = this.#env;
-    for (let count = 0; count < times; count++) clock.after(random.int(1, FAULTY_MS), action);
+    for (let count = 0; count < times; count++) clock.after(random.int(1, FAULT_PHASE_MS), action);
   }
 
   #addUser(tenant: Tenant): void {
@@ -154,7 +157,10 @@ class StorageRun {
     return this.#users.filter(({ state }) => state === "active");
   }
 
-  /** Some pushes are sent twice, as by a client that retries or to a second replica. */
+  /**
+   * Pushes a few new lines. Some pushes are sent twice, to simulate a client's retry or a second
+   * replica.
+   */
   #push(): void {
     const { clock, random, trace } = this.#env;
     const tenant = random.pick(TENANTS);
@@ -218,7 +224,7 @@ class StorageRun {
           .join(" ") || "no lines"
       }`,
     );
-    this.#checkText(key);
+    this.#checkNoDeletedLines(key);
     const parsedKey = parseRequestKey(key);
     const user = parsedKey && this.#users.find(({ name }) => name === parsedKey.id);
     if (parsedKey === undefined || user === undefined) return;
@@ -226,12 +232,12 @@ class StorageRun {
     if (parsedKey.name.kind !== "done") return;
     user.state = "delete processed";
     this.#counts.deletes++;
-    for (const stored of this.#env.bucket.objects.keys()) this.#checkText(stored);
+    for (const stored of this.#env.bucket.objects.keys()) this.#checkNoDeletedLines(stored);
   }
 
-  #checkText(key: string): void {
+  #checkNoDeletedLines(key: string): void {
     const line = this.#linesIn(key).find(isDeleted);
-    if (line !== undefined) this.#violate("surviving text", `${key} has "${line.text}"`);
+    if (line !== undefined) this.#recordViolation("surviving text", `${key} has "${line.text}"`);
   }
 
   #linesIn(key: string): Line[] {
@@ -294,13 +300,14 @@ class StorageRun {
     this.#counts.answers++;
     const found = new Set<string>();
     for (const { line } of response.result.streams.flatMap(({ entries }) => entries)) {
-      if (found.has(line)) this.#violate("doubled line", `${name} returned "${line}" twice`);
+      if (found.has(line))
+        this.#recordViolation("doubled line", `${name} returned "${line}" twice`);
       found.add(line);
     }
     const missing = expected.find((line) => this.#mustBeRetained(line) && !found.has(line.text));
-    if (missing) this.#violate(ifMissing, `${name} did not return "${missing.text}"`);
+    if (missing) this.#recordViolation(ifMissing, `${name} did not return "${missing.text}"`);
     const returned = deleted.find(({ text }) => found.has(text));
-    if (returned) this.#violate("surviving text", `${name} returned "${returned.text}"`);
+    if (returned) this.#recordViolation("surviving text", `${name} returned "${returned.text}"`);
     return undefined;
   }
 
@@ -327,8 +334,8 @@ class StorageRun {
     trace?.("faults end");
     // Two intervals let the ingesters flush, and the last lines expire.
     for (let passes = 0; passes < 2 || this.#pendingWork() !== undefined; passes++) {
-      if (passes * PASS_INTERVAL_MS > RECOVERY_MAX_MS)
-        return this.#violate("no recovery", this.#pendingWork()!);
+      if (passes * PASS_INTERVAL_MS > MAX_RECOVERY_MS)
+        return this.#recordViolation("no recovery", this.#pendingWork()!);
       if (this.#setup.topology === "cron") void this.#deployment.compact();
       void this.#queryServer();
       await clock.advance(PASS_INTERVAL_MS);
@@ -357,7 +364,7 @@ class StorageRun {
       [...this.#env.bucket.objects.keys()].flatMap((key) => this.#linesIn(key)),
     );
     const lost = lines.find((line) => this.#mustBeRetained(line) && !stored.has(line));
-    if (lost) this.#violate("lost line", `no object has "${lost.text}"`);
+    if (lost) this.#recordViolation("lost line", `no object has "${lost.text}"`);
 
     const readers = new Map<string, Querier | undefined>([["auditor", this.#deployment.auditor()]]);
     for (const { name, running } of this.#deployment.withRole("querier"))
@@ -376,11 +383,11 @@ class StorageRun {
     }
     await this.#env.clock.advance(MINUTE_MS);
     for (const [what, reason] of failures) {
-      if (reason !== undefined) this.#violate("no recovery", `${what} failed: ${reason}`);
+      if (reason !== undefined) this.#recordViolation("no recovery", `${what} failed: ${reason}`);
     }
   }
 
-  #violate(invariant: Invariant, detail: string): void {
+  #recordViolation(invariant: Invariant, detail: string): void {
     this.#env.trace?.(`VIOLATION ${invariant}: ${detail}`);
     if (this.#violations.some((violation) => violation.invariant === invariant)) return;
     this.#violations.push({ invariant, detail: `at ${this.#env.time} ${detail}` });

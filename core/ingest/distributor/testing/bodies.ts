@@ -12,17 +12,20 @@ import { compileOtlpRules } from "../../codec/otlp-rules.ts";
 import { OtlpStreams } from "../../codec/otlp-streams.ts";
 
 export const decodeJson = (body: Uint8Array) => runStepsSync(jsonSteps(body));
-const otlp =
+const createOtlpDecoder =
   (decode: (bytes: Uint8Array, builder: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
     const builder = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), 7n);
     runStepsSync(decode(bytes, builder));
     return builder.take();
   };
+/**
+ * A synchronous decoder for each push format. OTLP records without a timestamp get the time 7 ns.
+ */
 export const DECODERS = {
   json: decodeJson,
   proto: decodeProto,
-  "otlp json": otlp(otlpJsonSteps),
-  "otlp proto": otlp(otlpProtoSteps),
+  "otlp json": createOtlpDecoder(otlpJsonSteps),
+  "otlp proto": createOtlpDecoder(otlpProtoSteps),
 };
 export type BodyFormat = keyof typeof DECODERS;
 

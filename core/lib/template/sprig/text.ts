@@ -87,17 +87,21 @@ function splitN(text: string, separator: string, count: number): string[] {
 }
 
 /** The smallest width that fits an ellipsis and one character. */
-const ABBREVIATED_MIN = 4;
+const MIN_ABBREVIATED = 4;
 
 function abbreviate(text: string, width: number): string {
   const size = byteSize(text);
-  if (width < ABBREVIATED_MIN || size <= width) return text;
+  if (width < MIN_ABBREVIATED || size <= width) return text;
   return `${sliceBytes(text, 0, width - 3)}...`;
 }
 
+/**
+ * Shortens the text to `width` bytes from about `offset`, with `...` in place of each end that is
+ * cut off.
+ */
 function abbreviateBoth(text: string, offset: number, width: number): string {
   const size = byteSize(text);
-  const isTooSmall = width < ABBREVIATED_MIN || (offset > 0 && width < 7);
+  const isTooSmall = width < MIN_ABBREVIATED || (offset > 0 && width < 7);
   if (isTooSmall || size <= width) return text;
   const from = Math.min(offset, size);
   const start = size - from < width - 3 ? size - (width - 3) : from;

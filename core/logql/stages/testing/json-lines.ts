@@ -1,4 +1,7 @@
-/** Generates JSON lines with unusual keys and values, and damages some of them. */
+/**
+ * Generates random JSON log lines for tests that compare fast paths with full parsing. Some lines
+ * have unusual keys or values, and some are deliberately corrupted.
+ */
 import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Random } from "../../../sim/random.ts";
 
@@ -39,6 +42,7 @@ export function damage(random: Random, line: string): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
+/** Concatenates the lines, ending each with a newline. */
 export function joinLines(lines: readonly Uint8Array[]): Uint8Array {
   const text = new Uint8Array(lines.reduce((sum, { length }) => sum + length + 1, 0)).fill(10);
   let at = 0;
@@ -49,7 +53,10 @@ export function joinLines(lines: readonly Uint8Array[]): Uint8Array {
   return text;
 }
 
-/** Pipelines on these lines, with and without a fast path. */
+/**
+ * LogQL pipelines to run on the generated lines. Some qualify for a fast path and others must not
+ * use one.
+ */
 export const JSON_PIPELINES = [
   "| json | status >= 500",
   "| json | status != 200",

@@ -18,7 +18,7 @@ const LONE_SURROGATE = /\p{Surrogate}/gu;
 
 const E_ESCAPE = "Encountered an invalid escape sequence in a string";
 
-export class Failure extends Error {}
+export class ParseFailure extends Error {}
 
 /** Calls back for each member of the object at the start of the text. */
 function forEachMember(
@@ -31,44 +31,48 @@ function forEachMember(
   };
   const expectMore = (message: string): void => {
     skipSpace();
-    if (at >= text.length) throw new Failure(message);
+    if (at >= text.length) throw new ParseFailure(message);
   };
   expectMore(E_OBJECT);
-  if (text[at] !== "{") throw new Failure(E_OBJECT);
+  if (text[at] !== "{") throw new ParseFailure(E_OBJECT);
   at++;
   expectMore("Malformed JSON error");
   while (text[at] !== "}") {
-    if (text[at] !== '"') throw new Failure(E_OBJECT);
+    if (text[at] !== '"') throw new ParseFailure(E_OBJECT);
     const end = stringEnd(text, at);
-    if (end < 0) throw new Failure("Malformed JSON error");
+    if (end < 0) throw new ParseFailure("Malformed JSON error");
     const key = unescapeJson(text.slice(at + 1, end));
-    if (key === undefined) throw new Failure(E_ESCAPE);
+    if (key === undefined) throw new ParseFailure(E_ESCAPE);
     at = end + 1;
     expectMore("Malformed JSON error");
-    if (text[at] !== ":") throw new Failure("Malformed JSON error");
+    if (text[at] !== ":") throw new ParseFailure("Malformed JSON error");
     at++;
     expectMore("Malformed JSON error");
-    const [kind, valueEnd] = valueAt(text, at);
+    const [kind, valueEnd] = scanValue(text, at);
     member(key, kind, text.slice(at, valueEnd));
     at = valueEnd;
     expectMore(E_ARRAY);
     if (text[at] === "}") return;
-    if (text[at] !== ",") throw new Failure(E_OBJECT);
+    if (text[at] !== ",") throw new ParseFailure(E_OBJECT);
     at++;
     expectMore(E_ARRAY);
   }
 }
 
-export function valueAt(text: string, at: number): [kind: string, past: number] {
+/**
+ * Returns the kind and end offset of the JSON value that starts at `at`. The kind "plain" is a
+ * number or boolean. Throws if the value is malformed.
+ */
+export function scanValue(text: string, at: number): [kind: string, past: number] {
   const first = text[at]!;
   if (first === '"') {
     const end = stringEnd(text, at);
-    if (end < 0) throw new Failure(E_STRING);
+    if (end < 0) throw new ParseFailure(E_STRING);
     return ["string", end + 1];
   }
   if (first === "{" || first === "[") {
     const valueEnd = blockEnd(text, at);
-    if (valueEnd < 0) throw new Failure(first === "{" ? E_OBJECT : E_ARRAY);
+    if (valueEnd < 0) throw new ParseFailure(first === "{" ? E_OBJECT : E_ARRAY);
     return [first === "{" ? "object" : "array", valueEnd];
   }
   let valueEnd = at;
@@ -76,7 +80,7 @@ export function valueAt(text: string, at: number): [kind: string, past: number] 
   const token = text.slice(at, valueEnd);
   if (/^[\d-]/.test(token) || token === "true" || token === "false") return ["plain", valueEnd];
   if (token === "null") return ["null", valueEnd];
-  throw new Failure("Unknown value type");
+  throw new ParseFailure("Unknown value type");
 }
 
 /** Returns the offset of the closing quote of the string that starts at `at`, or -1. */
@@ -108,6 +112,7 @@ export function unescapeJson(raw: string): string | undefined {
   return text.search(LONE_SURROGATE) >= 0 ? undefined : text;
 }
 
+/** Replaces U+FFFD with a space, as Loki's parsers do. */
 export function clean(text: string | undefined): string {
   return (text ?? "").replaceAll("\ufffd", " ");
 }
@@ -140,7 +145,7 @@ export function parsePacked(line: string): Parsed {
     forEachMember(line, (key, kind, raw) => {
       if (kind !== "string") return;
       const text = unescapeJson(raw.slice(1, -1));
-      if (key === "_entry" && text === undefined) throw new Failure(E_ESCAPE);
+      if (key === "_entry" && text === undefined) throw new ParseFailure(E_ESCAPE);
       fields.push([key, clean(text)]);
     }),
   );
@@ -151,11 +156,12 @@ function catchFailure(fields: [string, string][], walk: () => void): Parsed {
     walk();
     return { fields };
   } catch (error) {
-    if (!(error instanceof Failure)) throw error;
+    if (!(error instanceof ParseFailure)) throw error;
     return { fields, error: error.message };
   }
 }
 
+/** Matches one logfmt pair. The group `open` matches the quote of an unterminated value. */
 const PAIR =
   /^(?<key>[^\0- ="]*)(?:(?<equals>=)(?:"(?<quoted>(?:[^"\\]|\\[\s\S])*)"|(?<open>")|(?<bare>[^\0- ="]*)))?/;
 

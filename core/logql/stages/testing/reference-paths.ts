@@ -6,11 +6,11 @@ import type { Extraction } from "../../syntax/ast-stages.ts";
 import { parseJsonPath, parseLogfmtKey } from "../path-parser.ts";
 import {
   clean,
-  type Failure,
+  type ParseFailure,
   sanitizeSegment,
+  scanValue,
   stringEnd,
   unescapeJson,
-  valueAt,
 } from "./reference-parsers.ts";
 
 export interface FoundValue {
@@ -32,7 +32,7 @@ export function findPath(line: string, path: string): FoundValue {
   const skipValue = (at: number): number => {
     if (!'"{['.includes(line[at]!)) return at;
     try {
-      return valueAt(line, at)[1];
+      return scanValue(line, at)[1];
     } catch {
       return line.length;
     }
@@ -43,13 +43,13 @@ export function findPath(line: string, path: string): FoundValue {
   };
   const read = (at: number): string => {
     try {
-      const [kind, end] = valueAt(line, at);
+      const [kind, end] = scanValue(line, at);
       const raw = line.slice(at, end);
       if (kind === "string") return clean(unescapeJson(raw.slice(1, -1)));
       if (kind === "null") return "";
       return clean(kind === "array" ? unescapeJson(raw) : raw);
     } catch (error) {
-      return fail(at, (error as Failure).message);
+      return fail(at, (error as ParseFailure).message);
     }
   };
   /**
@@ -109,7 +109,7 @@ export function findPath(line: string, path: string): FoundValue {
 
 function isReadable(line: string, at: number): boolean {
   try {
-    valueAt(line, at);
+    scanValue(line, at);
     return true;
   } catch {
     return false;

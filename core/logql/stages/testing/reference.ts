@@ -22,7 +22,7 @@ import { findPath, logfmtNames } from "./reference-paths.ts";
 /** The labels that a metric query needs, or undefined if it needs all of them. */
 export type Wanted = ReadonlySet<string> | undefined;
 
-const ESCAPES =
+const ANSI_ESCAPES =
   /[\u001b\u009b][[\]()#;?]*(?:(?:(?:[a-zA-Z\d]*(?:;[a-zA-Z\d]*)*)?\u0007)|(?:(?:\d{1,4}(?:;\d{0,4})*)?[\dA-PRZcf-ntqry=><~]))/g;
 
 /**
@@ -88,6 +88,7 @@ function mayChange(stage: Stage, name: string): boolean {
   }
 }
 
+/** One log entry on its way through the stages. `base` holds the stream's labels. */
 class Row {
   readonly base: ReadonlyMap<string, string>;
   readonly metadata = new Map<string, string>();
@@ -148,6 +149,7 @@ class Row {
     return all;
   }
 
+  /** Applies the stage at position `index` of the pipeline. Returns false to drop the row. */
   run(stage: Stage, index: number): boolean {
     const isParser = PARSERS.has(stage.kind);
     if (isParser && this.wanted?.size === 0) return true;
@@ -155,14 +157,14 @@ class Row {
       case "line-filter":
         return passesLineFilter(this.line, stage);
       case "json": {
-        if (stage.extractions.length > 0) return this.jsonPaths(stage);
+        if (stage.extractions.length > 0) return this.extractJsonPaths(stage);
         const enters = (prefix: string) =>
           this.wanted === undefined || [...this.wanted].some((name) => name.startsWith(prefix));
         return this.applyParsed(parseJson(this.line, enters), "JSONParserErr", index);
       }
       case "logfmt": {
         const parsed = parseLogfmt(this.line, stage);
-        if (stage.extractions.length > 0) return this.logfmtNames(stage, parsed);
+        if (stage.extractions.length > 0) return this.extractLogfmtKeys(stage, parsed);
         const fields = parsed.fields.map(
           ([name, value]) => [name, value === "" && !stage.keepEmpty ? undefined : value] as const,
         );
@@ -181,13 +183,13 @@ class Row {
       case "label-filter":
         return passesFilter(this, stage.filter);
       case "line-format":
-        this.line = this.template("line", stage.template, this.all()) ?? this.line;
+        this.line = this.renderTemplate("line", stage.template, this.all()) ?? this.line;
         return true;
       case "label-format":
-        this.labelFormat(stage);
+        this.applyLabelFormat(stage);
         return true;
       case "decolorize":
-        this.line = this.line.replace(ESCAPES, "");
+        this.line = this.line.replace(ANSI_ESCAPES, "");
         return true;
       case "drop":
       case "keep":
@@ -198,7 +200,10 @@ class Row {
     }
   }
 
-  /** Sets the parsed labels until one fails its early filter. */
+  /**
+   * Sets the labels that the parser at position `index` found. Returns false if a later label
+   * filter rejects one of them. `kind` is the value of `__error__` if parsing failed.
+   */
   applyParsed({ fields, error }: Parsed, kind: string, index: number): boolean {
     const isUnpack = this.stages[index]!.kind === "unpack";
     for (const [field, value] of fields) {
@@ -258,7 +263,7 @@ class Row {
     return true;
   }
 
-  jsonPaths({ extractions }: Extract<Stage, { kind: "json" }>): boolean {
+  extractJsonPaths({ extractions }: Extract<Stage, { kind: "json" }>): boolean {
     if (this.line === "") return true;
     if (!/^["{[]/.test(this.line)) {
       this.fail("JSONParserErr", "");
@@ -281,7 +286,7 @@ class Row {
     return true;
   }
 
-  logfmtNames(stage: Extract<Stage, { kind: "logfmt" }>, { fields, error }: Parsed): boolean {
+  extractLogfmtKeys(stage: Extract<Stage, { kind: "logfmt" }>, { fields, error }: Parsed): boolean {
     for (const { name } of stage.extractions)
       if (this.resolveName(name) === name) this.set(name, "");
     const names = logfmtNames(stage.extractions);
@@ -293,7 +298,7 @@ class Row {
     return true;
   }
 
-  labelFormat({ formats }: Extract<Stage, { kind: "label-format" }>): void {
+  applyLabelFormat({ formats }: Extract<Stage, { kind: "label-format" }>): void {
     let snapshot: Map<string, string> | undefined;
     for (const format of formats) {
       if (format.kind === "rename") {
@@ -303,13 +308,17 @@ class Row {
         this.delete(format.source);
       } else {
         snapshot ??= this.all();
-        const text = this.template("label", format.template, snapshot);
+        const text = this.renderTemplate("label", format.template, snapshot);
         if (text !== undefined) this.set(format.name, text);
       }
     }
   }
 
-  template(name: string, text: string, labels: ReadonlyMap<string, string>): string | undefined {
+  renderTemplate(
+    name: string,
+    text: string,
+    labels: ReadonlyMap<string, string>,
+  ): string | undefined {
     const data = { get: (label: string) => labels.get(label), all: () => labels };
     try {
       return compileTemplate(name, text).execute(data, { line: this.line, timeNs: this.time });

@@ -1,4 +1,8 @@
-/** Generators of random ASTs that parseQuery could return. */
+/**
+ * Generators (fast-check arbitraries) of random LogQL ASTs, for the fuzz and round-trip tests. They
+ * produce only trees that `parseQuery` could return. Each generator is named after the node that it
+ * produces, and `exprs` generates whole queries.
+ */
 import fc, { type Arbitrary } from "fast-check";
 import type { Matcher } from "../../../model/matcher.ts";
 import type {
@@ -79,7 +83,7 @@ const format = fc.oneof(
   fc.record({ kind: fc.constant("rename" as const), name, source: name }),
   fc.record({ kind: fc.constant("template" as const), name, template: text }),
 );
-const selected = fc.oneof(
+const dropOrKeepItem = fc.oneof(
   name.map((generated) => ({ name: generated })),
   matcher.map((generated) => ({ name: generated.name, matcher: generated })),
 );
@@ -123,7 +127,7 @@ const stage: Arbitrary<Stage> = fc.oneof(
   }),
   fc.record({
     kind: fc.constantFrom("drop", "keep"),
-    names: fc.array(selected, { minLength: 1, maxLength: 3 }),
+    names: fc.array(dropOrKeepItem, { minLength: 1, maxLength: 3 }),
   }),
   fc.record({ kind: fc.constant("distinct" as const), names: nonEmptyNames }),
   fc.record({

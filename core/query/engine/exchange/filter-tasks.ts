@@ -27,12 +27,12 @@ const LOCAL_FRACTION = 1 / 2;
  * several fit in the prefetch window.
  */
 const TASK_SIZE_FRACTION = 1 / 4;
-const TASK_SPANS_MAX = 32;
+const MAX_TASK_SPANS = 32;
 /**
  * If more than this fraction of the rows match, no further tasks are started: copying the matches
  * between threads would cost more than it saves.
  */
-const MATCH_FRACTION_MAX = 0.3;
+const MAX_MATCH_FRACTION = 0.3;
 /** The number of rows to scan before the fraction of matches is trusted. */
 const SAMPLE_ROWS = 10_000;
 
@@ -69,7 +69,7 @@ export function filterInTasks(
     const position = batch.inputs.push({ stream, span }) - 1;
     const open = async () => {
       const isSelective =
-        scannedRows <= SAMPLE_ROWS || passedRows <= MATCH_FRACTION_MAX * scannedRows;
+        scannedRows <= SAMPLE_ROWS || passedRows <= MAX_MATCH_FRACTION * scannedRows;
       if (batch.blocks === undefined && !isSelective) return await span.open();
       batch.blocks ??= run(batch);
       // Remove the blocks from the batch, which would otherwise keep them in memory until the scan
@@ -92,7 +92,7 @@ export function filterInTasks(
       }
       if (
         batch.lineBytes >= TASK_SIZE_FRACTION * taskBytes ||
-        batch.inputs.length >= TASK_SPANS_MAX
+        batch.inputs.length >= MAX_TASK_SPANS
       )
         batch = { inputs: [], lineBytes: 0 };
       batch.lineBytes += lineBytes;

@@ -1,7 +1,11 @@
 /**
  * Divides the input of a metric query into partitions, each of which becomes one worker task. The
- * input consists of spans (time ranges of one stream, such as chunks), which are split first by
- * stream and then by time.
+ * input consists of spans: time ranges of one stream, such as chunks, with the inclusive bounds
+ * `low` and `high`.
+ *
+ * Overlapping spans may hold duplicate entries, so `scanRanges` first groups them into ranges that
+ * one task must read together. `partitionSpans` then packs the ranges into partitions of similar
+ * size, and `createTaskFetcher` loads each partition's data.
  */
 
 import type { StreamId } from "../../../model/block.ts";
@@ -15,7 +19,7 @@ import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
 import type { TaskSpan, TaskStream } from "./tasks.ts";
 
 /** A partition is closed once it needs this many object fetches. */
-const PARTITION_FETCHES_MAX = 32;
+const MAX_PARTITION_FETCHES = 32;
 /**
  * Limits in-memory data to this fraction of the task size, because copying it to a worker blocks
  * the event loop.
@@ -39,19 +43,19 @@ export interface ScanRange extends SpansInOrder {
 
 /**
  * Groups the spans of each stream that overlap or touch. In a busy or replicated stream that can be
- * all spans, so a group larger than `bytesMax` is split at a timestamp. A span that crosses the
- * split belongs to both ranges.
+ * all spans, so a group that exceeds the byte limit is split at a timestamp. A span that crosses
+ * the split belongs to both ranges.
  */
 export function* scanRanges(
   streams: Iterable<SpansInOrder>,
-  bytesMax: number,
+  maxBytes: number,
 ): Generator<ScanRange> {
   for (const { stream, spans: streamSpans } of streams) {
     let spans: OrderedSpan[] = [];
     let minTime: bigint | undefined;
     let high = 0n;
     let bytes = 0;
-    let splitAtBytes = bytesMax;
+    let splitAtBytes = maxBytes;
     for (const next of streamSpans) {
       if (spans.length > 0 && (next.low > high || bytes >= splitAtBytes)) {
         const crossing = spans.filter((span) => span.high >= next.low);
@@ -59,7 +63,7 @@ export function* scanRanges(
         if (3 * crossing.length <= spans.length) {
           const isCut = crossing.length > 0;
           yield { stream, spans, minTime, maxTime: isCut ? next.low - 1n : undefined };
-          [spans, bytes, splitAtBytes] = [crossing, 0, bytesMax];
+          [spans, bytes, splitAtBytes] = [crossing, 0, maxBytes];
           minTime = isCut ? next.low : undefined;
         } else splitAtBytes = 1.25 * bytes + 1;
       }
@@ -87,8 +91,9 @@ export interface Partition {
 }
 
 /**
- * Packs the spans into partitions of about `taskBytes`. The last partitions shrink, down to a
- * quarter of that size, so that all worker threads finish at about the same time.
+ * Packs the spans into partitions of about `taskBytes`. `width` is the number of worker threads.
+ * The last partitions shrink, down to a quarter of that size, so that all threads finish at about
+ * the same time.
  */
 export function* partitionSpans(
   streams: readonly SpansInOrder[],
@@ -116,9 +121,9 @@ export function* partitionSpans(
       else inMemoryBytes += bytes + IN_MEMORY_SPAN_BYTES;
     }
     const fairShareBytes = width === 1 ? Infinity : remainingBytes / (4 * width);
-    const bytesMax = Math.min(taskBytes, Math.max(fairShareBytes, taskBytes / 4));
-    const isSmall = lineBytes < bytesMax && inMemoryBytes < IN_MEMORY_FRACTION * taskBytes;
-    if (isSmall && fetches < PARTITION_FETCHES_MAX) continue;
+    const maxBytes = Math.min(taskBytes, Math.max(fairShareBytes, taskBytes / 4));
+    const isSmall = lineBytes < maxBytes && inMemoryBytes < IN_MEMORY_FRACTION * taskBytes;
+    if (isSmall && fetches < MAX_PARTITION_FETCHES) continue;
     yield { ranges, lineBytes };
     remainingBytes -= lineBytes;
     ranges = [];

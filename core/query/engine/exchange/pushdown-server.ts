@@ -10,7 +10,7 @@ import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import { openLeaves, packResult } from "../operators/partial-aggregate.ts";
-import { decodeFragment, encodeMessage, RESULT_BYTES_MAX } from "../plan/message.ts";
+import { decodeFragment, encodeMessage, MAX_PARTIAL_RESULT_BYTES } from "../plan/message.ts";
 import { planMetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryMemory } from "../runtime/query-memory.ts";
@@ -43,7 +43,7 @@ export async function aggregateWindows(
 ): Promise<Uint8Array> {
   const { workers, search, clock } = options;
   const plan = planMetricScan(decodeFragment(encoded));
-  const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
+  const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, MAX_PARTIAL_RESULT_BYTES);
   const pacer = new Pacer(clock, options.signal);
   // Windows do not overlap, so each can be scanned as a separate stream.
   const streams: SpansInOrder[] = [];

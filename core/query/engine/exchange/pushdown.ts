@@ -2,6 +2,9 @@
  * The querier's side of aggregation pushdown. If only one ingester has data for a time window of a
  * stream, that ingester aggregates the window and returns a partial result. Where sources overlap,
  * the querier fetches the lines and deduplicates them itself.
+ *
+ * A span is one source's data for a stream between the inclusive timestamps `low` and `high`. A
+ * `RemoteReader` is the query's handle to one ingester.
  */
 import { ReaderLost } from "../../../model/errors.ts";
 import type { RemoteReader, Span, StreamWindow } from "../../../ports/log-source.ts";
@@ -23,7 +26,7 @@ export class Pushdown {
   readonly #windows = new Map<RemoteReader, StreamWindow[]>();
 
   /** Claims the windows that can be pushed down, and returns the spans to read locally. */
-  take(input: SpansInOrder): SpansInOrder {
+  claimWindows(input: SpansInOrder): SpansInOrder {
     const { stream, spans } = input;
     if (spans.every(({ span }) => pushdownTarget(span) === undefined)) return input;
     const local = spans.filter(({ span }) => pushdownTarget(span) === undefined);
@@ -70,6 +73,10 @@ export function decodeResult(bytes: Uint8Array, leafCount: number): MetricResult
   throw new ReaderLost("an ingester returned an invalid partial result", { cause });
 }
 
+/**
+ * Returns the ingester and stream behind a span, or undefined if the span does not support
+ * pushdown.
+ */
 function pushdownTarget(span: Span) {
   return span.kind === "remote" ? span.pushdown : undefined;
 }

@@ -1,6 +1,8 @@
 /**
- * Executes a query task (see tasks.ts), usually on a worker thread: decodes the task's log data and
- * runs the query's pipelines over it.
+ * Executes a query task, usually on a worker thread. A task carries part of a query's input, which
+ * this module decodes and runs through the query's pipelines. A metric task aggregates spans (time
+ * ranges of one stream, such as chunks), a filter task returns their matching rows, and a text task
+ * aggregates part of a log file.
  */
 
 import { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
@@ -104,7 +106,10 @@ async function runFilterTask(task: FilterTask, context: TaskContext): Promise<Fi
   return { blocks, rows, stats };
 }
 
-/** The streams of a task, with their pending delete requests applied. */
+/**
+ * Converts a task's serialized data to spans that can be scanned, and hides the rows that pending
+ * delete requests cover.
+ */
 function createTaskSpans(
   streams: readonly TaskStream[],
   { from, through }: Pick<ScanWindow, "from" | "through">,
@@ -125,7 +130,7 @@ function createTaskSpans(
     const streamDeletes = filters.get(deletes)!.of(labels, from, through - 1n);
     return streamDeletes === undefined
       ? [span]
-      : (new StreamView(streamDeletes, select, deletes).span(span) ?? []);
+      : (new StreamView(streamDeletes, select, deletes).filterSpan(span) ?? []);
   };
   return streams.map(({ stream, spans }) => ({
     stream,

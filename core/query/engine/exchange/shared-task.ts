@@ -1,6 +1,8 @@
 /**
- * Prepares a task for another thread. Cloning copies the whole buffer behind each view, and a head
- * block's buffer is allocated at full size, so the used bytes are moved to shared memory.
+ * Prepares a query task for sending to a worker thread. Sending a typed array copies its entire
+ * underlying buffer, and the buffer of a head block (the block that an ingester is still filling)
+ * may be mostly unused. This module therefore copies just the used bytes to shared memory, which is
+ * sent without another copy.
  */
 import { toSharedMemory } from "../../../lib/bytes/copy.ts";
 import type { InMemoryBlock } from "../../../ports/log-source.ts";
@@ -8,9 +10,9 @@ import { shareSymbols, withSymbols } from "../../../storage/chunk/shared-symbols
 import type { QueryTask, TaskSpan } from "./tasks.ts";
 
 /** Copying a smaller buffer is faster than allocating shared memory. */
-const SHARED_BYTES_MIN = 32 << 10;
+const MIN_SHARED_BYTES = 32 << 10;
 /** A metadata symbol table with fewer entries is cloned instead of shared. */
-const SYMBOLS_MIN = 256;
+const MIN_SHARED_SYMBOLS = 256;
 
 /** Returns the task with the large buffers of its in-memory blocks copied to shared memory. */
 export function toSharedTask(task: QueryTask): QueryTask {
@@ -33,10 +35,10 @@ function toSharedBlock(block: InMemoryBlock): InMemoryBlock {
   if ("packed" in content) content = { ...content, packed: sharedIfLarge(content.packed) };
   else content = { ...content, text: sharedIfLarge(content.text) };
   const symbols = ("packed" in content ? content : content.metadata)?.symbols ?? [];
-  if (symbols.length < SYMBOLS_MIN) return { ...block, content };
+  if (symbols.length < MIN_SHARED_SYMBOLS) return { ...block, content };
   return { ...block, content: withSymbols(content, []), symbols: shareSymbols(symbols) };
 }
 
 function sharedIfLarge(bytes: Uint8Array): Uint8Array {
-  return bytes.buffer.byteLength < SHARED_BYTES_MIN ? bytes : toSharedMemory(bytes);
+  return bytes.buffer.byteLength < MIN_SHARED_BYTES ? bytes : toSharedMemory(bytes);
 }

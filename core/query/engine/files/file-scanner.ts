@@ -1,6 +1,8 @@
 /**
- * A Scanner that reads local log files. It returns blocks in file order rather than time order, and
- * spreads large metric queries over worker threads.
+ * A Scanner that reads local log files. Files are read in parts that consist of whole lines. For a
+ * log query, each file becomes a sequence: blocks of lines in file order rather than time order.
+ * For a metric query, each part becomes a task that computes partial aggregates, on a worker thread
+ * if the input is large.
  */
 
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
@@ -42,7 +44,7 @@ interface FileScannerOptions extends LineOptions {
 /** Smaller inputs use no workers, because scanning them is faster than starting a thread. */
 const THREAD_START_BYTES = 32 << 20;
 /** The maximum number of results queued behind an unfinished task. */
-const QUEUED_RESULTS_MAX = 16;
+const MAX_QUEUED_RESULTS = 16;
 
 export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
   const sequences = ({ matchers, consumer }: ScanRequest, context: ScanContext) => {
@@ -69,6 +71,10 @@ export function fileScanner(files: readonly FileStream[], options: FileScannerOp
   };
 }
 
+/**
+ * Yields one block per part of the file, omitting the lines that `selector` can rule out from their
+ * text alone.
+ */
 async function* readBlocks(
   file: FileStream,
   selector: LineSelector | undefined,
@@ -88,10 +94,13 @@ async function* readBlocks(
     stats.headLines += bounds.count;
     const firstNumber = lineCount + 1;
     lineCount += bounds.count;
-    const kept = file.isMultiline ? undefined : selector?.narrow(input.text, bounds, file.stream);
+    const keptLineIndexes = file.isMultiline
+      ? undefined
+      : selector?.narrow(input.text, bounds, file.stream);
     if (bounds.count === 0) continue;
     const { block, firstLines } = parseBlock(input, bounds, !skipsLineLabels);
-    const lineNumber = (row: number) => firstNumber + ((firstLines ?? kept)?.[row] ?? row);
+    const lineNumber = (row: number) =>
+      firstNumber + ((firstLines ?? keptLineIndexes)?.[row] ?? row);
     yield { stream: file.stream, block, lineNumber: numbered ? lineNumber : undefined };
   }
 }
@@ -125,13 +134,14 @@ async function* runTextTasks(
       } else {
         results.push(await runTextTask(task, context));
       }
-      while (results.length > (busyThreads === 0 ? 0 : QUEUED_RESULTS_MAX))
+      while (results.length > (busyThreads === 0 ? 0 : MAX_QUEUED_RESULTS))
         yield await results.shift()!;
     }
   }
   yield* results;
 }
 
+/** Parses one part of a file and aggregates its lines for a metric query. */
 export async function runTextTask(task: TextTask, context: PipelineContext): Promise<TextResult> {
   const { plan, stream, text, isMultiline } = task;
   // Detect per-line labels only if the query uses them, because detection doubles the cost of a

@@ -1,3 +1,7 @@
+/**
+ * Tests LineSelector, which filters the raw text of log files before the query's full pipeline
+ * runs.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
@@ -16,7 +20,7 @@ import { planLogScan } from "../plan/physical.ts";
 import { parseBlock } from "./file-reader.ts";
 import { LineSelector } from "./line-selector.ts";
 
-test("lines selected and counted before timestamps and labels are those of the pipeline", () => {
+test("LineSelector keeps every line that the full pipeline matches, and its exact counts agree", () => {
   const random = new Random(3);
   const search = { ...portableSearch, latin1: (text: Uint8Array) => String.fromCharCode(...text) };
   const stream = streamOf({ app: "x" });
@@ -47,7 +51,7 @@ test("lines selected and counted before timestamps and labels are those of the p
   assert.ok(counted > 1000);
 });
 
-test("an invalid regex is reported with its stage", () => {
+test("the error for an invalid regex names the stage that contains it", () => {
   for (const stages of ['|~ "("', '| detected_level="error" |~ "("']) {
     const consumer = planLogScan(parseLogQuery(`{app="x"} ${stages}`));
     assert.throws(() => new LineSelector(consumer, portableSearch), /stage '\|~ "\("'/);

@@ -1,4 +1,10 @@
-/** Applies a log query's filters to the text of files, before lines get timestamps and labels. */
+/**
+ * Filters the raw text of log files early, so that timestamps and labels are detected only for
+ * lines that may match a log query. `findCandidates` searches a whole buffer for the line filters'
+ * literals or regex. `narrow` then runs the query's leading filters and parsers on those
+ * candidates. In every method, `text` is a buffer of whole lines, and `bounds` holds the start and
+ * end offsets of the selected lines and is updated in place.
+ */
 
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
@@ -15,8 +21,8 @@ import { hasName, labelUsage, readsError, usedFields } from "../plan/label-usage
 import type { LogConsumer } from "../plan/physical.ts";
 import { compilePrefilter, type Prefilter } from "./prefilter.ts";
 
-/** After most lines of a text passed, this many texts are left to the pipeline alone. */
-const SKIPPED_TEXTS = 32;
+/** If more than half of a buffer's lines pass, narrowing is turned off for this many buffers. */
+const BUFFERS_TO_SKIP = 32;
 const NO_TIMES = new BigInt64Array(0);
 
 export class LineSelector {
@@ -25,16 +31,17 @@ export class LineSelector {
   readonly #prefilter: Prefilter | undefined;
   /** Runs the leading stages that need only the text, and extracts only the fields that they test. */
   readonly #runner: StageRunner;
-  #base: BaseLabels | undefined;
-  #skippedTexts = 0;
+  #baseLabels: BaseLabels | undefined;
+  #buffersLeftToSkip = 0;
 
   constructor({ log, searches }: LogConsumer, search: ByteSearch) {
     // Validates all stages first, so that an error names its stage.
     compilePipeline(log, { search });
-    const all = splitTail(log.stages).stages;
-    // A later filter may set its error as early as the parser, so errors depend on all stages.
-    const end = all.findIndex((stage) => !needsOnlyText(stage) || readsError(stage));
-    const leading = all.every(needsOnlyText) ? all : all.slice(0, end);
+    const allStages = splitTail(log.stages).stages;
+    // A parser may apply a later filter early and set its error. A stage that reads errors can
+    // therefore run here only if all stages do.
+    const end = allStages.findIndex((stage) => !needsOnlyText(stage) || readsError(stage));
+    const leading = allStages.every(needsOnlyText) ? allStages : allStages.slice(0, end);
     const stages = leading.slice(0, leading.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);
     const hints = logHints(stages, usedFields(stages, testedLabels(stages)));
     this.isExact = leading.length === log.stages.length;
@@ -49,18 +56,19 @@ export class LineSelector {
   }
 
   /**
-   * Removes lines that the query drops, and returns the previous indexes of the others. The
-   * pipeline tests those again, so this does nothing while most lines pass.
+   * Removes from `bounds` the lines that the query would drop, and returns the original indexes of
+   * the remaining lines. The full pipeline tests those lines again, so narrowing is skipped while
+   * most lines pass. Returns undefined if it was skipped.
    */
   narrow(text: Uint8Array, bounds: LineBounds, stream: StreamId): Uint32Array | undefined {
-    if (bounds.count === 0 || this.#skippedTexts-- > 0) return undefined;
+    if (bounds.count === 0 || this.#buffersLeftToSkip-- > 0) return undefined;
     const rows = this.#select(text, bounds, stream).slice();
-    this.#skippedTexts = 2 * rows.length > bounds.count ? SKIPPED_TEXTS : 0;
+    this.#buffersLeftToSkip = 2 * rows.length > bounds.count ? BUFFERS_TO_SKIP : 0;
     bounds.keep(rows);
     return rows;
   }
 
-  /** Counts the lines of a text that pass. `bounds` is overwritten. */
+  /** Counts the lines in `text` that pass the filters. `bounds` is used as scratch space. */
   count(text: Uint8Array, bounds: LineBounds, stream: StreamId): number {
     this.findCandidates(text, bounds);
     return bounds.count === 0 ? 0 : this.#select(text, bounds, stream).length;
@@ -69,9 +77,9 @@ export class LineSelector {
   #select(text: Uint8Array, { starts, ends, count }: LineBounds, stream: StreamId): Uint32Array {
     const runner = this.#runner;
     runner.trim();
-    if (this.#base?.labels !== stream.labels)
-      this.#base = new BaseLabels(stream.labels, runner.names);
-    const base = this.#base;
+    if (this.#baseLabels?.labels !== stream.labels)
+      this.#baseLabels = new BaseLabels(stream.labels, runner.names);
+    const base = this.#baseLabels;
     base.refresh();
     const block: Block = { rows: count, times: NO_TIMES, text, starts, ends };
     const rows = runner.select(block, { first: 0, end: count }, base).view();
@@ -79,6 +87,7 @@ export class LineSelector {
   }
 }
 
+/** Whether a stage can run before per-line labels, such as the level, have been detected. */
 function needsOnlyText(stage: LokiStage): boolean {
   const { isFilter, values } = TRAITS[stage.kind];
   if (!isFilter) return values !== undefined;

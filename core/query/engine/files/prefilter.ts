@@ -1,4 +1,9 @@
-/** Finds the lines that may pass a query's line filters, without splitting the text into lines. */
+/**
+ * Finds the lines of a log file that may pass a query's line filters, without splitting the text
+ * into lines. It searches a whole buffer for required literals or a regex, and extends each hit to
+ * the surrounding newlines. The resulting candidate lines must still be checked by the query's
+ * pipeline.
+ */
 
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
@@ -6,17 +11,20 @@ import { type BytePattern, bytePattern } from "../../../lib/regex/byte-pattern.t
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { LineSearch, LiteralSet } from "../plan/predicate.ts";
 
-/** Replaces `bounds` with the candidate lines, in order. */
+/** Fills `bounds` with the start and end offsets of the candidate lines in `text`, in order. */
 export type Prefilter = (text: Uint8Array, bounds: LineBounds) => void;
 
 const NEWLINE = 10;
 /** The maximum number of literals in a prefilter, since each needs its own pass over the text. */
-const NEEDLES_MAX = 8;
+const MAX_LITERALS = 8;
 
 /** Finding and testing a candidate costs as much as running a regex over this many bytes. */
 const CANDIDATE_BYTES = 512;
-/** After literals proved too frequent, the regex searches this many texts before they are retried. */
-const REGEX_TEXTS = 32;
+/**
+ * When the literals match too many lines, the regex is used for this many buffers before the
+ * literals are tried again.
+ */
+const REGEX_FALLBACK_BUFFERS = 32;
 
 /** Compiles the first literal search and the first regex that are cheap to run, if there are any. */
 export function compilePrefilter(
@@ -32,19 +40,22 @@ export function compilePrefilter(
       continue;
     }
     const { literals } = planned;
-    if (literals.length > 0 && literals.length <= NEEDLES_MAX && !literals.some(isUnsearchable))
+    if (literals.length > 0 && literals.length <= MAX_LITERALS && !literals.some(isUnsearchable))
       byLiterals ??= createLiteralPrefilter(literals, search);
   }
   return byLiterals && byRegex ? preferLiterals(byLiterals, byRegex) : (byLiterals ?? byRegex);
 }
 
-/** Literals are faster unless they are frequent: `took=` is in far more lines than `took=\d{5}`. */
+/**
+ * Searches by literals, which is usually faster, and switches to the regex while they match too
+ * many lines. For example, `took=` occurs in far more lines than `took=\d{5}`.
+ */
 function preferLiterals(byLiterals: Prefilter, byRegex: Prefilter): Prefilter {
-  let regexTexts = 0;
+  let regexBuffersLeft = 0;
   return (text, bounds) => {
-    if (regexTexts-- > 0) return byRegex(text, bounds);
+    if (regexBuffersLeft-- > 0) return byRegex(text, bounds);
     byLiterals(text, bounds);
-    regexTexts = bounds.count * CANDIDATE_BYTES > text.length ? REGEX_TEXTS : 0;
+    regexBuffersLeft = bounds.count * CANDIDATE_BYTES > text.length ? REGEX_FALLBACK_BUFFERS : 0;
   };
 }
 
@@ -97,10 +108,12 @@ function createRegexPrefilter(
   };
 }
 
-/** Adds the line that contains `at` and returns its end. */
-function addLineAt(text: Uint8Array, at: number, bounds: LineBounds): number {
-  const start = at === 0 ? 0 : text.lastIndexOf(NEWLINE, at - 1) + 1;
-  const newline = text.indexOf(NEWLINE, at);
+/**
+ * Adds the line that contains the given byte offset to `bounds`, and returns the line's end offset.
+ */
+function addLineAt(text: Uint8Array, position: number, bounds: LineBounds): number {
+  const start = position === 0 ? 0 : text.lastIndexOf(NEWLINE, position - 1) + 1;
+  const newline = text.indexOf(NEWLINE, position);
   const lineEnd = newline < 0 ? text.length : newline;
   bounds.add(text, start, lineEnd);
   return lineEnd;
@@ -112,9 +125,9 @@ function addLineAt(text: Uint8Array, at: number, bounds: LineBounds): number {
  */
 function findLongLine(text: Uint8Array, maxBytes: number): number | undefined {
   const step = Math.max(1, maxBytes >> 1);
-  for (let at = 0; at + step <= text.length; at += step) {
-    const newline = text.indexOf(NEWLINE, at);
-    if (newline < 0 || newline >= at + step) return text.lastIndexOf(NEWLINE, at) + 1;
+  for (let position = 0; position + step <= text.length; position += step) {
+    const newline = text.indexOf(NEWLINE, position);
+    if (newline < 0 || newline >= position + step) return text.lastIndexOf(NEWLINE, position) + 1;
   }
   return undefined;
 }

@@ -30,7 +30,7 @@ export function checkQuery(expr: Expr, request: { limit: number }, limits: Limit
       `max entries limit per query exceeded, limit > max_entries_limit (${request.limit} > ${entriesMax})`,
     );
   }
-  checkLabels(expr, limits);
+  checkRequiredLabels(expr, limits);
 }
 
 /** Throws if querying is disabled for the tenant. */
@@ -84,7 +84,7 @@ function checkLength(
   );
 }
 
-function checkLabels(expr: Expr, { requiredLabels, minimumLabelsNumber }: Limits): void {
+function checkRequiredLabels(expr: Expr, { requiredLabels, minimumLabelsNumber }: Limits): void {
   if (requiredLabels.length === 0 && minimumLabelsNumber === 0) return;
   for (const matchers of collectSelectors(expr)) {
     const present = matchers.map(({ name }) => name);
@@ -177,10 +177,10 @@ function checkDataLength(expr: MetricExpr, { steps }: MetricPlan, limits: Limits
 function clampToLookback(plan: MetricPlan, limits: Limits, now: bigint): MetricPlan {
   const oldest = getLookbackStart(limits, now);
   if (oldest === undefined) return plan;
-  const from = (time: bigint) => (time < oldest ? oldest : time);
+  const clamp = (time: bigint) => (time < oldest ? oldest : time);
   const scans = plan.scans.map((scan) => ({
     ...scan,
-    from: from(scan.from),
+    from: clamp(scan.from),
     reads: scan.reads.map((read) => {
       if (read.through <= oldest) {
         const lookback = printPromDuration(msToNs(limits.maxQueryLookbackMs));
@@ -189,7 +189,7 @@ function clampToLookback(plan: MetricPlan, limits: Limits, now: bigint): MetricP
           `this data is no longer available, it is past now - max_query_lookback (${lookback})`,
         );
       }
-      return { ...read, from: from(read.from) };
+      return { ...read, from: clamp(read.from) };
     }),
   }));
   return { ...plan, scans };

@@ -30,7 +30,7 @@ export interface VolumeRange {
 }
 
 /** A longer range is not split by day. Loki rejects it unless its limits are raised. */
-const DAYS_MAX = 32;
+const MAX_SPLIT_DAYS = 32;
 const DAY_NS = msToNs(DAY_MS);
 /** The index has millisecond resolution, so adjacent ranges must be a millisecond apart. */
 const ONE_MS_NS = msToNs(1);
@@ -42,7 +42,7 @@ const ONE_MS_NS = msToNs(1);
  */
 export function splitRangeByDay({ start, end }: VolumeRange): readonly VolumeRange[] {
   const midnightAfter = (time: bigint) => (time / DAY_NS + 1n) * DAY_NS;
-  if (start < 0n || end < midnightAfter(start) || end - start > msToNs(DAYS_MAX * DAY_MS)) {
+  if (start < 0n || end < midnightAfter(start) || end - start > msToNs(MAX_SPLIT_DAYS * DAY_MS)) {
     return [{ start, end }];
   }
   const days: VolumeRange[] = [];
@@ -85,17 +85,17 @@ export async function computeVolume(
   const series = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
   const step = msToNs(stepMs);
   const wholeKb = stepMs >= LONG_STEP_MS;
-  for (let at = start, next = start; at < end; at = next) {
-    next = (at / step + 1n) * step;
+  for (let stepStart = start, next = start; stepStart < end; stepStart = next) {
+    next = (stepStart / step + 1n) * step;
     const through = next < end ? next - ONE_MS_NS : end;
     for (const sum of findLargestSums(
-      await readVolumes({ start: at, end: through, wholeKb }),
+      await readVolumes({ start: stepStart, end: through, wholeKb }),
       request,
       limits,
     )) {
       const empty = () => ({ labels: sum.labels, times: [], values: [] });
       const points = getOrInsert(series, printLabels(sum.labels), empty);
-      points.times.push(nsToMs(request.atStepEnd ? through : at));
+      points.times.push(nsToMs(request.atStepEnd ? through : stepStart));
       points.values.push(Math.round(sum.bytes));
     }
   }
@@ -103,11 +103,11 @@ export async function computeVolume(
 }
 
 /** Enforces `volume_max_series`. A limit of 0 disables the check. */
-function checkSeriesLimit(totals: readonly VolumeSum[], seriesMax: number): void {
-  if (seriesMax <= 0 || totals.length <= seriesMax) return;
+function checkSeriesLimit(totals: readonly VolumeSum[], maxSeries: number): void {
+  if (maxSeries <= 0 || totals.length <= maxSeries) return;
   throw new LimitExceeded(
     "volume_max_series",
-    `the query hit the max number of series limit (limit: ${seriesMax} series)`,
+    `the query hit the max number of series limit (limit: ${maxSeries} series)`,
     { status: 500 },
   );
 }
@@ -168,12 +168,13 @@ function hasAll(labels: Labels, names: readonly string[]): boolean {
 function sumByLabelSet(
   volumes: readonly StreamVolume[],
   request: VolumeRequest,
-  seriesMax: number,
+  maxSeries: number,
 ): VolumeSum[] {
   const { targetLabels, matchers } = request;
   const wanted = new Set(targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name));
   const isWanted = (label: Label) => wanted.size === 0 || wanted.has(label[0]);
-  // Fast path: when grouping by a single label, the group IDs are cached between queries.
+  // Fast path for grouping by a single label: `numbers[i]` is the group ID of `volumes[i]`, and
+  // `sets[id]` holds that group's labels. Both are cached between queries.
   const values = wanted.size === 1 ? numbersByValue(volumes, [...wanted][0]!) : undefined;
   const getGroupId = createGroupIdLookup(isWanted);
   const groups = new Array<VolumeSum | undefined>(values?.sets.length ?? 0);
@@ -182,8 +183,8 @@ function sumByLabelSet(
   // group.
   const includesUnlabeled = targetLabels.length === 0 && wanted.has(ALL_LABEL);
   let unlabeled: VolumeSum | undefined;
-  volumes.forEach(({ stream, bytes }, at) => {
-    const groupId = values?.numbers[at] ?? getGroupId(stream.labels);
+  volumes.forEach(({ stream, bytes }, index) => {
+    const groupId = values?.numbers[index] ?? getGroupId(stream.labels);
     if (groupId < 0) {
       if (!includesUnlabeled) return;
       unlabeled ??= { labels: [], bytes: 0 };
@@ -197,7 +198,7 @@ function sumByLabelSet(
       };
       if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[groupId]);
       // Checking early avoids further work on a request that will be rejected.
-      checkSeriesLimit(sums, seriesMax);
+      checkSeriesLimit(sums, maxSeries);
     }
     groups[groupId].bytes += bytes;
   });
@@ -208,7 +209,7 @@ function sumByLabelSet(
 /**
  * An upper bound on distinct labels, used to pack a set ID and a label ID into one safe integer.
  */
-const LABELS_MAX = 2 ** 26;
+const MAX_DISTINCT_LABELS = 2 ** 26;
 
 /**
  * Returns a function that maps a label set to a numeric group ID, based on the wanted labels only,
@@ -222,7 +223,7 @@ function createGroupIdLookup(isWanted: (label: Label) => boolean): (labels: Labe
     if (!isWanted(label)) return set;
     const values = getOrInsert(names, label[0], () => new Map());
     const labelId = getOrInsert(values, label[1], () => labelCount++);
-    return getOrInsert(sets, set * LABELS_MAX + labelId, () => sets.size);
+    return getOrInsert(sets, set * MAX_DISTINCT_LABELS + labelId, () => sets.size);
   };
   return (labels) => labels.reduce(extend, -1);
 }

@@ -18,7 +18,10 @@ interface Labelled {
   readonly labels: Pick<LabelSet, "labels">;
 }
 
-/** The direction to scan in, and the number of lines after which the scan may stop. */
+/**
+ * Returns the direction to scan in, and `enough`, the number of lines after which the scan may
+ * stop.
+ */
 export function scanOrder(stages: readonly ExtensionStage[], { direction, limit }: LogPlan) {
   const [stage] = stages;
   if (stage?.kind === "first") return { direction: "forward", enough: stage.count } as const;

@@ -11,7 +11,7 @@ export class Heap<T> {
     return this.#items.length;
   }
 
-  /** In heap order. */
+  /** The backing array. The first item is the least, and the others are not sorted. */
   get items(): readonly T[] {
     return this.#items;
   }
@@ -22,15 +22,15 @@ export class Heap<T> {
 
   push(item: T): void {
     const items = this.#items;
-    let at = items.length;
+    let index = items.length;
     items.push(item);
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
       if (!this.#before(item, items[parent]!)) break;
-      items[at] = items[parent]!;
-      at = parent;
+      items[index] = items[parent]!;
+      index = parent;
     }
-    items[at] = item;
+    items[index] = item;
   }
 
   pop(): T | undefined {
@@ -38,16 +38,16 @@ export class Heap<T> {
     const top = items[0];
     const item = items.pop();
     if (items.length === 0 || item === undefined) return top;
-    let at = 0;
+    let index = 0;
     for (;;) {
-      let child = 2 * at + 1;
+      let child = 2 * index + 1;
       if (child >= items.length) break;
       if (child + 1 < items.length && this.#before(items[child + 1]!, items[child]!)) child++;
       if (!this.#before(items[child]!, item)) break;
-      items[at] = items[child]!;
-      at = child;
+      items[index] = items[child]!;
+      index = child;
     }
-    items[at] = item;
+    items[index] = item;
     return top;
   }
 }

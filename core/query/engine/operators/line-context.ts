@@ -19,9 +19,13 @@ import { LinePipeline } from "./pipeline.ts";
 /** The search distance on each side of the line, unless `max_query_length` is shorter. */
 const SEARCH_DISTANCE_NS = 86_400_000_000_000n;
 /** The maximum number of streams with a matching line at the requested timestamp. */
-const STREAMS_MAX = 20;
+const MAX_STREAMS = 20;
 
-/** Rejects with BadRequest 404 when there is no such line. */
+/**
+ * Returns the line at `time`, with up to `before` and `after` neighboring lines, for each stream
+ * that contains it. `line` or `lineHash` selects among lines with the same timestamp. Rejects with
+ * BadRequest 404 if there is no such line.
+ */
 export async function lineContext(
   { matchers, time, line, lineHash, before, after }: ContextRequest,
   limits: Limits,
@@ -55,10 +59,10 @@ export async function lineContext(
   const candidates = time < from ? [] : await read(instant);
   const streams = new Set(candidates.filter(isMatch).map(({ stream }) => stream));
   if (streams.size === 0) throw new BadRequest(`no such line at ${time}`, { status: 404 });
-  if (streams.size > STREAMS_MAX) {
+  if (streams.size > MAX_STREAMS) {
     throw new LimitExceeded(
       "context_streams",
-      `too many streams have a line at ${time} (streams: ${streams.size}, limit: ${STREAMS_MAX}): narrow the selector`,
+      `too many streams have a line at ${time} (streams: ${streams.size}, limit: ${MAX_STREAMS}): narrow the selector`,
     );
   }
   const result: OrderedLine[][] = [];

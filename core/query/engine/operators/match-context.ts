@@ -1,6 +1,10 @@
 /**
- * Returns the matches of a log query together with the lines around them, like `grep -C`. A group
- * is a run of adjacent lines from one stream.
+ * Returns the matches of a log query together with the lines around them, like `grep -C`. The
+ * output consists of numbered groups, each a run of adjacent lines from one stream.
+ *
+ * Every block goes through two pipelines: the query's own, which finds the matches, and an empty
+ * one, which supplies the context lines. One `ContextWindow` per stream decides which lines to
+ * show. Rows are numbered in scan order, so a backward query swaps `before` and `after`.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -20,7 +24,7 @@ import { lineAt, linesMemory, type OrderedLine } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 /** The maximum number of context lines on each side of a match. */
-const CONTEXT_LINES_MAX = 1000;
+const MAX_CONTEXT_LINES = 1000;
 /** How far the scan continues past the last match to find its context. */
 const SEARCH_DISTANCE_NS = 3_600_000_000_000n;
 /** A longer group is returned in several batches. */
@@ -32,10 +36,10 @@ export function checkContextSize({ before, after }: ContextSize, expr?: LogExpr)
     if (!Number.isInteger(count) || count < 0) {
       throw new BadRequest(`${name} is ${count}, want a whole number of at least 0`);
     }
-    if (count > CONTEXT_LINES_MAX) {
+    if (count > MAX_CONTEXT_LINES) {
       throw new LimitExceeded(
         name,
-        `too many lines of context (${name}: ${count}, limit: ${CONTEXT_LINES_MAX})`,
+        `too many lines of context (${name}: ${count}, limit: ${MAX_CONTEXT_LINES})`,
       );
     }
   }
@@ -130,21 +134,24 @@ export async function* readMatchesWithContext(
     )
       break;
 
-    const found = await matchPipeline.run(input, rows, { backward });
-    context.stats.postFilterLines += found.count;
-    const all = contextPipeline.runSync(input, rows);
+    const matchedRows = await matchPipeline.run(input, rows, { backward });
+    context.stats.postFilterLines += matchedRows.count;
+    const allRows = contextPipeline.runSync(input, rows);
     const toScanIndex = (index: number, { count }: MatchedRows) =>
       backward ? count - 1 - index : index;
     const matches = new Map<number, OrderedLine>();
-    for (let index = 0; index < found.count; index++) {
-      const at = toScanIndex(index, found);
-      const distance = distancePastLast(found.time(at));
+    for (let index = 0; index < matchedRows.count; index++) {
+      const at = toScanIndex(index, matchedRows);
+      const distance = distancePastLast(matchedRows.time(at));
       if (distance > 0n || (distance === 0n && matchesLeftAtLast-- <= 0)) break;
-      matches.set(toScanIndex(found.rows[at]! - rows.first, all), lineAt(found, at, stream));
+      matches.set(
+        toScanIndex(matchedRows.rows[at]! - rows.first, allRows),
+        lineAt(matchedRows, at, stream),
+      );
     }
     const read = ({ first, end }: RowRange) =>
       Array.from({ length: end - first }, (_, at) =>
-        lineAt(all, toScanIndex(first + at, all), stream),
+        lineAt(allRows, toScanIndex(first + at, allRows), stream),
       );
 
     if (!streams.has(stream))
@@ -152,7 +159,7 @@ export async function* readMatchesWithContext(
     const { window, open } = streams.get(stream)!;
     budget.release(linesMemory(open) + linesMemory(window.preceding));
     // Buffer an unfinished group, so that groups of other streams are not interleaved with it.
-    for (const line of window.push(all.count, matches, read)) {
+    for (const line of window.push(allRows.count, matches, read)) {
       if (open.length > 0 && open[0]!.group !== line.group) yield open.splice(0);
       if (open.push(line) === BATCH_LINES) yield open.splice(0);
     }

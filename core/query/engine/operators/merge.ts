@@ -50,8 +50,10 @@ const COMPACT_BYTES = 8 << 20;
  */
 const COMPACT_BYTES_PER_ITEM = 1024;
 
+/** The read position in an open run. */
 interface Cursor<T> {
   readonly run: Pick<Run<T>, "bytes" | "next">;
+  /** The run's sequence number, which breaks ties between equal ranks. */
   readonly order: number;
   /** Undefined until the next batch is read; `time` is then a lower bound. */
   batch: SortedBatch<T> | undefined;
@@ -59,6 +61,10 @@ interface Cursor<T> {
   time: bigint;
 }
 
+/**
+ * Yields the items of all runs in timestamp order, in batches, up to `limit` items. The runs must
+ * arrive ordered by their `watermark`.
+ */
 export async function* mergeRuns<T>(
   runs: AsyncIterable<Run<T>> | Iterable<Run<T>>,
   { direction, size, limit: remaining = Infinity, budget, pacer }: MergeOptions<T>,

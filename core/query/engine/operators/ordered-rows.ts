@@ -76,12 +76,15 @@ export function lineAt(rows: MatchedRows, index: number, stream: StreamId): Orde
   return { time: rows.time(index), line: rows.line(index), labels: rows.labelsOf(index), stream };
 }
 
+/**
+ * Yields batches of the lines that pass the pipeline, in the request's direction, up to the limit.
+ */
 export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
   const loan = new BufferLease();
-  const runs = blockRuns({ ...request, loan }, context, (block, rows) =>
-    lineReader(block, rows, input),
+  const runs = scanAsRuns({ ...request, loan }, context, (block, rows) =>
+    createLineReader(block, rows, input),
   );
   try {
     const { direction } = request;
@@ -91,7 +94,11 @@ export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly 
   }
 }
 
-function lineReader(
+/**
+ * Returns a function that produces a block's next batch of matching lines, or undefined at the end
+ * of the block.
+ */
+function createLineReader(
   input: StreamBlock,
   { first, end }: RowRange,
   { pipeline, request, limit: total, context }: LinesInput,
@@ -140,7 +147,7 @@ export async function* orderedSamples(
   const pipeline = new SamplePipeline(aggregation, context, { keepsFailures: true });
   const matchers = scanMatchers([log]);
   const direction = "forward";
-  const runs = blockRuns({ matchers, from, through, direction }, context, (input, range) => {
+  const runs = scanAsRuns({ matchers, from, through, direction }, context, (input, range) => {
     const { stream, block } = input;
     let isRead = false;
     return async (): Promise<SortedBatch<OrderedSample> | undefined> => {
@@ -164,7 +171,8 @@ export async function* orderedSamples(
     yield* samples;
 }
 
-async function* blockRuns<T>(
+/** Scans the requested blocks, and wraps each as a run: one sorted input of the merge. */
+async function* scanAsRuns<T>(
   request: ScanRequest,
   context: QueryContext,
   reader: (block: StreamBlock, rows: RowRange) => Run<T>["next"],

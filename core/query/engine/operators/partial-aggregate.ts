@@ -61,10 +61,12 @@ export async function aggregateBlocks(
   return packResult(plan, allLeaves, context.stats);
 }
 
+/** Creates the empty aggregation state of each leaf, and charges its growth to the budget. */
 export function openLeaves({ leaves, steps }: Omit<MetricFragment, "scan">, budget: Budget) {
   return leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
 }
 
+/** Serializes the state of the leaves that this scan feeds. */
 export function packResult(
   { consumers }: MetricScan,
   leaves: readonly LeafRun[],

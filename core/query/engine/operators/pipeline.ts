@@ -80,7 +80,10 @@ export class SamplePipeline {
     return concatSamples(await this.runBatches(input, rows));
   }
 
-  /** The samples of consecutive row ranges, which saves joining them. */
+  /**
+   * Like `run`, but returns each batch's samples separately, which avoids the cost of concatenating
+   * them.
+   */
   runBatches({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples[]> {
     return this.#slicer.run(this.#extractor.forStream(stream), block, rows);
   }

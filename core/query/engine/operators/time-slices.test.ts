@@ -90,7 +90,7 @@ test("fast stages process a block in one batch", async () => {
 
 test("once the batch size has adapted, the event loop is blocked for at most 50 ms", async () => {
   // Slow rows imply many stages, for which the first batch is already smaller than a block.
-  for (const [msPerRow, steps, firstWaitMaxMs] of [
+  for (const [msPerRow, steps, maxFirstWaitMs] of [
     [0.01, 1, 75],
     [0.1, 100, 60],
     [1, 1000, 60],
@@ -106,7 +106,7 @@ test("once the batch size has adapted, the event loop is blocked for at most 50 
       assert.ok(found.rows.every((row, index) => row === 100 + index));
     }
     const [first, ...others] = clock.waits;
-    assert.ok(first! <= firstWaitMaxMs, `${first} ms at first, ${msPerRow} ms a row`);
+    assert.ok(first! <= maxFirstWaitMs, `${first} ms at first, ${msPerRow} ms a row`);
     assert.ok(Math.max(...others) <= 50, `${Math.max(...others)} ms, ${msPerRow} ms a row`);
   }
 });
@@ -114,7 +114,8 @@ test("once the batch size has adapted, the event loop is blocked for at most 50 
 test("batches stay small for many stages, even after fast blocks", async () => {
   const clock = new WorkClock();
   const runner = createRunner(clock);
-  // The first blocks take no time: a filter drops all. Then each row takes 0.2 ms, as 1000 stages may.
+  // The first blocks take no time, as if a filter dropped every row. In the last block, each row
+  // passes through 1000 stages and takes 0.2 ms.
   const idle = new SlowStages(clock, { msOf: () => 0, steps: 1000 });
   for (let round = 0; round < 20; round++) {
     await runner.runStages(idle, createBlock(5000, 200), { first: 0, end: 5000 });

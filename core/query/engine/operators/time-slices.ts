@@ -1,7 +1,8 @@
 /**
- * Runs the stages over a block in batches, so that neither long lines nor many stages block the
- * event loop and the query's timeout. The batch size adapts to measured durations; most blocks are
- * one batch.
+ * Runs a query's pipeline stages over a block of log lines in batches, and lets the event loop run
+ * between batches. Otherwise, long lines or many stages could delay other requests and the query's
+ * own timeout. The batch size adapts so that a batch takes about `TIME_SLICE_MS`. Most blocks fit
+ * in one batch.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -19,7 +20,7 @@ const INITIAL_BATCH_WEIGHT = 1 << 19;
  * A hard cap on a batch's weight multiplied by the number of stages. Timing alone is not enough: a
  * batch is fast if an early filter drops its rows, but the next batch may reach every stage.
  */
-const WORK_MAX = 1 << 22;
+const MAX_BATCH_WORK = 1 << 22;
 
 /** A log pipeline or a sample extractor, compiled for one stream. */
 interface Stages<T> {
@@ -47,12 +48,12 @@ export class TimeSlicer {
   ): Promise<T[]> {
     const results: T[] = [];
     for (;;) {
-      const weightMax = Math.min(this.#batchWeight, WORK_MAX / Math.max(1, stages.steps));
-      const { count, weight } = nextBatch(block, { first, end }, weightMax, backward);
+      const maxWeight = Math.min(this.#batchWeight, MAX_BATCH_WORK / Math.max(1, stages.steps));
+      const { count, weight } = nextBatch(block, { first, end }, maxWeight, backward);
       const rows = backward ? { first: end - count, end } : { first, end: first + count };
       const startMs = this.#clock.ticksMs();
       const result = stages.run(block, rows, { backward, limit });
-      this.#adapt(weight, this.#clock.ticksMs() - startMs);
+      this.#adaptBatchWeight(weight, this.#clock.ticksMs() - startMs);
       results.push(result);
       limit -= result.count;
       if (backward) end -= count;
@@ -62,26 +63,26 @@ export class TimeSlicer {
     }
   }
 
-  #adapt(weight: number, ms: number): void {
+  #adaptBatchWeight(weight: number, ms: number): void {
     if (ms > 2 * TIME_SLICE_MS) {
       this.#batchWeight = Math.max(ROW_WEIGHT, Math.floor((weight * TIME_SLICE_MS) / ms));
     } else if (ms < TIME_SLICE_MS / 2 && weight > this.#batchWeight / 2) {
-      this.#batchWeight = Math.min(WORK_MAX, 4 * this.#batchWeight);
+      this.#batchWeight = Math.min(MAX_BATCH_WORK, 4 * this.#batchWeight);
     }
   }
 }
 
 /** Takes rows from one end of the range until they have the allowed weight. */
-function nextBatch(block: Block, { first, end }: RowRange, weightMax: number, backward: boolean) {
+function nextBatch(block: Block, { first, end }: RowRange, maxWeight: number, backward: boolean) {
   const { starts, ends, scattered } = block;
   // Fast path: the whole range fits in one batch.
   if (!scattered && end > first) {
     const weight = ends[end - 1]! - starts[first]! + ROW_WEIGHT * (end - first);
-    if (weight <= weightMax) return { count: end - first, weight };
+    if (weight <= maxWeight) return { count: end - first, weight };
   }
   let weight = 0;
   let count = 0;
-  for (; count < end - first && weight < weightMax; count++) {
+  for (; count < end - first && weight < maxWeight; count++) {
     const row = backward ? end - 1 - count : first + count;
     weight += ends[row]! - starts[row]! + ROW_WEIGHT;
   }

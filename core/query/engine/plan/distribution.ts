@@ -45,7 +45,8 @@ export const ADD: Combine = (a, b) => a + b;
 /**
  * How to combine the values that two shards return for a range aggregation. "partial state" means
  * that final values cannot be combined, so a frontend cannot shard the aggregation. Threads and
- * ingesters can split any aggregation, because they return accumulator state (`Accumulator.join`).
+ * ingesters can split any aggregation, because they return their accumulators' state instead of
+ * final values.
  */
 const RANGE_AGGREGATIONS: Readonly<Record<RangeOp, Combine | "partial state">> = {
   rate: ADD,

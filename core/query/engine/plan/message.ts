@@ -1,11 +1,13 @@
 /**
- * Encodes and validates the query plans and partial results that queriers and ingesters exchange
- * for aggregation pushdown.
+ * Encodes and validates the messages of aggregation pushdown, in which a querier sends a fragment
+ * of its plan to an ingester and receives a partial result. A fragment consists of steps
+ * (evaluation times), leaves (range aggregations) and a scan whose reads (pipelines) feed those
+ * leaves.
  */
 import { decodePlain, encodePlain } from "../../../lib/bytes/plain-data.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { NS_PER_MS } from "../../../model/time.ts";
-import { STEPS_MAX } from "./params.ts";
+import { MAX_STEPS } from "./params.ts";
 import type { MetricFragment } from "./physical.ts";
 
 /**
@@ -19,16 +21,16 @@ export const PLAN_VERSION = "plan/1";
  * Size limits for a result, which must fit in one message, and for a plan. The querier runs
  * anything larger itself.
  */
-export const RESULT_BYTES_MAX = 64 << 20;
-const FRAGMENT_BYTES_MAX = 4 << 20;
-const LEAVES_MAX = 1024;
+export const MAX_PARTIAL_RESULT_BYTES = 64 << 20;
+const MAX_FRAGMENT_BYTES = 4 << 20;
+const MAX_LEAVES = 1024;
 /**
  * Limits leaves (range aggregations) times steps. Each pair takes about 34 bytes before any line is
  * read.
  */
-const LEAF_STEPS_MAX = 1 << 20;
+const MAX_LEAF_STEPS = 1 << 20;
 /** A range includes both its ends, and aligning them to the step adds up to two more. */
-const STEP_COUNT_MAX = STEPS_MAX + 3;
+const MAX_STEP_COUNT = MAX_STEPS + 3;
 
 export function encodeMessage(body: object): Uint8Array {
   return encodePlain({ version: PLAN_VERSION, body });
@@ -43,14 +45,14 @@ export function decodeMessage<Body>(bytes: Uint8Array): Body {
 
 /** Throws BadRequest unless every number that sizes an allocation or indexes an array is in range. */
 export function decodeFragment(bytes: Uint8Array): MetricFragment {
-  checkInteger("the size in bytes", bytes.length, 1, FRAGMENT_BYTES_MAX);
+  checkInteger("the size in bytes", bytes.length, 1, MAX_FRAGMENT_BYTES);
   const fragment = decodeMessage<MetricFragment | undefined>(bytes);
   if (!fragment?.steps || !isList(fragment.leaves) || !isList(fragment.scan?.reads))
     throw invalidPlan("it lacks steps, leaves or reads");
   const { scan, leaves, steps } = fragment;
-  checkInteger("steps.count", steps.count, 1, STEP_COUNT_MAX);
-  checkInteger("the number of leaves", leaves.length, 1, LEAVES_MAX);
-  checkInteger("the number of steps of all leaves", leaves.length * steps.count, 1, LEAF_STEPS_MAX);
+  checkInteger("steps.count", steps.count, 1, MAX_STEP_COUNT);
+  checkInteger("the number of leaves", leaves.length, 1, MAX_LEAVES);
+  checkInteger("the number of steps of all leaves", leaves.length * steps.count, 1, MAX_LEAF_STEPS);
   checkInteger("the number of reads", scan.reads.length, 1, leaves.length);
   checkNanoseconds("steps.first", steps.first);
   checkNanoseconds("steps.step", steps.step, NS_PER_MS);

@@ -22,7 +22,7 @@ export interface QueryParams {
 }
 
 /** The maximum number of points per series, as in Prometheus. */
-export const STEPS_MAX = 11_000;
+export const MAX_STEPS = 11_000;
 
 /** Throws BadRequest with Loki's text for an invalid range or step. */
 export function checkParams(params: QueryParams): void {
@@ -35,7 +35,7 @@ export function checkParams(params: QueryParams): void {
       "zero or negative query resolution step widths are not accepted. Try a positive integer",
     );
   }
-  if ((params.end - params.start) / params.step > BigInt(STEPS_MAX)) {
+  if ((params.end - params.start) / params.step > BigInt(MAX_STEPS)) {
     throw new BadRequest(
       "exceeded maximum resolution of 11,000 points per time series. Try increasing the value of the step parameter",
     );

@@ -1,6 +1,9 @@
 /**
- * Derives predicates from a pipeline's filters, in a form that the index can evaluate. A scan uses
- * them to skip rows without reading their text.
+ * Derives predicates from a pipeline's filters, so that a scan can skip rows without reading their
+ * text. A predicate is a boolean tree of substring and metadata searches that the index can
+ * evaluate. A filter that has no exact translation becomes a weaker condition: for example, a regex
+ * requires its literal parts. This module also extracts the literals that a matching line must
+ * contain, for prefiltering blocks and files.
  */
 
 import type { Node } from "../../../lib/regex/ast.ts";
@@ -55,16 +58,17 @@ const UNDECIDED: Predicate = { kind: "undecided" };
  * The maximum number of operands of one `and` or `or`. Each literal costs an index lookup per row
  * group, or a pass over each block.
  */
-const OPERANDS_MAX = 64;
+const MAX_OPERANDS = 64;
 /**
  * The maximum number of searches in a whole predicate tree, since nesting would multiply the
  * operand limit.
  */
-const SEARCHES_MAX = 256;
-const LITERAL_SETS_MAX = 3;
+const MAX_SEARCHES = 256;
+const MAX_LITERAL_SETS = 3;
 /** Shorter fragments of a pattern are in too many lines to be worth a search. */
-const FRAGMENT_MIN = 3;
+const MIN_FRAGMENT_LENGTH = 3;
 
+/** Builds a flattened conjunction. Operands beyond the size limits are replaced by UNDECIDED. */
 export function and(all: readonly Predicate[]): Predicate {
   const operands = all.flatMap((operand) =>
     operand.kind === "and" ? operand.operands : [operand],
@@ -75,6 +79,7 @@ export function and(all: readonly Predicate[]): Predicate {
   return { kind: "and", operands };
 }
 
+/** Builds a flattened disjunction, or returns UNDECIDED if it would exceed the size limits. */
 export function or(all: readonly Predicate[]): Predicate {
   const operands = all.flatMap((operand) => (operand.kind === "or" ? operand.operands : [operand]));
   if (operands.includes(TRUE)) return TRUE;
@@ -86,7 +91,8 @@ export function or(all: readonly Predicate[]): Predicate {
 function findFirstOverLimit(operands: readonly Predicate[]): number {
   let searches = 0;
   return operands.findIndex(
-    (operand, at) => at >= OPERANDS_MAX || (searches += countSearches(operand)) > SEARCHES_MAX,
+    (operand, index) =>
+      index >= MAX_OPERANDS || (searches += countSearches(operand)) > MAX_SEARCHES,
   );
 }
 
@@ -114,7 +120,7 @@ export function labelPredicates(stages: readonly Stage[]): LabelPredicate[] {
     if (stage.kind === "label-filter")
       predicates.push(...unlessInvalid(() => fromLabelFilter(stage.filter, isParsed), []));
   }
-  return predicates.slice(0, OPERANDS_MAX);
+  return predicates.slice(0, MAX_OPERANDS);
 }
 
 /**
@@ -134,7 +140,7 @@ export function requiredLiterals(predicate: Predicate): LiteralSet[] {
       return predicate.operands
         .flatMap(requiredLiterals)
         .sort((a, b) => shortestLength(b) - shortestLength(a) || a.length - b.length)
-        .slice(0, LITERAL_SETS_MAX);
+        .slice(0, MAX_LITERAL_SETS);
     case "or": {
       const sets = predicate.operands.map((operand) => requiredLiterals(operand)[0]);
       return sets.every((set) => set !== undefined) ? [[...new Set(sets.flat())]] : [];
@@ -145,8 +151,9 @@ export function requiredLiterals(predicate: Predicate): LiteralSet[] {
 }
 
 /**
- * The searches for rewritten stages with this line predicate, best first. Literals within a regex
- * come after the others, because they say less about a line.
+ * Returns the searches that can find candidate lines in raw text, best first. `predicate` is the
+ * line predicate of `stages`. Literals extracted from a regex come last, because they are less
+ * selective than the regex itself.
  */
 export function lineSearches(stages: readonly Stage[], predicate: Predicate): LineSearch[] {
   const { filters } = splitLineFilters(stages);
@@ -205,7 +212,7 @@ const NOT_VERBATIM = /[^A-Za-z0-9_.:-]/;
 
 /** Splits `text` at `separator`, and requires the line to contain each part that is long enough. */
 function containsFragments(text: string, separator: RegExp, ignoreCase = false): Predicate {
-  const parts = text.split(separator).filter(({ length }) => length >= FRAGMENT_MIN);
+  const parts = text.split(separator).filter(({ length }) => length >= MIN_FRAGMENT_LENGTH);
   return and(parts.map((part) => contains(part, ignoreCase)));
 }
 
@@ -239,7 +246,7 @@ function fromLabelFilter(filter: LabelFilter, isParsed: boolean): LabelPredicate
   if ("left" in filter) {
     const sides = [filter.left, filter.right].map((side) => fromLabelFilter(side, isParsed));
     if (filter.kind === "and") return sides.flat();
-    const predicate = or(sides.map((side) => and(side.map((it) => it.predicate))));
+    const predicate = or(sides.map((side) => and(side.map((item) => item.predicate))));
     return [{ names: sides.flat().flatMap(({ names }) => names), predicate }];
   }
   if (filter.kind !== "string") return [];
@@ -247,13 +254,17 @@ function fromLabelFilter(filter: LabelFilter, isParsed: boolean): LabelPredicate
   // Labels with two underscores are set by the stages themselves.
   if (op.startsWith("!") || name.startsWith("__")) return [];
   const values = op === "=" ? [value] : simplifyRegex(value, "label").map(exactValue);
-  return [{ names: [name], predicate: or(values.map((it) => hasValue(name, it, isParsed))) }];
+  return [{ names: [name], predicate: or(values.map((item) => hasValue(name, item, isParsed))) }];
 }
 
 function exactValue(filter: Simplified<"label">): string | undefined {
   return filter.kind === "equals" ? filter.literal : undefined;
 }
 
+/**
+ * Returns a necessary condition for a label to have a value: the value is in the row's metadata or,
+ * if a parser has run (`isParsed`), in the line.
+ */
 function hasValue(label: string, value: string | undefined, isParsed: boolean): Predicate {
   // A missing label equals "".
   if (value === undefined || value === "" || NOT_EXACT.test(value)) return TRUE;

@@ -71,6 +71,10 @@ async function blocksRead(query: string): Promise<number> {
   return stats.scan.blocksRead;
 }
 
+/**
+ * Builds a query that counts the lines passing `stages`, grouped by the label `by`. `s` selects the
+ * stream: "json", "logfmt" or "access".
+ */
 const countQuery = (stages: string, by = "", s = "json") =>
   `sum by (${by}) (count_over_time({s="${s}"} ${stages} [15s]))`;
 const NO_ERROR_FILTER = '| __error__=""';

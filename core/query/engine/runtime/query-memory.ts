@@ -23,7 +23,7 @@ export interface QueryMemoryDeps {
  * A query that runs out of memory while others hold at most this fraction of the pool is too large
  * by itself.
  */
-const OTHERS_FRACTION = 1 / 4;
+const MAX_OTHER_QUERIES_FRACTION = 1 / 4;
 const POLL_MS = 25;
 /**
  * Garbage is collected after a query that held at least this many bytes and this fraction of the
@@ -44,7 +44,7 @@ const RETRY_SECONDS = 10;
  */
 const BYTES_PER_PERMIT = 24 << 20;
 /** Three permits let one task fetch while two others run. */
-const PERMITS_MIN = 3;
+const MIN_PERMITS = 3;
 
 export class QueryMemory {
   /**
@@ -53,12 +53,15 @@ export class QueryMemory {
    */
   readonly permits: Semaphore;
   readonly #deps: QueryMemoryDeps;
-  /** The holder has priority in the pool. */
+  /**
+   * Restarted queries take turns through this lock. The query that holds it has priority in the
+   * pool.
+   */
   readonly #priorityLock = new Semaphore(1);
 
   constructor(deps: QueryMemoryDeps) {
     this.#deps = deps;
-    const count = Math.max(PERMITS_MIN, Math.floor(deps.pool.allowed / BYTES_PER_PERMIT));
+    const count = Math.max(MIN_PERMITS, Math.floor(deps.pool.allowed / BYTES_PER_PERMIT));
     this.permits = new Semaphore(count);
   }
 
@@ -118,7 +121,7 @@ export class QueryMemory {
       // Other queries may have finished since the failure, so a small query is judged too large
       // only if it had priority.
       const isConclusive = hasPriority || wanted > pool.allowed / 2;
-      if (isConclusive && pool.held <= OTHERS_FRACTION * pool.allowed)
+      if (isConclusive && pool.held <= MAX_OTHER_QUERIES_FRACTION * pool.allowed)
         throw tooLarge(wanted, pool.allowed);
       return RETRY;
     } finally {
@@ -135,7 +138,8 @@ export class QueryMemory {
   #isFull(): boolean {
     const { pool, process } = this.#deps;
     return (
-      pool.held > OTHERS_FRACTION * pool.allowed || process.used() > FULL_FRACTION * process.limit
+      pool.held > MAX_OTHER_QUERIES_FRACTION * pool.allowed ||
+      process.used() > FULL_FRACTION * process.limit
     );
   }
 }

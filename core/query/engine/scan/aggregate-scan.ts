@@ -44,9 +44,14 @@ const DIGEST_BATCH = 2048;
  * If more spans of a stream overlap than this, their rows are read as text instead of being checked
  * for duplicates in the index.
  */
-const OVERLAPS_MAX = 16;
+const MAX_OVERLAPS = 16;
+/** The number of spans to group between chances to yield to the event loop. */
 const SPANS_PER_STEP = 2048;
 
+/**
+ * Groups the sources' spans by stream, looks up their chunks in the index, and adds their samples
+ * to `leaves`, the states of the query's range aggregations.
+ */
 export async function aggregateSources(
   inputs: readonly SourceSpan[],
   plan: MetricScan,
@@ -71,7 +76,7 @@ export async function aggregateSources(
  * remaining tasks.
  */
 export async function aggregateSpans(
-  all: readonly SpansInOrder[],
+  streamSpans: readonly SpansInOrder[],
   plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
@@ -81,11 +86,11 @@ export async function aggregateSpans(
   const pacer = new Pacer(context.clock, context.signal);
   const pushdown = new Pushdown();
   const targets: ScanTarget[] = [];
-  const local = await dropReplicas(all, context, pacer);
-  for (let at = 0; at < local.length; at++) {
-    const distinct = local[at]!;
-    addTargets((local[at] = pushdown.take(distinct)), targets);
-    if (local[at] !== distinct || at % 256 === 255) await pacer.step();
+  const local = await dropReplicas(streamSpans, context, pacer);
+  for (let position = 0; position < local.length; position++) {
+    const distinct = local[position]!;
+    addTargets((local[position] = pushdown.claimWindows(distinct)), targets);
+    if (local[position] !== distinct || position % 256 === 255) await pacer.step();
   }
   const remote = pushdown.start(plan).map(deferRejection);
   await index.run(targets);
@@ -116,16 +121,20 @@ async function groupByStream(
     const high = maxTime < bounds.high ? maxTime : bounds.high;
     if (low <= high) table.get(stream).spans.push({ span: span!, age, low, high, chunk });
   };
-  for (let at = 0; at < inputs.length; at += SPANS_PER_STEP) {
-    inputs.slice(at, at + SPANS_PER_STEP).forEach(add);
+  for (let position = 0; position < inputs.length; position += SPANS_PER_STEP) {
+    inputs.slice(position, position + SPANS_PER_STEP).forEach(add);
     await pacer.step();
   }
   for (const { spans } of table.streams) if (!areDisjoint(spans)) spans.sort(byLow);
   return table.streams;
 }
 
+/**
+ * Cuts out of each stream's spans the time intervals that another replica also holds, as shown by
+ * equal digests (checksums of the entries).
+ */
 async function dropReplicas(
-  all: readonly SpansInOrder[],
+  streamSpans: readonly SpansInOrder[],
   context: ScanContext,
   pacer: Pacer,
 ): Promise<SpansInOrder[]> {
@@ -142,7 +151,7 @@ async function dropReplicas(
       return [orderedSpan, undefined] as const;
     }
   };
-  const streams = [...all];
+  const streams = [...streamSpans];
   for (let next = 0; next < streams.length; ) {
     const batch: number[] = [];
     const candidates: OrderedSpan[] = [];
@@ -156,9 +165,9 @@ async function dropReplicas(
       for (const span of replicas) candidates.push(span);
     }
     const digests = new Map(await Promise.all(candidates.map(readDigests)));
-    for (const at of batch) {
-      const { stream, spans } = streams[at]!;
-      streams[at] = { stream, spans: await dropDuplicates(spans, digests, pacer) };
+    for (const position of batch) {
+      const { stream, spans } = streams[position]!;
+      streams[position] = { stream, spans: await dropDuplicates(spans, digests, pacer) };
     }
   }
   return streams;
@@ -185,7 +194,7 @@ function addTargets({ stream, spans }: SpansInOrder, targets: ScanTarget[]): voi
       link(other, target);
       link(target, other);
     }
-    if (active.push(target) <= OVERLAPS_MAX) continue;
+    if (active.push(target) <= MAX_OVERLAPS) continue;
     for (const other of active.splice(0)) {
       const { high } = other.extent!;
       other.overlaps = "many";
@@ -200,8 +209,10 @@ function addTargets({ stream, spans }: SpansInOrder, targets: ScanTarget[]): voi
  */
 function listUnreadSpans(streams: readonly SpansInOrder[], targets: readonly ScanTarget[]) {
   let end = 0;
-  return streams.flatMap(({ stream, spans: all }): SpansInOrder[] => {
-    const unread = targets.slice(end, (end += all.length)).filter(({ span }) => span !== undefined);
+  return streams.flatMap(({ stream, spans: streamSpans }): SpansInOrder[] => {
+    const unread = targets
+      .slice(end, (end += streamSpans.length))
+      .filter(({ span }) => span !== undefined);
     const spans = unread.map(({ extent, span }) => ({ ...extent!, span: span! }));
     return spans.length === 0 ? [] : [{ stream, spans }];
   });

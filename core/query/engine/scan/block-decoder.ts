@@ -15,8 +15,12 @@ import type { LiteralSet } from "../plan/predicate.ts";
 
 const NO_ROWS: RowBytes = { text: new Uint8Array(0), rows: 0 };
 /** A literal that occurs in more than this fraction of the rows is not used as a prefilter. */
-const PREFILTER_FRACTION_MAX = 1 / 8;
+const MAX_PREFILTER_FRACTION = 1 / 8;
 
+/**
+ * Wraps the codecs for one task. A line can match the query only if it contains at least one
+ * literal from each set in `literals`.
+ */
 export class BlockDecoder {
   /** Codecs with both optimizations applied. Use them only to decode the rows of blocks. */
   readonly codecs: BlockCodecs;
@@ -61,7 +65,7 @@ export class BlockDecoder {
   }
 
   #filterRows(allRows: RowBytes, tail: RowTail): RowBytes {
-    const rowsMax = PREFILTER_FRACTION_MAX * allRows.rows + 1;
+    const rowsMax = MAX_PREFILTER_FRACTION * allRows.rows + 1;
     let best: RowBytes = allRows;
     let prefilters: Uint8Array[] = [];
     // Try every candidate literal on the first block, and keep only the most selective for later

@@ -1,11 +1,14 @@
 /**
- * Answers as much of a query as possible from index segments, before any chunk is fetched. It first
- * evaluates the query's predicates on each row group, and then runs the pipelines over the columns
- * of the candidate rows.
+ * Answers as much of a query as possible from index segments, before any chunk is fetched. A
+ * segment stores searchable columns about log lines (rows) in row groups, and each chunk occupies
+ * consecutive rows of one group. The input is a list of targets, each holding a chunk's index entry
+ * and a span: the part of the chunk that must still be read.
  *
- * Each row of an indexed chunk is either dropped, aggregated from columns, or left for the text
- * scan, which reads the chunk. If one consumer (pipeline) needs a row's text, all consumers get
- * that row from the text scan.
+ * The scan first evaluates the query's predicates on each row group, which gives the rows that
+ * possibly match and those that certainly match. It then runs each consumer (pipeline of the query)
+ * over the columns of the possible rows. Each row is either dropped, aggregated from columns, or
+ * left in its target's span for the text scan, which reads the chunk. If one consumer needs a row's
+ * text, all consumers get that row from the text scan.
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
@@ -71,14 +74,14 @@ interface Candidates extends Pick<SearchUnit, "group" | "targets"> {
  * Row groups are read concurrently so that their requests can be coalesced. These limits bound the
  * memory used.
  */
-const SEARCH_GROUPS_MAX = 256;
+const MAX_SEARCH_GROUPS = 256;
 const CONCURRENT_SEARCHES = 2048;
-const BATCH_ROWS_MAX = 1 << 19;
+const MAX_BATCH_ROWS = 1 << 19;
 /**
  * Each consumer stores a result per row, so batches shrink when there are more consumers than this.
  */
 const CONSUMERS_PER_FULL_BATCH = 8;
-const BATCH_GROUPS_MAX = 48;
+const MAX_BATCH_GROUPS = 48;
 
 /**
  * The fraction of a block's scan cost that goes to decompression, which selecting fewer rows does
@@ -97,7 +100,7 @@ const MARK_REASONS = [
 ] as const;
 const PENDING_DELETE = 1;
 const OVERLAP = 2;
-const EDGE = 3;
+const WINDOW_EDGE = 3;
 
 export function isIndexFailure(error: unknown): boolean {
   return (
@@ -117,8 +120,8 @@ export async function locateChunks(targets: readonly ScanTarget[], context: Scan
       storedChunks(sameIndexTargets.map(({ span }) => span!)),
       context,
     );
-    found?.forEach((chunk, at) => {
-      sameIndexTargets[at]!.chunk = chunk;
+    found?.forEach((chunk, position) => {
+      sameIndexTargets[position]!.chunk = chunk;
     });
   }
 }
@@ -140,7 +143,7 @@ export class IndexScan {
   readonly #pipelines: readonly ColumnPipeline[];
   readonly #aggregators: readonly ColumnAggregator[];
   readonly #ambiguousMs: Float64Array;
-  readonly #searchedGroups: number;
+  readonly #maxConcurrentGroups: number;
   readonly #needsLengths: readonly boolean[];
 
   /** Throws BadRequest for an invalid stage. */
@@ -159,9 +162,12 @@ export class IndexScan {
         and(it.labelPredicates.map(({ predicate }) => predicate)),
       ])
       .reduce((sum, predicate) => sum + countSearches(predicate), 0);
-    this.#searchedGroups = Math.min(SEARCH_GROUPS_MAX, Math.ceil(CONCURRENT_SEARCHES / searches));
-    this.bypassReason = this.#pipelines.find(({ fixedOutcome }, at) => {
-      const { linePredicate, labelPredicates } = consumers[at]!;
+    this.#maxConcurrentGroups = Math.min(
+      MAX_SEARCH_GROUPS,
+      Math.ceil(CONCURRENT_SEARCHES / searches),
+    );
+    this.bypassReason = this.#pipelines.find(({ fixedOutcome }, position) => {
+      const { linePredicate, labelPredicates } = consumers[position]!;
       return fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
     })?.fixedOutcome;
   }
@@ -173,15 +179,15 @@ export class IndexScan {
   async run(targets: readonly ScanTarget[]): Promise<void> {
     const units = this.#partition(targets);
     while (units.length > 0) {
-      const searches = units.splice(0, this.#searchedGroups).map((unit) => this.#search(unit));
+      const searches = units.splice(0, this.#maxConcurrentGroups).map((unit) => this.#search(unit));
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
         let count = 0;
-        for (let rows = 0; rows < BATCH_ROWS_MAX && count < found.length; count++)
+        for (let rows = 0; rows < MAX_BATCH_ROWS && count < found.length; count++)
           rows +=
             found[count]!.count * Math.ceil(this.#consumers.length / CONSUMERS_PER_FULL_BATCH);
         const evaluations = found
-          .splice(0, Math.min(count, BATCH_GROUPS_MAX))
+          .splice(0, Math.min(count, MAX_BATCH_GROUPS))
           .map((candidates) =>
             this.#evaluate(candidates).catch((error) => this.#fallBack(candidates.targets, error)),
           );
@@ -260,10 +266,10 @@ export class IndexScan {
     targets: all,
   }: SearchUnit): Promise<Candidates | undefined> {
     const context = this.#context;
-    const matching = this.#consumers.map(async ({ linePredicate }, at) => {
+    const matching = this.#consumers.map(async ({ linePredicate }, position) => {
       const [line, labels] = await Promise.all([
         matchRows(linePredicate, group, context),
-        matchRows(labelPredicates[at]!, group, context),
+        matchRows(labelPredicates[position]!, group, context),
       ]);
       const possible = intersect(line.possible, labels.possible);
       return { possible, certain: line.certain === line.possible ? possible : line.certain };
@@ -301,26 +307,29 @@ export class IndexScan {
     const marks = timestamps && (await this.#markRows(targets, batch, timestamps));
     const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
     return () => {
-      const text = new TextRows(batch);
-      for (const [at, result] of results.entries()) text.add(result, matches[at]!, marks);
-      for (const [at, aggregator] of this.#aggregators.entries()) {
-        const consumerRows = matches[at]!.possible;
+      const textRows = new TextRows(batch);
+      for (const [position, result] of results.entries())
+        textRows.add(result, matches[position]!, marks);
+      for (const [position, aggregator] of this.#aggregators.entries()) {
+        const consumerRows = matches[position]!.possible;
         context.stats.postFilterLines += aggregator.add({
-          ...results[at]!,
+          ...results[position]!,
           rows,
           excluded:
             consumerRows === possible
-              ? text.flags
-              : text.flags.map((flag, index) => (hasRow(consumerRows, rows[index]!) ? flag : 1)),
+              ? textRows.flags
+              : textRows.flags.map((flag, index) =>
+                  hasRow(consumerRows, rows[index]!) ? flag : 1,
+                ),
           timestamps: timestamps!,
-          lengths: this.#needsLengths[at] ? lengths : undefined,
+          lengths: this.#needsLengths[position] ? lengths : undefined,
         });
       }
       context.stats.indexedLines += rows.length;
-      targets.forEach((target, at) => {
-        const reason = text.reasons[at];
+      targets.forEach((target, position) => {
+        const reason = textRows.reasons[position];
         if (reason === undefined) this.#skip(target);
-        else this.#narrow(target, text.rowsOf(at), reason);
+        else this.#narrow(target, textRows.rowsOf(position), reason);
       });
     };
   }
@@ -342,37 +351,37 @@ export class IndexScan {
       if (edges.length === 0 && needsNoMarks(target)) continue;
       const { chunk, span, extent, overlaps = [] } = target;
       const { low: minTime, high: maxTime } = extent!;
-      const mark = (
+      const markTimeRange = (
         value: number,
         fromMs: number,
         lastMs: number,
-        test = (_ms: number) => true,
+        shouldMark = (_ms: number) => true,
       ) => {
         const { first, end } = rowsBetween(chunk, timestamps, fromMs, lastMs);
         const stop = bounds[index + 1]!;
-        let at = lowerBound(rows, first, bounds[index]!, stop);
-        for (; at < stop && rows[at]! < end; at++)
-          if (test(baseMs + offsets[rows[at]!]!))
-            (marks ??= new Uint8Array(rows.length))[at] = value;
+        let position = lowerBound(rows, first, bounds[index]!, stop);
+        for (; position < stop && rows[position]! < end; position++)
+          if (shouldMark(baseMs + offsets[rows[position]!]!))
+            (marks ??= new Uint8Array(rows.length))[position] = value;
       };
       if (hasDeletes(span!) || overlaps === "many") {
-        mark(hasDeletes(span!) ? PENDING_DELETE : OVERLAP, -Infinity, Infinity);
+        markTimeRange(hasDeletes(span!) ? PENDING_DELETE : OVERLAP, -Infinity, Infinity);
         continue;
       }
       if (minTime > chunk.minTime && (minTime - 1n) % NS_PER_MS !== 0n)
-        mark(EDGE, -Infinity, nsToMsCeil(minTime));
+        markTimeRange(WINDOW_EDGE, -Infinity, nsToMsCeil(minTime));
       if (maxTime < chunk.maxTime && maxTime % NS_PER_MS !== 0n)
-        mark(EDGE, nsToMsCeil(maxTime), Infinity);
+        markTimeRange(WINDOW_EDGE, nsToMsCeil(maxTime), Infinity);
       const lastMs = baseMs + offsets[chunk.firstRow + chunk.rows - 1]!;
       let edge = lowerBound(edges, baseMs + offsets[chunk.firstRow]!, 0, edges.length);
       const endEdge = lowerBound(edges, lastMs + 1, edge, edges.length);
       // Iterate over the rows or over the window edges, whichever are fewer.
-      if (endEdge - edge > chunk.rows) mark(EDGE, -Infinity, Infinity, isEdge);
-      else for (; edge < endEdge; edge++) mark(EDGE, edges[edge]!, edges[edge]!);
+      if (endEdge - edge > chunk.rows) markTimeRange(WINDOW_EDGE, -Infinity, Infinity, isEdge);
+      else for (; edge < endEdge; edge++) markTimeRange(WINDOW_EDGE, edges[edge]!, edges[edge]!);
       // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
       for (const other of overlaps) {
         const times = await other.chunk?.group.timestamps(this.#context);
-        mark(OVERLAP, nsToMsCeil(other.low), nsToMsCeil(other.high), (ms) => {
+        markTimeRange(OVERLAP, nsToMsCeil(other.low), nsToMsCeil(other.high), (ms) => {
           const same = times && rowsBetween(other.chunk!, times, ms, ms);
           return same === undefined || same.first < same.end;
         });
@@ -396,12 +405,12 @@ export class IndexScan {
     addTextReason(stats, reason);
     stats.indexedLines -= rows.length;
     let decodedRows = 0;
-    for (let block = 0, end = firstRow, at = 0; block < blockRows.length; block++) {
+    for (let block = 0, end = firstRow, position = 0; block < blockRows.length; block++) {
       end += blockRows[block]!;
-      const next = lowerBound(rows, end, at, rows.length);
-      if (next === at) stats.blocksSkipped++;
+      const next = lowerBound(rows, end, position, rows.length);
+      if (next === position) stats.blocksSkipped++;
       else decodedRows += blockRows[block]!;
-      at = next;
+      position = next;
     }
     // Use a compact bitmap, because the selections of all chunks are held in memory at the same
     // time.
@@ -425,6 +434,10 @@ class TextRows {
     this.#batch = batch;
   }
 
+  /**
+   * Flags the rows whose text one consumer needs. Flags accumulate over calls. `marks[i]` is the
+   * index in MARK_REASONS for the batch's row `i`.
+   */
   add(
     { tuples, outcomes }: BatchResult,
     { possible, certain }: RowMatch,
@@ -434,33 +447,35 @@ class TextRows {
       possible === certain && outcomes.every((outcome) => typeof outcome !== "string");
     if (isDecided && marks === undefined) return;
     const { rows, bounds } = this.#batch;
-    for (let at = 0, target = 0; at < rows.length; at++) {
-      const outcome = outcomes[tuples[at]!];
-      if (outcome === undefined || !hasRow(possible, rows[at]!)) continue;
-      let reason = typeof outcome === "string" ? outcome : MARK_REASONS[marks?.[at] ?? 0];
-      if (!reason && !hasRow(certain, rows[at]!)) reason = "the index cannot decide a line filter";
+    for (let position = 0, target = 0; position < rows.length; position++) {
+      const outcome = outcomes[tuples[position]!];
+      if (outcome === undefined || !hasRow(possible, rows[position]!)) continue;
+      let reason = typeof outcome === "string" ? outcome : MARK_REASONS[marks?.[position] ?? 0];
+      if (!reason && !hasRow(certain, rows[position]!))
+        reason = "the index cannot decide a line filter";
       if (!reason) continue;
-      while (at >= bounds[target + 1]!) target++;
-      this.flags[at] = 1;
+      while (position >= bounds[target + 1]!) target++;
+      this.flags[position] = 1;
       this.reasons[target] ??= reason;
     }
   }
 
+  /** Returns the flagged row numbers of the target with this index. */
   rowsOf(target: number): number[] {
     const { rows, bounds } = this.#batch;
     const found: number[] = [];
-    for (let at = bounds[target]!; at < bounds[target + 1]!; at++)
-      if (this.flags[at] === 1) found.push(rows[at]!);
+    for (let position = bounds[target]!; position < bounds[target + 1]!; position++)
+      if (this.flags[position] === 1) found.push(rows[position]!);
     return found;
   }
 }
 
-function isPartial({ low, high }: ScanBounds, chunk: IndexedChunk): boolean {
+function coversPartOfChunk({ low, high }: ScanBounds, chunk: IndexedChunk): boolean {
   return low > chunk.minTime || high < chunk.maxTime;
 }
 
 function needsNoMarks({ span, extent, overlaps, chunk }: IndexedTarget): boolean {
-  return overlaps === undefined && !hasDeletes(span!) && !isPartial(extent!, chunk);
+  return overlaps === undefined && !hasDeletes(span!) && !coversPartOfChunk(extent!, chunk);
 }
 
 /**
@@ -473,7 +488,7 @@ function selectRows(candidates: Candidates, timestamps: Timestamps | undefined):
   const bounds = [0];
   for (const { chunk, extent } of targets) {
     const { first, end } =
-      timestamps && extent && isPartial(extent, chunk)
+      timestamps && extent && coversPartOfChunk(extent, chunk)
         ? rowsBetween(chunk, timestamps, nsToMsCeil(extent.low), nsToMsCeil(extent.high))
         : { first: chunk.firstRow, end: chunk.firstRow + chunk.rows };
     bounds.push(listRows(possible, first, end, rows, bounds.at(-1)!));
@@ -501,6 +516,10 @@ function rowsByBlock(selected: RowSet, blockRows: ArrayLike<number>): RowSelecti
   });
 }
 
+/**
+ * Returns a span that reads only the selected rows of its chunk. `costFraction` scales the span's
+ * estimated cost.
+ */
 function withSelection(
   span: Span,
   selected: RowSet,

@@ -1,8 +1,12 @@
 /**
  * Reads spans (time ranges of one stream, such as chunks) as a single deduplicated sequence of
- * blocks in time order. Spans are processed in growing batches called waves. Prefetching is bounded
- * and blocks are decoded only when needed, so a query that reaches its limit early skips most of
- * the work.
+ * blocks in time order. `low` and `high` are the positions where the scan enters and leaves a span
+ * or block: timestamps, negated in a backward scan.
+ *
+ * Spans are processed in growing batches called waves. Within a wave, a heap picks the stream with
+ * the lowest next position, and that stream either opens its next span or decodes its next block.
+ * Prefetching is bounded and blocks are decoded only when needed, so a query that reaches its limit
+ * early skips most of the work.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -59,6 +63,10 @@ export interface OrderedScanOptions {
 const FIRST_WAVE_BYTES = 4 * 2 ** 30;
 const WAVE_GROWTH = 2;
 
+/**
+ * Yields the blocks that overlap `window`, ordered by their starting position. Spans are removed
+ * from `queue` as the scan proceeds.
+ */
 export async function* readInOrder(
   queue: SourceSpan[],
   window: ScanWindow,
@@ -76,8 +84,8 @@ export async function* readInOrder(
     const wave = inScanOrder(inputs, window);
     await pacer.step();
     const wrapped = wrap?.(wave);
-    wave.forEach((next, at) => {
-      const entry = wrapped ? { ...next, span: wrapped[at]! } : next;
+    wave.forEach((next, index) => {
+      const entry = wrapped ? { ...next, span: wrapped[index]! } : next;
       table.get(entry.stream).spans.push(entry);
       prefetched.push(entry.span);
     });
@@ -93,16 +101,16 @@ export async function* readInOrder(
  * queue are sorted.
  */
 function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): SourceSpan[] {
-  const count = () => {
+  const countWaveSpans = () => {
     let sum = 0;
     return queue.findIndex(({ span }) => (sum += span!.lineBytes ?? span!.bytes) > bytes) + 1;
   };
-  if (bytes === Infinity || count() === 0) return queue.splice(0);
+  if (bytes === Infinity || countWaveSpans() === 0) return queue.splice(0);
   const keyed = queue
     .splice(0)
     .map((input) => ({ input, bounds: scanBounds(input.span!, window) }));
   for (const { input } of keyed.sort((a, b) => byLow(a.bounds, b.bounds))) queue.push(input);
-  return queue.splice(0, count() || queue.length);
+  return queue.splice(0, countWaveSpans() || queue.length);
 }
 
 function inScanOrder(
@@ -117,7 +125,7 @@ function inScanOrder(
   return spans.sort(byLow);
 }
 
-interface Reader {
+interface ReadContext {
   readonly window: ScanWindow;
   readonly prefetch: Prefetcher;
   readonly stats: ScanStats;
@@ -131,7 +139,7 @@ interface Reader {
 async function* readUpTo(
   horizon: bigint | undefined,
   streams: readonly StreamProgress[],
-  reader: Reader,
+  reader: ReadContext,
 ): AsyncGenerator<StreamBlock> {
   const heap = new Heap<{ low: bigint; progress: StreamProgress }>((a, b) => a.low < b.low);
   const enqueue = (progress: StreamProgress) => {
@@ -167,7 +175,10 @@ async function* readUpTo(
   }
 }
 
-async function openNext(progress: StreamProgress, { prefetch, window }: Reader): Promise<void> {
+async function openNext(
+  progress: StreamProgress,
+  { prefetch, window }: ReadContext,
+): Promise<void> {
   const next = progress.spans[progress.next++]!;
   addPending(progress, next, await prefetch.take(next.span), window);
 }
@@ -176,7 +187,7 @@ async function openNext(progress: StreamProgress, { prefetch, window }: Reader):
  * Removes and returns the first pending block and all blocks that overlap it, opening further spans
  * as needed.
  */
-async function takeGroup(progress: StreamProgress, reader: Reader): Promise<OrderedHandle[]> {
+async function takeGroup(progress: StreamProgress, reader: ReadContext): Promise<OrderedHandle[]> {
   const group = [progress.pending.shift()!];
   const spans = new Set<Span>([group[0]!.span]);
   const { high } = group[0]!;
@@ -197,7 +208,7 @@ async function takeGroup(progress: StreamProgress, reader: Reader): Promise<Orde
 async function readGroup(
   progress: StreamProgress,
   group: readonly OrderedHandle[],
-  { window, stats }: Reader,
+  { window, stats }: ReadContext,
 ): Promise<Block | undefined> {
   const blocks: Block[] = [];
   const ages: number[] = [];

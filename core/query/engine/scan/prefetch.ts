@@ -21,8 +21,8 @@ export interface FetchBounds {
  * The initial window in spans, for a scan that may end early and for other scans. Each consumed
  * span widens the window by two.
  */
-const FIRST_SPANS_SHORT = 4;
-const FIRST_SPANS = 32;
+const SHORT_SCAN_INITIAL_SPANS = 4;
+const INITIAL_SPANS = 32;
 
 export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 128 };
 
@@ -81,8 +81,9 @@ export class Prefetcher {
   #prefetch(): void {
     const { requiredBytes } = this.#bounds;
     // In-memory spans count as zero bytes, so nothing is fetched while they suffice.
-    const shortWindow = this.#takenBytes > 0 ? FIRST_SPANS_SHORT : 0;
-    const window = (requiredBytes === undefined ? FIRST_SPANS : shortWindow) + 2 * this.#takenSpans;
+    const shortWindow = this.#takenBytes > 0 ? SHORT_SCAN_INITIAL_SPANS : 0;
+    const window =
+      (requiredBytes === undefined ? INITIAL_SPANS : shortWindow) + 2 * this.#takenSpans;
     for (; this.#next < this.#spans.length; this.#next++) {
       const span = this.#spans[this.#next]!;
       if (this.#taken.has(span) || this.#pending.has(span)) continue;

@@ -16,9 +16,9 @@ import { msToNs, NS_PER_MS, nsToMsCeil } from "../../../model/time.ts";
 import { areDisjoint, byLow, clipSpan, type OrderedSpan } from "./scan-order.ts";
 
 /** An interval with more spans than this is bisected without comparing them. */
-const COMPARED_MAX = 8;
+const MAX_COMPARED_SPANS = 8;
 /** Only the longest gaps are cut out of a span, since each one costs another block decode. */
-const GAPS_MAX = 8;
+const MAX_GAPS = 8;
 
 interface Interval {
   readonly fromMs: number;
@@ -32,8 +32,9 @@ interface ReplicaSpan extends Interval {
   /** The part of the span that the query reads. */
   readonly wanted: Interval;
   /**
-   * Consecutive spans, which usually come from one replica, share a lane number. Duplicates are
-   * dropped from the higher lane, so that fewer chunks are fetched.
+   * A guess at which replica wrote the span: spans that follow one another in time get the same
+   * lane number. Duplicates are always dropped from the higher lane, so that whole chunks become
+   * redundant and need not be fetched.
    */
   readonly lane: number;
   /** The intervals found to be duplicates, in time order. */
@@ -75,17 +76,20 @@ export function likelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedS
   if (areDisjoint(spans)) return [];
   let latestEnd = spans[0]!.low;
   // A span is shared if others overlap more than half of it, with a margin of 1 ms at each end.
-  const isShared = spans.map(({ low, high }, at) => {
-    const next = spans[at + 1]?.low ?? high;
+  const isShared = spans.map(({ low, high }, index) => {
+    const next = spans[index + 1]?.low ?? high;
     const exclusiveNs = (next < high ? next : high) - (latestEnd > low ? latestEnd : low);
     if (high > latestEnd) latestEnd = high;
     return exclusiveNs + 2n * NS_PER_MS < (high - low) / 2n;
   });
   // Include the neighbors of a shared span, since a replica may be overlapped for only half of its
   // length.
-  return spans.filter((_, at) => isShared[at - 1] || isShared[at] || isShared[at + 1]);
+  return spans.filter((_, index) => isShared[index - 1] || isShared[index] || isShared[index + 1]);
 }
 
+/**
+ * Wraps each span that has digests, and puts it in the first lane whose previous span has ended.
+ */
 function assignLanes(
   spans: readonly OrderedSpan[],
   digestsBySpan: ReadonlyMap<OrderedSpan, Digests | undefined>,
@@ -97,7 +101,7 @@ function assignLanes(
     // Chunks of one replica may overlap a little.
     const adjustedStart = span.low + (span.high - span.low) / 8n;
     const freeLane = laneEnds.findIndex((end) => end <= adjustedStart);
-    const lane = freeLane >= 0 ? freeLane : Math.min(laneEnds.length, COMPARED_MAX);
+    const lane = freeLane >= 0 ? freeLane : Math.min(laneEnds.length, MAX_COMPARED_SPANS);
     laneEnds[lane] = span.high;
     const wanted = { fromMs: nsToMsCeil(span.low), endMs: nsToMsCeil(span.high) + 1 };
     return [{ span, digests, wanted, lane, dropped: [], ...coveredRange(digests) }];
@@ -136,7 +140,7 @@ function dropRedundantCopies(
 ): readonly ReplicaSpan[] {
   const widthMs = interval.endMs - interval.fromMs;
   let copies = all.filter((copy) => overlap(copy, interval) && copy.digests.widthMs <= widthMs);
-  while (copies.length >= 2 && copies.length <= COMPARED_MAX) {
+  while (copies.length >= 2 && copies.length <= MAX_COMPARED_SPANS) {
     const redundant = findRedundant(copies, interval);
     if (redundant === undefined) break;
     for (const { dropped } of redundant) {
@@ -148,6 +152,10 @@ function dropRedundantCopies(
   return copies;
 }
 
+/**
+ * The summed digest of up to two spans. `a` and `b` are its two 32-bit checksums, and `lane` is the
+ * spans' average lane.
+ */
 interface DigestSum extends Digest {
   readonly copies: readonly ReplicaSpan[];
   readonly lane: number;
@@ -189,9 +197,10 @@ function addDigests(one: DigestSum, other: DigestSum): DigestSum {
   };
 }
 
+/** Returns the pieces of a span that are left after its duplicate intervals are cut out. */
 function remainingSpans({ span, dropped, fromMs, endMs }: ReplicaSpan): OrderedSpan[] {
   const longest = new Set(
-    dropped.toSorted((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs)).slice(0, GAPS_MAX),
+    dropped.toSorted((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs)).slice(0, MAX_GAPS),
   );
   const remaining: OrderedSpan[] = [];
   let { low } = span;

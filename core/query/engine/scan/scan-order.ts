@@ -133,14 +133,20 @@ export class StreamTable {
   }
 }
 
-/** Undefined for a span that was pruned or lies outside the window. */
+/**
+ * Adds scan positions to a span. Returns undefined if the span was pruned or lies outside the
+ * window.
+ */
 export function orderSpan({ span, age }: SourceSpan, window: ScanWindow): OrderedSpan | undefined {
-  return span && isInside(span, window) ? { span, age, ...scanBounds(span, window) } : undefined;
+  return span && overlapsWindow(span, window)
+    ? { span, age, ...scanBounds(span, window) }
+    : undefined;
 }
 
 /** Whether each span ends before the next one begins. */
 export function areDisjoint(spans: readonly ScanBounds[]): boolean {
-  for (let at = 1; at < spans.length; at++) if (spans[at - 1]!.high >= spans[at]!.low) return false;
+  for (let index = 1; index < spans.length; index++)
+    if (spans[index - 1]!.high >= spans[index]!.low) return false;
   return true;
 }
 
@@ -177,13 +183,16 @@ export function addPending(
   if (window.direction === "backward") indexed.reverse();
   const isMixed = hasOverlappingBlocks(handles, span);
   for (const { handle, index } of indexed) {
-    if (handle.rows === 0 || !isInside(handle, window)) continue;
+    if (handle.rows === 0 || !overlapsWindow(handle, window)) continue;
     progress.pending.push({ handle, span, isMixed, age, index, ...scanBounds(handle, window) });
   }
   progress.pending.sort(byLow);
 }
 
-/** The rows of a block up to `high`. The rest is requeued, already decoded. */
+/**
+ * Returns the rows of a decoded block up to the scan position `high`, and puts the remaining rows
+ * back among the stream's pending blocks. `of` is the handle from which the block was read.
+ */
 export function takeUpTo(
   { pending }: StreamProgress,
   { block, of }: { block: Block; of: OrderedHandle },
@@ -198,7 +207,7 @@ export function takeUpTo(
   const [taken, rest] = isForward ? [early, late] : [late, early];
   if (rest.rows === 0) return block;
   const handle = toBlockHandle(rest);
-  if (isInside(handle, window)) {
+  if (overlapsWindow(handle, window)) {
     const remainder = { ...of, handle, ...scanBounds(handle, window) };
     const insertAt = pending.findIndex((other) => byLow(remainder, other) <= 0);
     pending.splice(insertAt < 0 ? pending.length : insertAt, 0, remainder);
@@ -206,7 +215,7 @@ export function takeUpTo(
   return trimBlockText(taken);
 }
 
-function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow): boolean {
+function overlapsWindow({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow): boolean {
   return maxTime >= window.from && minTime < window.through;
 }
 

@@ -130,6 +130,7 @@ class QueryGenerator {
     return `variants(${list}) of (${this.#log()}[1m])`;
   }
 
+  /** A new random number in [0, 1) on every access. */
   get fraction(): number {
     return this.#random.fraction();
   }

@@ -52,11 +52,16 @@ const TTL_MS = 15_000;
 const TIMEOUT_MS = 5000;
 /** How long a query waits for a compactor whose last call failed. */
 const STALE_WAIT_MS = 250;
-const TENANTS_MAX = 10_000;
+const MAX_CACHED_TENANTS = 10_000;
 
-export function compactorClient(options: CompactorClientOptions) {
+/**
+ * Creates the caching client. `of(tenant)` returns the filter that hides the tenant's deleted
+ * lines, or undefined if there is nothing to hide. `problemsOf(tenant)` returns warnings to attach
+ * to query results.
+ */
+export function createCompactorClient(options: CompactorClientOptions) {
   const { transport, clock, search, logger } = options;
-  const cache = new Memo<{ state?: Promise<TenantState>; untilMs: number }>(TENANTS_MAX);
+  const cache = new Memo<{ state?: Promise<TenantState>; untilMs: number }>(MAX_CACHED_TENANTS);
   return {
     of: async (tenant: Tenant) => (await getState(tenant)).filter,
     problemsOf: async (tenant: Tenant) => (await getState(tenant)).problems,
@@ -106,7 +111,7 @@ export function compactorClient(options: CompactorClientOptions) {
   }
 }
 
-export function compactorByRpc(peer: RpcPeer): CompactorTransport {
+export function createGrpcCompactorTransport(peer: RpcPeer): CompactorTransport {
   const callOptions = (tenant: Tenant) => asTenant(tenant, { timeoutMs: TIMEOUT_MS });
   return {
     deletes: async (tenant) => {
@@ -128,7 +133,7 @@ type JsonDelete = Record<"request_id" | "query", string> &
   Record<"start_time" | "end_time" | "created_at", number>;
 
 /** Returns the HTTP transport for an address such as `http://compactor:3100`. */
-export function compactorByHttp(address: string, fetch: Fetch): CompactorTransport {
+export function createHttpCompactorTransport(address: string, fetch: Fetch): CompactorTransport {
   const base = (address.includes("://") ? address : `http://${address}`).replace(/\/$/, "");
   const get = async (path: string, tenant: Tenant) => {
     const init = { headers: { "X-Scope-OrgID": tenant }, signal: AbortSignal.timeout(TIMEOUT_MS) };

@@ -1,4 +1,8 @@
-/** The compactor's gRPC service: pending delete requests and the cache generation. */
+/**
+ * The compactor's gRPC service. It gives other processes a tenant's pending delete requests and its
+ * cache generation, a value that changes with those requests and so invalidates cached query
+ * results.
+ */
 
 import { handleUnary } from "../../../cluster/rpc/call.ts";
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -9,7 +13,8 @@ import type { DeleteRequests } from "../../../ports/delete-requests.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 
 /**
- * `requests` is undefined when retention is off. `isActive` selects those that queries must apply.
+ * Returns the gRPC handlers. `requests` is the delete request store, or undefined when retention is
+ * off. `isActive` selects the requests that queries must apply.
  */
 export function serveCompactor(
   requests: DeleteRequests | undefined,
@@ -34,6 +39,10 @@ export function toDeleteMessage(request: DeleteRequest) {
 
 type DeleteMessage = Omit<ReturnType<typeof toDeleteMessage>, "userID" | "status">;
 
+/**
+ * Converts a gRPC message to a pending request. A long request is split into parts with the same
+ * ID, which `part` tells apart.
+ */
 export function fromDeleteMessage(
   message: DeleteMessage,
   part: number,

@@ -1,7 +1,7 @@
 /** Tests the compactor's client and service, partly against calls recorded from Loki. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECORDED, recordedCalls } from "../../../../fixtures/grpc/calls.ts";
+import { RECORDED_VERSIONS, recordedCalls } from "../../../../fixtures/grpc/calls.ts";
 import { COMPACTOR } from "../../../cluster/rpc/methods.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
@@ -10,7 +10,11 @@ import type { DeleteRequests } from "../../../ports/delete-requests.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
-import { compactorByHttp, compactorByRpc, compactorClient } from "./compactor-client.ts";
+import {
+  createCompactorClient,
+  createGrpcCompactorTransport,
+  createHttpCompactorTransport,
+} from "./compactor-client.ts";
 import { serveCompactor } from "./compactor-service.ts";
 
 function setup(requests: readonly DeleteRequest[], generation = "") {
@@ -20,8 +24,8 @@ function setup(requests: readonly DeleteRequest[], generation = "") {
   const store = { list, generation: async () => generation } as unknown as DeleteRequests;
   const listener = net.listen("compactor", serveCompactor(store));
   const peer = net.dialer("querier").connect("compactor");
-  const client = compactorClient({
-    transport: compactorByRpc(peer),
+  const client = createCompactorClient({
+    transport: createGrpcCompactorTransport(peer),
     clock,
     search: portableSearch,
     logger: NOOP_LOGGER,
@@ -29,10 +33,10 @@ function setup(requests: readonly DeleteRequest[], generation = "") {
   return { peer, client, clock, listener };
 }
 
-for (const version of RECORDED) {
+for (const version of RECORDED_VERSIONS) {
   test(`the HTTP client decodes the responses of a Loki ${version} compactor`, async () => {
     const calls = recordedCalls(version);
-    const transport = compactorByHttp("compactor:3100", ({ url }) => {
+    const transport = createHttpCompactorTransport("compactor:3100", ({ url }) => {
       const call = calls.find(({ path }) => path.startsWith(`GET ${new URL(url).pathname}`));
       return new Response(call!.messages[0]!.bytes.slice());
     });
@@ -119,7 +123,7 @@ test("the client waits for a slow compactor instead of using a stale generation"
     deletes: async () => [],
     generation: () => clock.sleep(1000).then(() => `${++calls}`),
   };
-  const client = compactorClient({
+  const client = createCompactorClient({
     transport,
     clock,
     search: portableSearch,

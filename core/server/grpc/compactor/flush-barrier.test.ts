@@ -9,7 +9,7 @@ import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
-import { flushBarrier, remoteFlush, serveFlush } from "./flush-barrier.ts";
+import { createFlushBarrier, createRemoteFlusher, serveFlush } from "./flush-barrier.ts";
 
 for (const [names, releasedImmediately, releasedAfterDelay] of [
   [["flushes"], 1, 1],
@@ -40,8 +40,15 @@ for (const [names, releasedImmediately, releasedAfterDelay] of [
     );
     net.listen("loki", {});
     const ingesters = () =>
-      new Map(names.map((name) => [name, remoteFlush(net.dialer("compactor").connect(name))]));
-    const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, logger: NOOP_LOGGER });
+      new Map(
+        names.map((name) => [name, createRemoteFlusher(net.dialer("compactor").connect(name))]),
+      );
+    const barrier = createFlushBarrier({
+      ingesters,
+      flushDelayMs: 1000,
+      clock,
+      logger: NOOP_LOGGER,
+    });
     assert.equal((await barrier([request])).length, releasedImmediately);
     await clock.advance(1000);
     assert.equal((await barrier([request])).length, releasedAfterDelay);

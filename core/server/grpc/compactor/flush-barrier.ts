@@ -15,7 +15,10 @@ import type { RpcHandlers, RpcPeer } from "../../../ports/rpc.ts";
 import type { FlushBarrier } from "../../../storage/compactor/delete-run.ts";
 import { fromDeleteMessage, toDeleteMessage } from "./compactor-service.ts";
 
-/** Returns false if the flush failed, and rejects if the ingester cannot be called. */
+/**
+ * Asks one ingester to flush the lines that the delete requests match. Resolves to false if the
+ * flush failed, and rejects if the ingester cannot be called.
+ */
 export type FlushForDeletes = (
   requests: readonly DeleteRequest[],
   signal?: AbortSignal,
@@ -40,7 +43,7 @@ const CALL_TIMEOUT_MS = 120_000;
  * ingester confirms the flush, none if a flush fails, and otherwise those older than
  * `flushDelayMs`.
  */
-export function flushBarrier({
+export function createFlushBarrier({
   ingesters,
   flushDelayMs,
   clock,
@@ -77,7 +80,7 @@ export function flushBarrier({
   };
 }
 
-export function remoteFlush(peer: RpcPeer): FlushForDeletes {
+export function createRemoteFlusher(peer: RpcPeer): FlushForDeletes {
   return async (requests, signal) => {
     const options = asTenant(requests[0]!.tenant, { timeoutMs: CALL_TIMEOUT_MS, signal });
     const deleteRequests = requests.map(toDeleteMessage);

@@ -1,4 +1,10 @@
-/** The index gateway: serves the store's index to queriers that do not read it themselves. */
+/**
+ * The index gateway's gRPC handlers, which serve the store's index to queriers that do not read it
+ * themselves. A request selects streams by label matchers and time range, and may be limited to a
+ * shard (a subset of the streams, chosen by hash). Responses list the streams' chunks, labels or
+ * volumes (estimated bytes and line counts). A request with `byStream` gets its chunks or totals
+ * grouped by stream instead of Loki's flat list of chunk references.
+ */
 
 import { handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
 import { INDEX_GATEWAY, type Method } from "../../../cluster/rpc/methods.ts";
@@ -44,7 +50,7 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
   return {
     ...handle(INDEX_GATEWAY.chunkRefs, async (source, select, request) => {
       if (request.byStream?.totals) {
-        const volumes = await streamSizes(source, select, request);
+        const volumes = await estimateStreamSizes(source, select, request);
         const streams = volumes.map((volume) => ({
           ...volume,
           labels: printLabels(volume.stream.labels),
@@ -74,18 +80,18 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
       values: await source.labelValues(select, labelName),
     })),
     ...handle(INDEX_GATEWAY.stats, async (source, select, request) =>
-      indexStats(await streamSizes(source, select, request)),
+      indexStats(await estimateStreamSizes(source, select, request)),
     ),
     ...handle(INDEX_GATEWAY.volume, async (source, select, request) =>
-      volumeResponse(request, select, await streamSizes(source, select, request)),
+      volumeResponse(request, select, await estimateStreamSizes(source, select, request)),
     ),
     ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
       const [matchers = []] = collectSelectors(parseQuery(request.query));
       const select = { ...parseIndexRequest({ ...request, matchers: "" }, call), matchers };
       // Count each chunk's full size even if it only partly overlaps the range, because chunks are
       // fetched whole.
-      const volumes = await streamSizes(index, select, ALL_TIME);
-      yield { shards: boundedShards(volumes, request.targetBytesPerShard), statistics: {} };
+      const volumes = await estimateStreamSizes(index, select, ALL_TIME);
+      yield { shards: splitIntoShards(volumes, request.targetBytesPerShard), statistics: {} };
     }),
   };
 }
@@ -101,7 +107,11 @@ async function listStoredChunks(source: LogSource, select: Select): Promise<Inde
  * Estimates each stream's size in the time range. As in Loki, each chunk is prorated by its overlap
  * with the range and rounded down to whole KiB.
  */
-async function streamSizes(source: LogSource, select: Select, { from, through }: typeof ALL_TIME) {
+async function estimateStreamSizes(
+  source: LogSource,
+  select: Select,
+  { from, through }: typeof ALL_TIME,
+) {
   const series = await listStoredChunks(source, { ...select, uploadedOnly: true });
   return series.map(({ stream, chunks }) => {
     const volume = { stream, chunks: chunks.length, entries: 0, bytes: 0 };
@@ -115,7 +125,7 @@ async function streamSizes(source: LogSource, select: Select, { from, through }:
 }
 
 /** Splits the whole fingerprint space into inclusive ranges that each hold about `targetBytes`. */
-function boundedShards(volumes: StreamVolume[], targetBytes: number) {
+function splitIntoShards(volumes: StreamVolume[], targetBytes: number) {
   const shards = [{ min: 0n, bytes: 0, volumes: [] as StreamVolume[] }];
   for (const volume of volumes.sort((a, b) =>
     Number(a.stream.fingerprint - b.stream.fingerprint),

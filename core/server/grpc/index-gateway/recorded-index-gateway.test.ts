@@ -1,7 +1,16 @@
-/** Replays the index gateway calls recorded from Loki clusters. */
+/**
+ * Replays index gateway calls recorded from real Loki clusters against our gateway, and compares
+ * the responses. The "corpus" is the set of log lines pushed during the recording. Each recorded
+ * call has a `step`, which names the phase of the recording, and `messages`: the request followed
+ * by the response.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECORDED, recordedCalls, recordedCorpus } from "../../../../fixtures/grpc/calls.ts";
+import {
+  RECORDED_VERSIONS,
+  recordedCalls,
+  recordedCorpus,
+} from "../../../../fixtures/grpc/calls.ts";
 import { INDEX_GATEWAY } from "../../../cluster/rpc/methods.ts";
 import { utf8Size } from "../../../lib/bytes/text.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
@@ -100,7 +109,7 @@ function normalize(path: string, bytes: Uint8Array): unknown {
   return rpcMethod.answer.decode(bytes);
 }
 
-for (const version of RECORDED) {
+for (const version of RECORDED_VERSIONS) {
   test(`the index gateway matches the recorded responses of Loki ${version}`, async () => {
     const calls = recordedCalls(version);
     const net = new SimRpc({ clock: new SimClock() });

@@ -3,7 +3,7 @@
  * formats and batching that Loki's queriers expect.
  */
 
-import { getCallTenant, isOurQuerier } from "../../../cluster/rpc/call-metadata.ts";
+import { getCallTenant, isLokitsQuerier } from "../../../cluster/rpc/call-metadata.ts";
 import {
   DIRECTIONS,
   type QUERY_REQUEST,
@@ -29,7 +29,7 @@ import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
 import type { SubscribeToTail } from "../../../query/engine/tail.ts";
 import { entryMessage } from "../../../query/frontend/protobuf.ts";
 import type { ScopedRequest } from "./scope.ts";
-import { type IngesterQueryDeps, requestScope } from "./scope.ts";
+import { createSourceRestrictor, type IngesterQueryDeps } from "./scope.ts";
 
 /** The batch sizes of Loki's ingesters. */
 const BATCH_ENTRIES = 128;
@@ -128,10 +128,10 @@ export async function* serveTail(
 
 function startQuery(request: ScopedRequest, call: ServerCallContext, deps: IngesterQueryDeps) {
   const { source, store } = deps;
-  const sources = store && !isOurQuerier(call) ? [source, store] : [source];
+  const sources = store && !isLokitsQuerier(call) ? [source, store] : [source];
   const scanner = new SourceScanner(
     getCallTenant(call),
-    sources.map(requestScope(request, call, deps)),
+    sources.map(createSourceRestrictor(request, call, deps)),
   );
   const stats = newScanStats();
   let reported = newScanStats();

@@ -1,9 +1,16 @@
-/** The ingester's gRPC handlers for labels, series, statistics, volumes and chunk IDs. */
+/**
+ * The ingester's gRPC handlers for labels, series, statistics, volumes (sizes per stream) and chunk
+ * IDs.
+ *
+ * Some responses depend on the caller. A lokits querier (`isOurQuerier`) gets labels and sizes only
+ * for the data in memory (`source`). A Loki querier also expects those of recently flushed chunks
+ * (`uploaded`) and, in some configurations, the labels in the chunk store (`store`).
+ */
 
 import { handleUnary } from "../../../cluster/rpc/call.ts";
-import { isOurQuerier } from "../../../cluster/rpc/call-metadata.ts";
+import { isLokitsQuerier } from "../../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../../cluster/rpc/methods.ts";
-import { exactVolume } from "../../../ingest/ingester/exact-volume.ts";
+import { computeUnroundedVolume } from "../../../ingest/ingester/exact-volume.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { toObject } from "../../../lib/labels/labels.ts";
 import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
@@ -26,17 +33,17 @@ export function serveIngesterMetadata(
 ): RpcHandlers {
   // Loki's queriers notice a new index file only minutes after its upload. Until then, they expect
   // the ingester to report the uploaded chunks.
-  const withUploaded = (select: Select) =>
-    sumVolumes([exactVolume(ingester, select), uploaded?.volumes(select) ?? []]);
+  const volumesIncludingUploaded = (select: Select) =>
+    sumVolumes([computeUnroundedVolume(ingester, select), uploaded?.volumes(select) ?? []]);
   return {
     ...handleUnary(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
-      const list = (from: LogSource, select: Select) =>
+      const listNamesOrValues = (from: LogSource, select: Select) =>
         values ? from.labelValues(select, name) : from.labelNames(select);
       const select = toSelect(query, bounds, call);
-      if (isOurQuerier(call)) return { values: await list(source, select) };
+      if (isLokitsQuerier(call)) return { values: await listNamesOrValues(source, select) };
       // Loki's queriers expect the labels of all in-memory streams, regardless of time.
-      const found = new Set(await list(source, toSelect(query, ANY_TIME, call)));
-      for (const text of store ? await list(store, select) : []) found.add(text);
+      const found = new Set(await listNamesOrValues(source, toSelect(query, ANY_TIME, call)));
+      for (const text of store ? await listNamesOrValues(store, select) : []) found.add(text);
       for (const { stream } of uploaded?.volumes(select) ?? []) {
         for (const [label, value] of stream.labels) {
           if (!values) found.add(label);
@@ -62,12 +69,14 @@ export function serveIngesterMetadata(
     }),
     ...handleUnary(QUERIER.stats, async (request, call) => {
       const select = parseIndexRequest(request, call);
-      if (!isOurQuerier(call)) return indexStats(withUploaded(select));
-      return indexStats(exactVolume(ingester, select, { all: true }));
+      if (!isLokitsQuerier(call)) return indexStats(volumesIncludingUploaded(select));
+      return indexStats(computeUnroundedVolume(ingester, select, { all: true }));
     }),
     ...handleUnary(QUERIER.volume, async (request, call) => {
       const select = parseIndexRequest(request, call);
-      const volumes = isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select);
+      const volumes = isLokitsQuerier(call)
+        ? computeUnroundedVolume(ingester, select)
+        : volumesIncludingUploaded(select);
       return volumeResponse(request, select, volumes);
     }),
     ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({

@@ -1,4 +1,9 @@
-/** Replays the pushes and queries recorded from a Loki ingester and compares the responses. */
+/**
+ * Replays the gRPC pushes and queries recorded from a real Loki ingester against ours, and compares
+ * the responses. Recordings are named by Loki version: "291" is 2.9.1 and "376" is 3.7.6. Each call
+ * has a sequence number `n` and a `step`, which names the phase of the recording. The "corpus" is
+ * the set of log lines pushed at the start.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -23,10 +28,10 @@ import { SimClock, settle } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
 import { serveIngester } from "./service.ts";
 
-const NOW = 1_698_809_420_000_000_000n;
+const RECORDING_TIME_NS = 1_698_809_420_000_000_000n;
 
 /** The runtime overrides in force during each recorded step. */
-const LIMITS_OF_STEP: Readonly<Record<string, Partial<Limits>>> = {
+const LIMITS_BY_STEP: Readonly<Record<string, Partial<Limits>>> = {
   "push, stream over its rate limit": { perStreamRateLimit: 1000, perStreamRateLimitBurst: 2000 },
   "push, too many streams": { maxGlobalStreamsPerUser: 1 },
 };
@@ -37,9 +42,12 @@ const LIMITS_OF_STEP: Readonly<Record<string, Partial<Limits>>> = {
  */
 const SILENT_DROP_STEP = "push, too old in one stream, another stream good";
 
-/** `baseLimits` apply to every step. */
+/**
+ * Starts an ingester on a simulated network. Returns a connection to it, and a function that sets
+ * limit overrides on top of `baseLimits`.
+ */
 function setup(baseLimits: Partial<Limits> = {}) {
-  const clock = new SimClock(NOW);
+  const clock = new SimClock(RECORDING_TIME_NS);
   let current: Limits = DEFAULT_LIMITS;
   const limits = { of: () => current };
   const ingester = new Ingester({
@@ -157,7 +165,7 @@ for (const [version, tenant, limits] of [
       if (call.to !== "ingester-0" || call.step === "push" || call.messages.length === 0) continue;
       const { path, step, n, status } = call;
       if (path === PUSHER.push.path) {
-        setLimits(LIMITS_OF_STEP[step]);
+        setLimits(LIMITS_BY_STEP[step]);
         const failed = await replayCall(peer, call).then(
           () => undefined,
           (error: RpcFailure) => error,

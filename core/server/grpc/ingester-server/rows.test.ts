@@ -18,6 +18,10 @@ import {
 import { RELEASE } from "../testing/ingesters.ts";
 
 const entries = replicaEntries(new Random(1), 2000);
+/**
+ * Three ingesters with copies of the same entries. The first flushes after 300 entries, and the
+ * third has missed the last 500.
+ */
 const replicas = [{ entries, flushes: [300] }, { entries }, { entries: entries.slice(0, 1500) }];
 /**
  * Queries that match few lines. None of them requires a literal substring, so ingesters can filter

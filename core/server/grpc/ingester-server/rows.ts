@@ -1,7 +1,10 @@
 /**
  * A faster implementation of the ingester's `Query` gRPC method, used when the caller is a lokits
- * querier. Such queriers sort and deduplicate lines themselves, so matching rows are sent block by
- * block, unsorted and without being decoded to strings. The message format is the same as Loki's.
+ * querier. Such queriers sort and deduplicate lines themselves, so matching rows are sent unsorted
+ * and without being decoded to strings. The message format is the same as Loki's.
+ *
+ * A stream's data is a list of spans (here, in-memory chunks). A span consists of blocks, which
+ * store rows (log entries) column by column.
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -22,12 +25,17 @@ import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { AS_PUSHED } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
-import { type IngesterQueryDeps, requestScope } from "./scope.ts";
+import { createSourceRestrictor, type IngesterQueryDeps } from "./scope.ts";
 
 /** The encoding overhead of an entry, and of a metadata name or value. */
 const ENTRY_OVERHEAD_BYTES = 20;
 const SYMBOL_OVERHEAD_BYTES = 3;
 
+/**
+ * Yields encoded response messages with the rows that pass the query's pipeline. If the querier
+ * runs the same release, its serialized query (`request.reader`) is used; otherwise the pipeline is
+ * parsed from `request.selector`.
+ */
 export async function* serveRows(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServerCallContext,
@@ -40,7 +48,7 @@ export async function* serveRows(
   const expr = hasPlan ? decodeMessage<LogExpr>(reader.log) : parsed;
   const pipeline = new LinePipeline(expr, { ...deps, signal });
   const pacer = new Pacer(deps.clock, signal);
-  const source = requestScope(request, call, deps)(deps.source);
+  const source = createSourceRestrictor(request, call, deps)(deps.source);
   const select = { tenant: getCallTenant(call), matchers: parsed.matchers, from, through, signal };
   const batch: PushStream[] = [];
   let batchBytes = 0;
@@ -90,6 +98,10 @@ export function* splitRowsByMessageSize(block: Block, selection: Uint32Array) {
   }
 }
 
+/**
+ * Estimates a row's encoded size. The row's metadata pairs are those from `firsts[row]` up to
+ * `firsts[row + 1]`; each is two indexes into `symbols`, for the name and the value.
+ */
 function estimateRowBytes({ starts, ends, metadata }: Block, row: number): number {
   let bytes = ENTRY_OVERHEAD_BYTES + ends[row]! - starts[row]!;
   if (metadata === undefined) return bytes;

@@ -1,6 +1,7 @@
 /**
- * The dependencies of the ingester's query handlers, and the scoping of a request by shards and
- * deletes.
+ * Declares the dependencies of the ingester's gRPC query handlers, and narrows a log source to what
+ * one request may see. A request can select shards (subsets of the streams, chosen by hash), and
+ * can carry pending delete requests whose lines must be hidden.
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -49,7 +50,7 @@ export type ScopedRequest = Pick<MessageOf<typeof QUERY_REQUEST>, "start" | "sha
  * Returns a function that restricts a source to the request's shards and hides the lines matched by
  * the request's pending deletes.
  */
-export function requestScope(
+export function createSourceRestrictor(
   request: ScopedRequest,
   call: ServerCallContext,
   deps: IngesterQueryDeps,

@@ -1,7 +1,7 @@
 /** Assembles the ingester's Loki-compatible gRPC services. */
 
 import { handleBidiStream, handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
-import { getCallTenant, MERGING, OUR_QUERIER } from "../../../cluster/rpc/call-metadata.ts";
+import { getCallTenant, LOKITS_QUERIER_KEY, MERGING } from "../../../cluster/rpc/call-metadata.ts";
 import { QUERIER, SNAPSHOT, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
@@ -27,7 +27,7 @@ export function serveIngester(
   return {
     ...servePusher(ingester),
     ...handleServerStream(QUERIER.query, (request, call) =>
-      call.metadata[OUR_QUERIER] === MERGING
+      call.metadata[LOKITS_QUERIER_KEY] === MERGING
         ? serveRows(request, call, { ...deps, release: snapshots?.release })
         : serveLines(request, call, deps),
     ),
@@ -47,7 +47,11 @@ export function serveIngester(
   };
 }
 
-/** Returns one rate per shard, since distributors count shards by their hashes. */
+/**
+ * Reports ingestion rates in Loki's format. A busy stream is split into shards, and distributors
+ * count those by their distinct hashes. Each stream's byte rate is therefore divided evenly over
+ * one entry per shard, with synthetic hashes.
+ */
 async function listShardRates(source: StreamRateSource) {
   const rates = await source.streamRates();
   return rates.flatMap(({ tenant, stream, shards, bytesPerSecond, pushesPerSecond }) =>

@@ -59,12 +59,16 @@ interface Snapshot extends PushdownOptions {
   readonly decoder: BlockDecoder;
 }
 
-/** Consecutive blocks of a stream that are described to the querier as a single span. */
+/**
+ * A run: consecutive blocks of a stream whose digests are merged and sent together. The protocol
+ * calls this a span.
+ */
 interface BlockRun {
   minTime: bigint;
   maxTime: bigint;
   lineBytes: number;
   readonly digests: Digests[];
+  /** The stored chunk that also holds these blocks, if they have been flushed. */
   readonly storedAs: ChunkRef | undefined;
 }
 
@@ -72,26 +76,31 @@ interface BlockRun {
  * Size limits of a run. When the querier cannot match a run's digests, it fetches all of the run's
  * lines at once.
  */
-const RUN_BYTES_MAX = 4 << 20;
-const RUN_BLOCKS_MAX = 64;
+const MAX_RUN_BYTES = 4 << 20;
+const MAX_RUN_BLOCKS = 64;
 /**
  * The maximum ratio between the digest cell widths in one run. Otherwise a burst of lines would be
  * merged into the coarse cells of a quiet period.
  */
-const WIDTH_RATIO_MAX = 4;
+const MAX_CELL_WIDTH_RATIO = 4;
 /** The encoded size of a span without its digests. */
-const SPAN_BYTES = 50;
+const SPAN_OVERHEAD_BYTES = 50;
 
 /**
  * A request may have this many windows, plus `WINDOWS_PER_STREAM` for each stream. A querier that
  * needs more runs its query without pushdown.
  */
-const WINDOWS_BASE = 100_000;
+const BASE_WINDOW_LIMIT = 100_000;
 const WINDOWS_PER_STREAM = 32;
 
 /** Caches the digests of sealed blocks, keyed by the block's immutable bytes. */
 const sealedDigests = new WeakMap<Uint8Array, Digests>();
 
+/**
+ * Serves one bidirectional call. The first message (`opening`) selects the streams, and is answered
+ * with their digests. Each later request lists windows in one or more messages. `isLast` marks the
+ * final message of a request or response.
+ */
 export async function* serveSnapshot(
   requests: AsyncGenerator<Request>,
   call: ServerCallContext,
@@ -138,7 +147,7 @@ function checkWindows(
   receivedCount: number,
   streamCount: number,
 ): void {
-  const max = WINDOWS_BASE + WINDOWS_PER_STREAM * streamCount;
+  const max = BASE_WINDOW_LIMIT + WINDOWS_PER_STREAM * streamCount;
   if (receivedCount + windows.length > max)
     throw new BadRequest(`a snapshot request has more than ${max} windows`);
   const unknown = windows.find(({ stream }) => stream >= streamCount);
@@ -186,13 +195,18 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
   let bytes = 0;
   for (const { stream, spans: chunks } of snapshot.streams) {
     const labels = printLabels(stream.labels);
-    const spans = (await findRuns(chunks, snapshot)).map(({ storedAs: ref, ...run }) => ({
-      ...run,
-      digests: encodeDigests(mergeDigests(run.digests)),
-      storedAs: ref && { from: ref.fromMs, through: ref.throughMs, checksum: ref.checksum },
-    }));
+    const spans = (await groupBlocksIntoRuns(chunks, snapshot)).map(
+      ({ storedAs: ref, ...run }) => ({
+        ...run,
+        digests: encodeDigests(mergeDigests(run.digests)),
+        storedAs: ref && { from: ref.fromMs, through: ref.throughMs, checksum: ref.checksum },
+      }),
+    );
     streams.push({ labels, spans });
-    bytes += spans.reduce((sum, { digests }) => sum + SPAN_BYTES + digests.length, labels.length);
+    bytes += spans.reduce(
+      (sum, { digests }) => sum + SPAN_OVERHEAD_BYTES + digests.length,
+      labels.length,
+    );
     await snapshot.pacer.step();
     if (bytes < MESSAGE_BYTES) continue;
     yield { streams: streams.splice(0) };
@@ -201,7 +215,10 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
   yield { streams, isLast: true };
 }
 
-async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<BlockRun[]> {
+async function groupBlocksIntoRuns(
+  chunks: readonly Span[],
+  snapshot: Snapshot,
+): Promise<BlockRun[]> {
   const runs: BlockRun[] = [];
   for (const chunk of chunks) {
     const data = chunk.kind === "memory" ? await chunk.data?.() : undefined;
@@ -209,7 +226,7 @@ async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<Bl
       throw new Unavailable("these lines are not in memory");
     const { storedAs } = chunk;
     for (const block of data.blocks) {
-      const digests = await blockDigests(block, snapshot);
+      const digests = await getBlockDigests(block, snapshot);
       if (digests === undefined) continue;
       const { low: minTime, high: maxTime } = inWholeMs({
         low: block.minTime,
@@ -222,14 +239,18 @@ async function findRuns(chunks: readonly Span[], snapshot: Snapshot): Promise<Bl
   return runs;
 }
 
+/**
+ * Extends `run` with `next` in place. Returns false, leaving `run` unchanged, if they must stay
+ * separate.
+ */
 function tryAppend(run: BlockRun, next: BlockRun): boolean {
-  if (run.storedAs !== next.storedAs || run.digests.length >= RUN_BLOCKS_MAX) return false;
-  if (run.lineBytes + next.lineBytes > RUN_BYTES_MAX) return false;
+  if (run.storedAs !== next.storedAs || run.digests.length >= MAX_RUN_BLOCKS) return false;
+  if (run.lineBytes + next.lineBytes > MAX_RUN_BYTES) return false;
   const widths = [...run.digests, ...next.digests].map(({ widthMs }) => widthMs);
-  if (Math.max(...widths) > WIDTH_RATIO_MAX * Math.min(...widths)) return false;
+  if (Math.max(...widths) > MAX_CELL_WIDTH_RATIO * Math.min(...widths)) return false;
   // Do not merge across a long gap, because the merged digests would need cells for the whole gap.
-  const gapMax = next.maxTime - next.minTime;
-  if (next.minTime > run.maxTime + gapMax || next.maxTime < run.minTime - gapMax) return false;
+  const maxGap = next.maxTime - next.minTime;
+  if (next.minTime > run.maxTime + maxGap || next.maxTime < run.minTime - maxGap) return false;
   if (next.minTime < run.minTime) run.minTime = next.minTime;
   if (next.maxTime > run.maxTime) run.maxTime = next.maxTime;
   run.lineBytes += next.lineBytes;
@@ -242,7 +263,7 @@ function tryAppend(run: BlockRun, next: BlockRun): boolean {
  * is digested whole and cached. The head block still changes, so only its rows within the range are
  * digested.
  */
-async function blockDigests(memoryBlock: InMemoryBlock, { bounds, decoder, pacer }: Snapshot) {
+async function getBlockDigests(memoryBlock: InMemoryBlock, { bounds, decoder, pacer }: Snapshot) {
   if (memoryBlock.maxTime < bounds.low || memoryBlock.minTime > bounds.high) return undefined;
   const cacheKey = "packed" in memoryBlock.content ? memoryBlock.content.packed : undefined;
   // Check the cache again after yielding, because concurrent subqueries often need the same blocks.

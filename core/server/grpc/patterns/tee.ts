@@ -19,17 +19,17 @@ interface TeeOptions {
   readonly timeoutMs: number;
 }
 
-const IN_FLIGHT_BYTES_MAX = 32 << 20;
+const MAX_IN_FLIGHT_BYTES = 32 << 20;
 
 export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: TeeOptions): Pusher {
   let inFlightBytes = 0;
-  const drop = (streams: readonly PushStream[]) =>
+  const countDroppedLines = (streams: readonly PushStream[]) =>
     meter.count(
       "lokits_pattern_lines_dropped_total",
       streams.reduce((sum, { rows }) => sum + rows.rows, 0),
     );
   const send = async (address: string, tenant: Tenant, streams: readonly PushStream[]) => {
-    if (inFlightBytes > IN_FLIGHT_BYTES_MAX) return drop(streams);
+    if (inFlightBytes > MAX_IN_FLIGHT_BYTES) return countDroppedLines(streams);
     // Encode before the first await, because the rows are valid only until the push has been
     // acknowledged.
     const request = encodePush(streams);
@@ -39,7 +39,7 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
         .at(address)
         .unary(PATTERN_INGESTER.push.path, request, asTenant(tenant, { timeoutMs }));
     } catch {
-      drop(streams);
+      countDroppedLines(streams);
     } finally {
       inFlightBytes -= request.length;
     }
@@ -51,9 +51,9 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
       if (members.length === 0) return;
       // Simple modulo hashing is enough: queriers sum over all pattern ingesters, so a stream may
       // move between them.
-      const owner = ({ labelText }: PushStream) =>
+      const pickIngesterAddress = ({ labelText }: PushStream) =>
         members[streamToken(tenant, labelText) % members.length]!.address;
-      const batches = groupBy(streams, owner);
+      const batches = groupBy(streams, pickIngesterAddress);
       for (const [address, batch] of batches) void send(address, tenant, batch);
     },
   };

@@ -1,6 +1,8 @@
 /**
- * Runs a simulated cluster with tracked pushes, queries and random faults. At the end all faults
- * are healed, and the cluster must recover by itself.
+ * Runs one seeded fault-injection test on a simulated cluster. Every simulated second it pushes
+ * unique lines, and may run a query or inject a temporary fault into a member. A successful query
+ * must return every acknowledged line exactly once. At the end all faults are healed; the ring must
+ * then recover by itself, and queries must succeed.
  */
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
@@ -27,7 +29,9 @@ const MEMBER_COUNTS = { ingester: 5, distributor: 2, querier: 2 } as const;
 const STEP_MS = 1000;
 const STREAM_COUNT = 12;
 const PUSH_ATTEMPTS = 8;
-/** Some runs end with faults that last until members have forgotten each other. */
+/**
+ * The chance that a run ends with a network partition so long that the members forget each other.
+ */
 const LONG_PARTITION_CHANCE = 0.02;
 const LONG_PARTITION_MS = 600_000;
 
@@ -76,21 +80,24 @@ class ClusterRun {
     for (const member of members) void this.#cluster.start(member);
     await clock.advance(3000);
     for (let step = 0; step < (this.#seconds * 1000) / STEP_MS; step++) {
-      void this.#push(this.#cluster.of("distributor")[step % MEMBER_COUNTS.distributor]!);
+      void this.#push(
+        this.#cluster.membersWithRole("distributor")[step % MEMBER_COUNTS.distributor]!,
+      );
       if (random.chance(0.22)) this.#injectFault();
-      if (random.chance(0.2)) void this.#query(random.pick(this.#cluster.of("querier")));
+      if (random.chance(0.2))
+        void this.#query(random.pick(this.#cluster.membersWithRole("querier")));
       await clock.advance(STEP_MS);
       assert(this.#problems.length === 0, this.#problems.join("; "));
     }
-    if (random.chance(LONG_PARTITION_CHANCE)) await this.#longPartition(random.pick(members));
+    if (random.chance(LONG_PARTITION_CHANCE)) await this.#injectLongPartition(random.pick(members));
     for (const member of this.#faultyMembers) this.#heal(member);
     const healedSeconds = Math.floor(clock.nowMs() / 1000);
-    for (let ms = 0; this.#ringProblem(healedSeconds) !== undefined; ms += STEP_MS) {
-      assert(ms < 2 * HEARTBEAT_TIMEOUT_MS, this.#ringProblem(healedSeconds)!);
+    for (let ms = 0; this.#findRingProblem(healedSeconds) !== undefined; ms += STEP_MS) {
+      assert(ms < 2 * HEARTBEAT_TIMEOUT_MS, this.#findRingProblem(healedSeconds)!);
       await clock.advance(STEP_MS);
     }
     this.#isHealed = true;
-    for (const querier of this.#cluster.of("querier")) {
+    for (const querier of this.#cluster.membersWithRole("querier")) {
       const failed = this.#counts.queriesFailed;
       let isDone = false;
       void this.#query(querier).then(() => {
@@ -107,13 +114,16 @@ class ClusterRun {
     return { seed: this.#seed, faults, acknowledged: this.#acknowledged.size, ...this.#counts };
   }
 
-  /** Pushes lines until they are acknowledged, as agents do. */
-  async #push(first: SimMember): Promise<void> {
+  /**
+   * Pushes new lines and, like a log agent, retries on a random distributor up to `PUSH_ATTEMPTS`
+   * times.
+   */
+  async #push(firstDistributor: SimMember): Promise<void> {
     const { clock, random } = this.#cluster;
-    const fresh = this.#newLines();
+    const fresh = this.#generateLines();
     const lines = fresh.map(({ line }) => line);
     const streams = fresh.map(({ stream }) => stream);
-    for (let tries = 0, member = first; tries < PUSH_ATTEMPTS; tries++) {
+    for (let tries = 0, member = firstDistributor; tries < PUSH_ATTEMPTS; tries++) {
       const pusher = member.running?.pusher;
       const shiftsTimestamps = this.#bug === "a retry gets new timestamps";
       try {
@@ -129,16 +139,16 @@ class ClusterRun {
         this.#counts.refused++;
       }
       await clock.sleep(1000);
-      member = random.pick(this.#cluster.of("distributor"));
+      member = random.pick(this.#cluster.membersWithRole("distributor"));
     }
   }
 
-  #newLines(): { line: string; stream: PushStream }[] {
+  #generateLines(): { line: string; stream: PushStream }[] {
     const { clock, random } = this.#cluster;
-    return Array.from({ length: 3 }, (_, at) => {
+    return Array.from({ length: 3 }, (_, index) => {
       const line = `line ${this.#pushed.size}`;
       this.#pushed.add(line);
-      const labels = { app: "sim", stream: `${random.int(0, STREAM_COUNT / 3) * 3 + at}` };
+      const labels = { app: "sim", stream: `${random.int(0, STREAM_COUNT / 3) * 3 + index}` };
       return { line, stream: createStream(labels, clock.now(), line) };
     });
   }
@@ -196,11 +206,11 @@ class ClusterRun {
     } else if (kind === "paused") member.running?.clock.pause(true);
     else if (kind === "cut off") member.isPartitioned = true;
     else if (kind === "slow") member.delayMs = random.int(200, 4000);
-    else this.#setClock(member, random.int(-600_000, 600_000));
+    else this.#setClockSkew(member, random.int(-600_000, 600_000));
     void clock.sleep(ms).then(() => this.#heal(member));
   }
 
-  async #longPartition(member: SimMember): Promise<void> {
+  async #injectLongPartition(member: SimMember): Promise<void> {
     const { clock } = this.#cluster;
     while (this.#faultyMembers.size > 0) await clock.advance(STEP_MS);
     this.faults.push(`${member.name} cut off ${LONG_PARTITION_MS} ms`);
@@ -209,7 +219,7 @@ class ClusterRun {
     await clock.advance(LONG_PARTITION_MS);
   }
 
-  #setClock(member: SimMember, skewMs: number): void {
+  #setClockSkew(member: SimMember, skewMs: number): void {
     member.skewMs = skewMs;
     if (member.running !== undefined) member.running.clock.skewMs = skewMs;
   }
@@ -218,7 +228,7 @@ class ClusterRun {
     if (!this.#faultyMembers.delete(member)) return;
     member.isPartitioned = false;
     member.delayMs = 0;
-    this.#setClock(member, 0);
+    this.#setClockSkew(member, 0);
     if (member.running === undefined) void this.#cluster.start(member);
     else if (member.running.clock.isPaused) member.running.clock.pause(false);
   }
@@ -227,7 +237,7 @@ class ClusterRun {
    * Returns undefined once every member sees all ingesters healthy, with heartbeats after
    * `sinceSeconds`.
    */
-  #ringProblem(sinceSeconds: number): string | undefined {
+  #findRingProblem(sinceSeconds: number): string | undefined {
     for (const { name, running } of this.#cluster.members) {
       const healthy = running!.ring
         .healthy("write")

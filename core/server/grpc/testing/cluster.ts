@@ -49,7 +49,7 @@ import {
 
 export type SimRole = "ingester" | "distributor" | "querier";
 
-const SEEDS = ["10.0.0.1:7946", "10.0.0.6:7946"];
+const GOSSIP_SEED_ADDRESSES = ["10.0.0.1:7946", "10.0.0.6:7946"];
 const RING_KEY = "collectors/ring";
 /** The ticks allowed for handling a message. Longer work continues with the next message. */
 const TICKS_PER_MESSAGE = 12;
@@ -106,7 +106,7 @@ export class SimCluster {
     const roles = Object.entries(counts) as [SimRole, number][];
     this.members = roles
       .flatMap(([role, count]) =>
-        Array.from({ length: count }, (_, at) => ({ role, name: `${role}-${at}` })),
+        Array.from({ length: count }, (_, ordinal) => ({ role, name: `${role}-${ordinal}` })),
       )
       .map(({ role, name }, index) => {
         const disk = new SimDisk({ seed: seed * 100 + index });
@@ -116,7 +116,7 @@ export class SimCluster {
       for (const port of [7946, 9095]) this.#byAddress.set(`${member.host}:${port}`, member);
     const network = {
       clock: this.clock,
-      link: (from: string, to: string) => this.#link(from, to),
+      link: (from: string, to: string) => this.#getLinkState(from, to),
       delayMs: (from: string, to: string) =>
         1 + Math.max(this.#memberAt(from).delayMs, this.#memberAt(to).delayMs),
     };
@@ -124,7 +124,7 @@ export class SimCluster {
     this.#gossip = new SimGossip(network);
   }
 
-  of(role: SimRole): readonly SimMember[] {
+  membersWithRole(role: SimRole): readonly SimMember[] {
     return this.members.filter((member) => member.role === role);
   }
 
@@ -132,13 +132,17 @@ export class SimCluster {
     return this.#byAddress.get(address)!;
   }
 
-  #link(from: string, to: string): LinkState {
+  #getLinkState(from: string, to: string): LinkState {
     const ends = [this.#memberAt(from), this.#memberAt(to)];
     return ends.some(({ isPartitioned, running }) => isPartitioned || running?.clock.isPaused)
       ? "silent"
       : "open";
   }
 
+  /**
+   * Starts or restarts a member's process. Every member gets gossip, a ring, a pusher and queriers.
+   * An ingester also replays its WAL, serves RPCs and joins the ring.
+   */
   async start(member: SimMember): Promise<void> {
     const { host, role, name } = member;
     member.startCount++;
@@ -168,7 +172,7 @@ export class SimCluster {
     });
     store.setBroadcaster((broadcast) => gossip.broadcast(broadcast));
     const joinDeps = {
-      find: async () => SEEDS.filter((to) => to !== address),
+      find: async () => GOSSIP_SEED_ADDRESSES.filter((to) => to !== address),
       join: (addresses: readonly string[]) => gossip.join(addresses),
       isMember: (to: string) =>
         bug === "lost members are never rejoined" || gossip.hasAliveMember(to),
@@ -223,7 +227,7 @@ export class SimCluster {
       meter: NOOP_METER,
     });
     const lifecycle = new IngesterLifecycle(
-      ...([ingester, NO_STORE] as const),
+      ...([ingester, FAILING_STORE] as const),
       bug === "the WAL is disabled" ? undefined : member.disk,
     );
     const source = new IngesterSource(ingester);
@@ -262,7 +266,7 @@ export class SimCluster {
 }
 
 /** Flushes always fail, so all lines stay in the ingesters. */
-const NO_STORE = {
+const FAILING_STORE = {
   put: async () => {
     throw new Unavailable("there is no store");
   },

@@ -1,4 +1,10 @@
-/** Ingesters with a ring on a simulated network, for testing their clients. */
+/**
+ * A test fixture for code that reads from ingesters. It runs real ingesters ("members") on a
+ * simulated network, registers them in a ring, and exposes `source`, the querier's client for them.
+ * Tests can break a member's connection through `links` and measure transfers through `traffic`.
+ * "Pushdown" means that an ingester evaluates part of a query itself, which requires the same
+ * release as the querier.
+ */
 
 import { MemoryRingStore } from "../../../cluster/ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../../cluster/ring/ring.ts";
@@ -43,6 +49,7 @@ export const RELEASE = "1.2.3";
 export interface TestOptions {
   readonly now?: bigint;
   readonly sliceBytes?: number;
+  /** Ingesters are queried only for data this recent. The default of 0 means no limit. */
   readonly withinMs?: number;
   /** Makes the ingesters respond like Loki's, without pushdown. */
   readonly asLoki?: boolean;

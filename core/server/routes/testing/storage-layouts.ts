@@ -1,4 +1,9 @@
-/** Test helpers that store the same lines in different layouts and query them. */
+/**
+ * Test helpers for checking that query results do not depend on how lines are stored. A layout sets
+ * the sizes of chunks and of their blocks, how many lines are flushed to the bucket, and whether
+ * flushed chunks get index segments (summaries that let queries skip blocks). `createLayoutQuerier`
+ * ingests entries in such a layout and returns a querier over them.
+ */
 
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
@@ -25,6 +30,7 @@ import { Bucket } from "../../../storage/store/bucket.ts";
 import { startInlineBuild } from "../../../storage/store/segments/build.ts";
 
 export const SECOND = 1_000_000_000n;
+/** The base time of the test entries, in Unix nanoseconds. */
 export const EPOCH = 1_700_002_800n * SECOND;
 const LIMITS = {
   of: () => ({
@@ -62,6 +68,7 @@ export interface StorageLayout {
   readonly retained?: boolean;
 }
 
+/** The simplest layout: large blocks, with all lines still in the ingester's memory. */
 export const MEMORY: StorageLayout = {
   blockSize: 1 << 20,
   targetSize: 1 << 20,
@@ -80,7 +87,10 @@ export function createCloningWorkers(clock: SimClock): TaskWorkers {
   );
 }
 
-/** Creates a querier over lines in the given layout. It scans in tasks of `taskBytes`. */
+/**
+ * Creates a querier over the entries, stored in the given layout. By default it uses no workers.
+ * With `taskBytes`, scans are split into tasks of that size and run on `workers`.
+ */
 export async function createLayoutQuerier(
   entries: readonly TestEntry[],
   layout: StorageLayout,
@@ -112,8 +122,8 @@ export async function createLayoutQuerier(
   const count = Math.floor((entries.length * layout.flushed) / 10);
   const flushedEntries = entries.slice(0, count);
   const step = layout.flushLines ?? count;
-  for (let at = 0; at < count; at += step) {
-    await push(ingester, flushedEntries.slice(at, at + step), layout);
+  for (let position = 0; position < count; position += step) {
+    await push(ingester, flushedEntries.slice(position, position + step), layout);
     await ingester.createFlusher(bucket).sweep({ force: true });
   }
   if (layout.twice) await push(ingester, flushedEntries, layout);
@@ -189,7 +199,7 @@ export function isSameMatrix(a: QueryResult, b: QueryResult): boolean {
     return (
       printLabels(labels) === printLabels(other.labels) &&
       String(times) === String(other.times) &&
-      values.every((value, at) => isClose(value, other.values[at]))
+      values.every((value, position) => isClose(value, other.values[position]))
     );
   });
 }

@@ -43,7 +43,10 @@ function runStage(stage: string, entries: readonly TestEntry[]): Map<string, str
   return entries.map((_, row) => new Map(result.labelsOf(row).labels));
 }
 
-/** Returns how many rows have each kind of shape, and how many values are known and unknown. */
+/**
+ * Asserts that the indexed fields agree with the parsers. Returns how many rows have their JSON and
+ * logfmt keys ("shapes") indexed, and how many values are stored (`known`) or dropped (`unknown`).
+ */
 export async function compareFields(group: RowGroup, entries: readonly TestEntry[]) {
   const counts = { json: 0, logfmt: 0, known: 0, unknown: 0 };
   const compare = async (

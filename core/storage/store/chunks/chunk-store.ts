@@ -1,6 +1,8 @@
 /**
- * Reads, writes and deletes chunks. Writes use the object name that Loki would use in this store.
- * Reads try every naming scheme, because a bucket copied between a disk and S3 keeps its names.
+ * Reads, writes and deletes chunks. Writes use the "native" object name, which is the one that Loki
+ * would use in this store. Reads try every naming scheme, because a bucket copied between a disk
+ * and S3 keeps its names. Deleting a chunk also deletes its skip file, a per-chunk index that
+ * earlier releases wrote.
  */
 
 import { toSharedMemory } from "../../../lib/bytes/copy.ts";
@@ -53,7 +55,7 @@ const EXISTENCE_PROBE: GetOptions = { range: { offset: 0, size: 4 } };
  * Chunks of at least this many uncompressed KiB are put in shared memory. For smaller ones, copying
  * to a worker thread is faster.
  */
-const SHARED_MIN_KB = 512;
+const MIN_SHARED_KB = 512;
 /** The estimated memory of a cached chunk's key, labels and object headers. */
 const ENTRY_OVERHEAD_BYTES = 1024;
 const SIZE_CACHE_BYTES = 1 << 20;
@@ -105,7 +107,7 @@ export class ChunkStore {
   keyOf(location: ChunkLocation): string {
     const { schema } = this.#options.schema
       ? this.#nativeNaming(location)
-      : this.#namings(location)[0]!;
+      : this.#namingsToTry(location)[0]!;
     return chunkKey(schema, location.tenant, location.fingerprint, location.ref);
   }
 
@@ -134,8 +136,8 @@ export class ChunkStore {
   }
 
   /**
-   * Returns the unrounded size, or the indexed size if the chunk is unreadable. Reading its lines
-   * reports the error.
+   * Reads the chunk and returns its uncompressed size in KiB, unrounded. If the chunk is
+   * unreadable, it silently returns the rounded size from the index.
    */
   async exactKb(location: ChunkLocation, signal?: AbortSignal): Promise<number> {
     const key = chunkCacheKey(location);
@@ -164,7 +166,7 @@ export class ChunkStore {
 
   async #fetch(location: ChunkLocation, signal?: AbortSignal, stats?: ScanStats) {
     const { meter } = this.#options;
-    const isShared = location.ref.kb >= SHARED_MIN_KB;
+    const isShared = location.ref.kb >= MIN_SHARED_KB;
     let chunk: ChunkObject | undefined;
     try {
       const bytes = await this.#read(
@@ -200,7 +202,7 @@ export class ChunkStore {
     const native = objectName(location, this.#nativeNaming(location));
     if (this.#deletions++ >= PROBED_DELETIONS && !this.#hasNonNativeNames)
       return await objects.delete(native);
-    for (const naming of this.#namings(location)) {
+    for (const naming of this.#namingsToTry(location)) {
       const name = objectName(location, naming);
       if (!(await objects.get(name, EXISTENCE_PROBE))) continue;
       if (name !== native) this.#hasNonNativeNames = true;
@@ -210,7 +212,7 @@ export class ChunkStore {
 
   /** Returns the schema version under whose key the chunk exists, or undefined if it is missing. */
   async detectSchema(location: ChunkLocation): Promise<SchemaVersion | undefined> {
-    for (const naming of this.#namings(location)) {
+    for (const naming of this.#namingsToTry(location)) {
       if (await this.#options.objects.get(objectName(location, naming), EXISTENCE_PROBE))
         return naming.schema;
     }
@@ -225,13 +227,13 @@ export class ChunkStore {
     return { schema: periodAt(schema, ref.fromMs)?.schema ?? "v13", form };
   }
 
-  #namings(location: ChunkLocation): readonly Naming[] {
+  #namingsToTry(location: ChunkLocation): readonly Naming[] {
     const native = this.#nativeNaming(location);
     return getOrInsert(this.#namingOrders, native.schema, () => moveToFront(native, NAMINGS));
   }
 
   async #read(location: ChunkLocation, options: GetOptions, stats?: ScanStats) {
-    const namings = this.#namings(location);
+    const namings = this.#namingsToTry(location);
     for (const naming of namings) {
       if (stats !== undefined) stats.chunkRequests++;
       const bytes = await this.#options.objects.get(objectName(location, naming), options);

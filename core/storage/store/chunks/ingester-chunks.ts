@@ -22,6 +22,10 @@ interface IngesterChunksOptions {
   readonly names: (select: Select) => Promise<readonly string[]>;
 }
 
+/**
+ * Wraps `index` so that `streams` also returns a span (a readable chunk handle) for each reported
+ * chunk that the index lacks.
+ */
 export function withIngesterChunks({
   buckets,
   index,

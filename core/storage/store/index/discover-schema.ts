@@ -77,7 +77,9 @@ async function inferTablePeriod(
   for (const name of await bucket.files.tenants(table)) {
     const tenant = storedTenant(name);
     if (tenant === undefined) continue;
-    for await (const [key, file] of bucket.files.readable(await bucket.files.list(table, tenant))) {
+    for await (const [key, file] of bucket.files.openReadable(
+      await bucket.files.list(table, tenant),
+    )) {
       const bolt = await bucket.files.readBoltSchema(key);
       if (bolt !== undefined) {
         const tableMs = tableDays(key, day) * DAY_MS;
@@ -91,7 +93,7 @@ async function inferTablePeriod(
 }
 
 /** The number of missing chunks after which v12 is assumed. */
-const PROBES_MAX = 32;
+const MAX_PROBES = 32;
 
 /** v11 and v12 have the same index; their chunks' keys differ. */
 async function detectV11OrV12(bucket: Bucket, file: OpenIndex, tenant: string) {
@@ -102,7 +104,7 @@ async function detectV11OrV12(bucket: Bucket, file: OpenIndex, tenant: string) {
       const naming = await bucket.chunks.detectSchema({ tenant, fingerprint, ref });
       // v13 has the same keys as v12, but the index version has ruled it out.
       if (naming !== undefined) return naming === "v11" ? "v11" : "v12";
-      if (++probes === PROBES_MAX) return "v12";
+      if (++probes === MAX_PROBES) return "v12";
     }
   }
   return "v12";

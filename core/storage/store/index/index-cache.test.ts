@@ -29,7 +29,7 @@ class CountingStore extends MemoryObjectStore {
     return super.get(key, options);
   }
 
-  indexGets(): string[] {
+  takeIndexGets(): string[] {
     return this.gets.splice(0).filter((key) => key.startsWith("index/"));
   }
 }
@@ -38,6 +38,7 @@ interface TestNode {
   readonly bucket: Bucket;
   readonly cache: IndexCache;
   readonly sync: IndexSync;
+  /** The messages that the node has logged. */
   readonly lines: string[];
 }
 
@@ -98,9 +99,11 @@ class TestEnv {
 }
 
 interface BootOptions {
+  /** The number of past days whose tables are prefetched. */
   readonly readyDays?: number;
   /** Per-tenant overrides of `readyDays`. */
   readonly tenants?: Readonly<Record<string, number>>;
+  /** The memory limit for open index files. */
   readonly readersBytes?: number;
 }
 
@@ -122,15 +125,15 @@ test("a file is downloaded once across concurrent queries and restarts", async (
     await Promise.all([countChunks(first), countChunks(first), countChunks(first)]),
     [3, 3, 3],
   );
-  assert.equal(env.remote.indexGets().length, 3);
+  assert.equal(env.remote.takeIndexGets().length, 3);
   assert.equal(await countChunks(env.boot()), 3);
-  assert.deepEqual(env.remote.indexGets(), []);
+  assert.deepEqual(env.remote.takeIndexGets(), []);
   for (const key of await env.diskKeys()) {
     assert.match(key, /^index_\d{5}\/\d+-u\d\.tsdb\.[0-9a-f]{8}$/);
   }
 });
 
-for (const [harm, change] of [
+for (const [damage, change] of [
   ["truncated", (bytes: Uint8Array) => bytes.slice(0, 100)],
   ["empty", () => new Uint8Array(0)],
   [
@@ -138,18 +141,18 @@ for (const [harm, change] of [
     (bytes: Uint8Array) => bytes.map((byte, at) => (at === 80 ? byte ^ 1 : byte)),
   ],
 ] as const) {
-  test(`a cached file that is ${harm} is downloaded again, and the result is complete`, async () => {
+  test(`a cached file that is ${damage} is downloaded again, and the result is complete`, async () => {
     const env = await new TestEnv().fill(2);
     await countChunks(env.boot());
-    env.remote.indexGets();
+    env.remote.takeIndexGets();
     const [key] = await env.diskKeys();
     await env.disk.put(key!, change((await env.disk.get(key!))!));
     const warnings: string[] = [];
     assert.equal(await countChunks(env.boot(), warnings), 2);
     assert.deepEqual(warnings, []);
-    assert.equal(env.remote.indexGets().length, 1);
+    assert.equal(env.remote.takeIndexGets().length, 1);
     assert.equal(await countChunks(env.boot()), 2);
-    assert.deepEqual(env.remote.indexGets(), []);
+    assert.deepEqual(env.remote.takeIndexGets(), []);
   });
 }
 
@@ -171,7 +174,7 @@ test("files evicted from memory are reloaded from disk, not from the bucket", as
   const env = await new TestEnv().fill(4);
   const node = env.boot({ readersBytes: 1 });
   for (let round = 0; round < 3; round++) assert.equal(await countChunks(node), 4);
-  assert.equal(env.remote.indexGets().length, 4);
+  assert.equal(env.remote.takeIndexGets().length, 4);
 });
 
 test("a disk failure bypasses the cache without failing the query", async () => {
@@ -190,10 +193,10 @@ test("sync() prefetches the tables of recent days", async () => {
   const env = await new TestEnv().fill(4);
   const node = env.boot({ readyDays: 2 });
   await node.sync.sync();
-  assert.equal(env.remote.indexGets().length, 3);
+  assert.equal(env.remote.takeIndexGets().length, 3);
   assert.equal(node.lines.filter((line) => line === "downloaded file").length, 3);
   assert.equal(await countChunks(node, [], START - BigInt(2 * DAY) * 1_000_000n), 3);
-  assert.deepEqual(env.remote.indexGets(), []);
+  assert.deepEqual(env.remote.takeIndexGets(), []);
 });
 
 test("sync() prefetches a tenant's files for its configured number of days", async () => {
@@ -210,9 +213,9 @@ test("sync() prefetches a tenant's files for its configured number of days", asy
   const fetched = async (options: BootOptions) => {
     await Promise.all((await env.diskKeys()).map((key) => env.disk.delete(key)));
     const node = env.boot(options);
-    env.remote.indexGets();
+    env.remote.takeIndexGets();
     await node.sync.sync();
-    const tenants = env.remote.indexGets().map((key) => key.split("/")[2]!);
+    const tenants = env.remote.takeIndexGets().map((key) => key.split("/")[2]!);
     return tenants.sort().join("");
   };
   assert.equal(await fetched({}), "");
@@ -225,7 +228,7 @@ test("sync() downloads new files of cached tables and evicts deleted ones", asyn
   const env = await new TestEnv().fill(2);
   const node = env.boot();
   await countChunks(node);
-  env.remote.indexGets();
+  env.remote.takeIndexGets();
   const keys = (await Array.fromAsync(env.remote.list("index/"))).map(({ key }) => key);
   const tenantKey = keys[0]!.replace(/[^/]+$/, "fake/1-compactor-2-3.tsdb.gz");
   const newer = keys[1]!.replace(/[^/]+$/, "9-new.tsdb.gz");
@@ -233,10 +236,10 @@ test("sync() downloads new files of cached tables and evicts deleted ones", asyn
   await env.remote.put(tenantKey, (await env.remote.get(keys[0]!))!);
   await env.remote.delete(keys[0]!);
   await env.remote.put("index/index_10000/x.tsdb.gz", new Uint8Array(9));
-  env.remote.indexGets();
+  env.remote.takeIndexGets();
   await node.sync.sync();
   // The tenant's file and the old table were never queried. The deleted file is probed once.
-  assert.deepEqual(env.remote.indexGets(), [newer, keys[0]]);
+  assert.deepEqual(env.remote.takeIndexGets(), [newer, keys[0]]);
   const disk = await env.diskKeys();
   assert.equal(disk.length, 2);
   assert.ok(disk.some((key) => key.includes("9-new.tsdb.")));

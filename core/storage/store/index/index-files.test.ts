@@ -40,7 +40,7 @@ async function setUp(readersBytes: number, memory = new MemoryCache()) {
   const key = (name: string) => `index/index_1/${SINGLE_TENANT}/${name}.tsdb.gz`;
   const open = async (name: string) => (await files.open(key(name)))!;
   const decode = (name: string, file: OpenIndex) =>
-    files.use(key(name), file, () => file.find(EVERYTHING, []));
+    files.runLookup(key(name), file, () => file.find(EVERYTHING, []));
   return { files, open, decode, gauge };
 }
 

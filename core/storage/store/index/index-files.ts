@@ -1,6 +1,8 @@
 /**
- * Lists, downloads and uploads a bucket's index files, and caches open readers within a byte limit.
- * Concurrent requests for a file share one download, and the disk cache avoids later ones.
+ * Lists, downloads and uploads a bucket's index files. A table is the folder for one period of
+ * time, usually a day; it holds multi-tenant files and a subfolder per tenant. Open readers are
+ * cached within a byte limit. Concurrent requests for a file share one download, and the disk cache
+ * avoids later ones.
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
@@ -20,11 +22,11 @@ import { fetchStoredIndex } from "./stored-index.ts";
 /** Files or listings that one query or sync requests at once. */
 export const CONCURRENT_FETCHES = 8;
 /** Default limit of open files: their decompressed bytes and decoded series. */
-const READERS_BYTES = 256 << 20;
+const DEFAULT_READERS_BYTES = 256 << 20;
 /** The timeout, poll interval and consecutive failure limit of `waitUntilListed`. */
-const LISTED_WAIT_MS = 60_000;
-const LISTED_POLL_MS = 1000;
-const LISTED_FAILURES_MAX = 4;
+const LISTING_TIMEOUT_MS = 60_000;
+const LISTING_POLL_MS = 1000;
+const MAX_LISTING_FAILURES = 4;
 
 export interface IndexCacheSettings {
   /** How long a cached listing stays valid. */
@@ -53,7 +55,7 @@ export class IndexFiles {
   constructor(options: IndexFilesOptions) {
     this.#options = options;
     this.#listings = new Listings(options);
-    const { memory = new MemoryCache(), readersBytes: maxBytes = READERS_BYTES } = options;
+    const { memory = new MemoryCache(), readersBytes: maxBytes = DEFAULT_READERS_BYTES } = options;
     this.#readers = memory.region("index", { maxBytes, keepsOversized: true });
   }
 
@@ -76,14 +78,14 @@ export class IndexFiles {
   async tenants(table: string): Promise<string[]> {
     const { folders, keys } = await this.folder(table);
     const tenants = new Set(folders);
-    for await (const [, { reader }] of this.readable(keys)) {
+    for await (const [, { reader }] of this.openReadable(keys)) {
       for (const tenant of reader.labelValues(TENANT_LABEL)) tenants.add(tenant);
     }
     return [...tenants];
   }
 
   /** Opens each file in turn, silently skipping those that are deleted or unreadable. */
-  async *readable(keys: readonly string[]): AsyncGenerator<[string, OpenIndex]> {
+  async *openReadable(keys: readonly string[]): AsyncGenerator<[string, OpenIndex]> {
     for (const key of keys) {
       const file = await this.open(key).catch(asUnreadableError);
       if (file instanceof OpenIndex) yield [key, file];
@@ -106,7 +108,7 @@ export class IndexFiles {
    * Runs a lookup and accounts for the memory it decoded. Returns the error if the file is
    * unreadable.
    */
-  use(key: string, file: OpenIndex, lookup: (file: OpenIndex, key: string) => void) {
+  runLookup(key: string, file: OpenIndex, lookup: (file: OpenIndex, key: string) => void) {
     const before = file.bytes;
     try {
       return void lookup(file, key);
@@ -152,14 +154,14 @@ export class IndexFiles {
    */
   async waitUntilListed(keys: readonly string[]): Promise<void> {
     const { clock, logger } = this.#options;
-    const deadlineMs = clock.ticksMs() + LISTED_WAIT_MS;
+    const deadlineMs = clock.ticksMs() + LISTING_TIMEOUT_MS;
     const pending = [...keys];
     let errors: unknown[] = [];
-    while (pending.length > 0 && errors.length < LISTED_FAILURES_MAX) {
+    while (pending.length > 0 && errors.length < MAX_LISTING_FAILURES) {
       try {
         if (await this.#isListedOrReplaced(pending.at(-1)!)) pending.pop();
         else if (clock.ticksMs() >= deadlineMs) break;
-        else await clock.sleep(LISTED_POLL_MS);
+        else await clock.sleep(LISTING_POLL_MS);
         errors = [];
       } catch (error) {
         errors.push(error);

@@ -27,8 +27,8 @@ import type { Lag } from "./listings.ts";
 import type { IndexSelect, OpenIndex } from "./open-index.ts";
 import type { ReplacementTracker } from "./replacement-tracker.ts";
 
-/** How often a table that keeps changing is listed. */
-const LISTINGS_MAX = 4;
+/** A table that keeps changing during a lookup is listed at most this many times. */
+const MAX_LISTING_ATTEMPTS = 4;
 /**
  * The maximum listing age for `uploadedOnly` lookups. Ingesters stop counting a chunk once its
  * index is uploaded, so new files must be seen promptly.
@@ -52,6 +52,7 @@ export interface IndexesOptions {
  */
 type Purpose = "chunks" | "sizes" | "labels";
 
+/** Searches one file and appends any series that it finds to `found`. */
 type Visit = (file: OpenIndex, query: IndexSelect, found: IndexedSeries[]) => void;
 
 const findSeries: Visit = (file, query, found) => file.find(query, found);
@@ -144,7 +145,7 @@ export class Indexes {
     };
     const visited = new Set<string>();
     let tables = (await files.tables(freshness)).filter((name) => isWanted(name, window)).reverse();
-    for (let round = 0; round < LISTINGS_MAX && tables.length > 0; round++) {
+    for (let round = 0; round < MAX_LISTING_ATTEMPTS && tables.length > 0; round++) {
       const listed = await mapConcurrent(tables, CONCURRENT_FETCHES, list);
       const keys = listed.flat().filter((key) => !visited.has(key));
       const opened = mapWithLookahead(keys, CONCURRENT_FETCHES, (key) =>
@@ -153,13 +154,13 @@ export class Indexes {
       for await (const [key, file] of opened) {
         if (file === undefined) continue;
         visited.add(key);
-        const problem = file instanceof Error ? file : files.use(key, file, visit);
+        const problem = file instanceof Error ? file : files.runLookup(key, file, visit);
         if (problem !== undefined) warnUnreadable(stats, `index ${key}`, problem);
       }
       tables = tables.filter((_, at) => listed[at]!.some((key) => !visited.has(key)));
     }
     for (const table of tables) {
-      const reason = `${LISTINGS_MAX} listings named files that were gone`;
+      const reason = `${MAX_LISTING_ATTEMPTS} listings named files that were gone`;
       addWarning(stats, `index table ${table} kept changing: ${reason}`);
     }
     if (lags.length > 0)

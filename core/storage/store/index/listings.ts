@@ -22,7 +22,7 @@ export const LISTING_MS = 60_000;
 /** How long after its upload a file may be missing from a listing. */
 export const RECENT_MS = 600_000;
 const CACHE_BYTES = 32 << 20;
-const NAME_BYTES = 150;
+const ESTIMATED_BYTES_PER_NAME = 150;
 const CONCURRENT_PROBES = 16;
 
 /** The subfolders and index file keys of a folder, both sorted. */
@@ -72,10 +72,10 @@ export class Listings {
   readonly #options: ListingsOptions;
   readonly #cache: CacheRegion<Entry>;
   /** Upload times of recent files, by key. */
-  readonly #recent = new Map<string, number>();
+  readonly #recentUploads = new Map<string, number>();
   /** For each request in flight, the files that this process has uploaded meanwhile. */
   readonly #concurrentUploads = new Set<string[]>();
-  #requests = 0;
+  #lastRequestNumber = 0;
 
   constructor(options: ListingsOptions) {
     this.#options = options;
@@ -90,7 +90,7 @@ export class Listings {
    * listing can be used.
    */
   async get(folder: string, freshness?: Freshness): Promise<Listing> {
-    return (await this.#entry(folder, freshness)).listing;
+    return (await this.#getEntry(folder, freshness)).listing;
   }
 
   /**
@@ -102,9 +102,9 @@ export class Listings {
     name: string,
     freshness?: Freshness,
   ): Promise<readonly string[]> {
-    const { listing, changedAfter } = await this.#entry(folder, freshness);
+    const { listing, changedAfter } = await this.#getEntry(folder, freshness);
     if (!listing.folders.includes(name)) return listing.keys;
-    const subfolder = await this.#entry(`${folder}${name}/`, freshness, changedAfter);
+    const subfolder = await this.#getEntry(`${folder}${name}/`, freshness, changedAfter);
     return [...subfolder.listing.keys, ...listing.keys];
   }
 
@@ -112,7 +112,7 @@ export class Listings {
    * Returns a listing from a request numbered above `after`. If the store is unavailable, it falls
    * back to the cached listing and reports that to the caller.
    */
-  async #entry(
+  async #getEntry(
     folder: string,
     { fresh, maxAgeMs, lagging }: Freshness = {},
     after = 0,
@@ -138,7 +138,7 @@ export class Listings {
 
   /** Adds a file that this process uploaded to the cached listings. */
   add(key: string): void {
-    this.#recent.set(key, this.#options.clock.nowMs());
+    this.#recentUploads.set(key, this.#options.clock.nowMs());
     this.#expireRecent();
     for (const uploads of this.#concurrentUploads) uploads.push(key);
     for (const folder of this.#cache.keys()) {
@@ -152,7 +152,7 @@ export class Listings {
    * may be.
    */
   markDeleted(key: string, within: string): void {
-    this.#recent.delete(key);
+    this.#recentUploads.delete(key);
     for (const folder of this.#cache.keys().filter((name) => name.startsWith(within))) {
       const cached = this.#cache.peek(folder);
       // A refresh in flight may be outdated too.
@@ -186,7 +186,7 @@ export class Listings {
 
   async #load(folder: string): Promise<Sized<Entry>> {
     const requestedMs = this.#options.clock.nowMs();
-    const request = ++this.#requests;
+    const request = ++this.#lastRequestNumber;
     const uploads: string[] = [];
     this.#concurrentUploads.add(uploads);
     try {
@@ -201,7 +201,7 @@ export class Listings {
       const last = this.#cache.peek(folder);
       const isUnchanged =
         last && !last.isInvalid && last.listing.keys.join() === listing.keys.join();
-      const changedAfter = isUnchanged ? last.changedAfter : this.#requests;
+      const changedAfter = isUnchanged ? last.changedAfter : this.#lastRequestNumber;
       return {
         value: { listing, requestedMs, request, changedAfter },
         bytes: listingBytes(listing),
@@ -217,17 +217,17 @@ export class Listings {
     const keys = new Set<string>();
     for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
       keys.add(key);
-      this.#recent.set(key, Math.max(modifiedMs, this.#recent.get(key) ?? 0));
+      this.#recentUploads.set(key, Math.max(modifiedMs, this.#recentUploads.get(key) ?? 0));
     }
     this.#expireRecent();
-    const recent = () => [...this.#recent.keys()].filter((key) => key.startsWith(folder));
+    const recent = () => [...this.#recentUploads.keys()].filter((key) => key.startsWith(folder));
     const expectedKeys = new Set([...previous.keys, ...recent()]);
     const omitted = [...expectedKeys].filter(
       (key) => !keys.has(key) && !key.includes("/", folder.length),
     );
     await mapConcurrent(omitted, CONCURRENT_PROBES, async (key) => {
       if (await this.#mayExist(key)) keys.add(key);
-      else this.#recent.delete(key);
+      else this.#recentUploads.delete(key);
     });
     const names = new Set(folders);
     const omittedFolders = previous.folders.filter((name) => !names.has(name));
@@ -251,8 +251,8 @@ export class Listings {
 
   #expireRecent(): void {
     const oldestMs = this.#options.clock.nowMs() - RECENT_MS;
-    for (const [key, uploadedMs] of this.#recent) {
-      if (uploadedMs <= oldestMs) this.#recent.delete(key);
+    for (const [key, uploadedMs] of this.#recentUploads) {
+      if (uploadedMs <= oldestMs) this.#recentUploads.delete(key);
     }
   }
 }
@@ -270,5 +270,5 @@ function withFiles(folder: string, listing: Listing, files: readonly string[]): 
 }
 
 function listingBytes({ folders, keys }: Listing): number {
-  return NAME_BYTES * (1 + folders.length + keys.length);
+  return ESTIMATED_BYTES_PER_NAME * (1 + folders.length + keys.length);
 }

@@ -19,6 +19,7 @@ import { INDEX_PROPAGATION_MS, type UploadedChunks } from "./uploaded-chunks.ts"
 
 const RECEIPTS_PREFIX = "lokits/uploaded/";
 
+/** Saves a copy of an uploaded file, with its receipt. */
 export async function keepCopy(
   folder: ObjectStore,
   key: string,
@@ -64,6 +65,10 @@ export async function recallCopies(
   }
 }
 
+/**
+ * Deletes the copies whose uploads all queriers have had time to see. A file that was modified
+ * since its upload loses only its receipt.
+ */
 export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<void> {
   for (const receiptKey of await listKeys(folder, RECEIPTS_PREFIX)) {
     const key = receiptKey.slice(RECEIPTS_PREFIX.length);

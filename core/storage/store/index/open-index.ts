@@ -44,6 +44,7 @@ export class OpenIndex {
     return this.reader.fromMs >= fromMs && this.reader.throughMs < throughMs;
   }
 
+  /** Returns the query's matchers, plus one for the tenant if the file is multi-tenant. */
   matchers({ tenant, matchers }: IndexSelect): readonly CompiledMatcher[] {
     return this.isMultiTenant ? [tenantMatcher(tenant), ...matchers] : matchers;
   }

@@ -1,9 +1,12 @@
 /**
- * Detects a compaction whose output is not listed yet. Loki's compactor deletes its inputs without
- * waiting for the store to list their replacement, so a listing may have neither.
+ * Detects index lookups that may be incomplete because of a compaction. Loki's compactor deletes
+ * its input files without waiting for the store to list their replacement, so a listing may have
+ * neither.
  *
- * Only tables with ingesters' files are tracked, because compacting those leaves a file in the
- * tenant's folder. Other tables routinely vanish through retention.
+ * The tracker remembers the files in which recent lookups found a tenant's series. If one of them
+ * disappears while the tenant's folder has no file, the table (one day's index) is reported. Only
+ * tables with ingesters' files are tracked, since fully compacted tables routinely vanish through
+ * retention.
  */
 
 import { getOrInsert } from "../../../model/maps.ts";

@@ -15,7 +15,7 @@ const FINGERPRINT_COUNT = 2n ** 64n;
 
 /** Returns a shard's inclusive fingerprint range. Throws BadRequest for invalid text. */
 export function parseShard(text: string): { min: bigint; max: bigint } {
-  const [, number, count] = NUMBERED.exec(text) ?? [];
+  const [, number, count] = NUMBERED_SHARD_PATTERN.exec(text) ?? [];
   if (count !== undefined && BigInt(number!) < BigInt(count)) {
     const shardSize = FINGERPRINT_COUNT / BigInt(count);
     const min = BigInt(number!) * shardSize;
@@ -29,8 +29,8 @@ export function parseShard(text: string): { min: bigint; max: bigint } {
   return { min: BigInt(bounds[1]!), max: BigInt(bounds[2]!) };
 }
 
-const BY_SERIES_ID = "series-id:";
-const NUMBERED = /^(\d{1,9})_of_(\d{1,9})$/;
+const SERIES_ID_PREFIX = "series-id:";
+const NUMBERED_SHARD_PATTERN = /^(\d{1,9})_of_(\d{1,9})$/;
 
 /**
  * Marks numbered shards as divided by series ID if the query starts in a boltdb-shipper period.
@@ -43,16 +43,16 @@ export function resolveShards(
 ): readonly string[] {
   if (shards === undefined) return [];
   if (!isBolt(periodAt(schema ?? [], nsToMs(start)))) return shards;
-  return shards.map((text) => (NUMBERED.test(text) ? BY_SERIES_ID + text : text));
+  return shards.map((text) => (NUMBERED_SHARD_PATTERN.test(text) ? SERIES_ID_PREFIX + text : text));
 }
 
 function compileShard(text: string): (stream: StreamId) => boolean {
-  if (!text.startsWith(BY_SERIES_ID)) {
+  if (!text.startsWith(SERIES_ID_PREFIX)) {
     const { min, max } = parseShard(text);
     return ({ fingerprint }) => fingerprint >= min && fingerprint <= max;
   }
-  const numbered = text.slice(BY_SERIES_ID.length);
-  const [, index = 0, count = 0] = NUMBERED.exec(numbered)?.map(Number) ?? [];
+  const numbered = text.slice(SERIES_ID_PREFIX.length);
+  const [, index = 0, count = 0] = NUMBERED_SHARD_PATTERN.exec(numbered)?.map(Number) ?? [];
   if (index >= count) throw new BadRequest(`invalid shard value: ${numbered}`);
   return ({ labels }) => Number(computeRowShard(computeSeriesId(labels), count)) === index;
 }
@@ -60,8 +60,8 @@ function compileShard(text: string): (stream: StreamId) => boolean {
 /** Restricts a source to the streams in the given shards. An empty list selects all streams. */
 export function inShards(source: LogSource, shards: readonly string[]): LogSource {
   if (shards.length === 0) return source;
-  const tests = shards.map(compileShard);
-  const isInShards = (stream: StreamId) => tests.some((contains) => contains(stream));
+  const predicates = shards.map(compileShard);
+  const isInShards = (stream: StreamId) => predicates.some((contains) => contains(stream));
   const isWanted = ({ stream }: { stream: StreamId }) => isInShards(stream);
   return {
     streams: async (select) =>

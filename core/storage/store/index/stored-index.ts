@@ -11,14 +11,14 @@ import type { CallOptions, ObjectStore } from "../../../ports/object-store.ts";
 import { readBoltIndex } from "../../boltdb/read-index.ts";
 import type { ByteSource } from "../../boltdb/scan-pages.ts";
 import { type BoltTable, writeBoltIndex } from "../../boltdb/write-index.ts";
-import { INDEX_SIZE_MAX } from "../../tsdb/layout.ts";
+import { MAX_INDEX_SIZE } from "../../tsdb/layout.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { GZIP_SUFFIX, isBoltKey } from "../../tsdb/table.ts";
 
 /** A BoltDB file is fetched in ranges of this size. A smaller file is fetched only once. */
 const RANGE_BYTES = 4 << 20;
 /** Files up to this decompressed size are decompressed in memory instead of streamed. */
-const IN_MEMORY_BYTES_MAX = 16 << 20;
+const MAX_IN_MEMORY_BYTES = 16 << 20;
 
 export interface StoredIndexRef {
   readonly key: string;
@@ -49,12 +49,12 @@ export async function fetchStoredIndex(
   deps: StoredIndexDeps,
 ): Promise<StoredIndex | undefined> {
   const { objects, codecs, signal } = deps;
-  const call = signal === undefined ? {} : { signal };
-  if (file.isBolt ?? isBoltKey(file.key)) return await fetchBolt(file, deps, call);
-  const stored = await objects.get(file.key, call);
+  const callOptions = signal === undefined ? {} : { signal };
+  if (file.isBolt ?? isBoltKey(file.key)) return await fetchBolt(file, deps, callOptions);
+  const stored = await objects.get(file.key, callOptions);
   if (stored === undefined) return undefined;
   if (!file.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
-  const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: INDEX_SIZE_MAX });
+  const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: MAX_INDEX_SIZE });
   return { bytes, stored };
 }
 
@@ -96,10 +96,10 @@ export function annotateIndexError(key: string, error: unknown): unknown {
 async function fetchBolt(
   { key, tenant }: StoredIndexRef,
   { objects, codecs }: StoredIndexDeps,
-  call: CallOptions,
+  callOptions: CallOptions,
 ): Promise<StoredIndex | undefined> {
   const readRange = (offset: number) =>
-    objects.get(key, { ...call, range: { offset, size: RANGE_BYTES } });
+    objects.get(key, { ...callOptions, range: { offset, size: RANGE_BYTES } });
   const stored = await readRange(0);
   if (stored === undefined) return undefined;
   async function* readRanges() {
@@ -111,9 +111,9 @@ async function fetchBolt(
   }
   const read = async (pieces: ByteSource) => ({ ...(await readBoltIndex(pieces, tenant)), stored });
   if (!key.endsWith(GZIP_SUFFIX)) return await read(readRanges);
-  const isLarge = stored.length >= RANGE_BYTES || readGzipSize(stored) > IN_MEMORY_BYTES_MAX;
+  const isLarge = stored.length >= RANGE_BYTES || readGzipSize(stored) > MAX_IN_MEMORY_BYTES;
   if (isLarge) return await read(() => gunzipStream(readRanges()));
-  const whole = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: IN_MEMORY_BYTES_MAX });
+  const whole = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: MAX_IN_MEMORY_BYTES });
   return await read(() => [whole]);
 }
 

@@ -95,7 +95,7 @@ export class UploadedChunks implements ChunkSink {
       const tables = await files.tables({ fresh: true });
       for (const table of tables.slice(0, RECALLED_TABLES)) {
         const { keys } = await files.folder(table, { fresh: true });
-        for await (const [, { reader }] of files.readable(keys.filter(isOwn))) {
+        for await (const [, { reader }] of files.openReadable(keys.filter(isOwn))) {
           this.restore(reader.wholeSeries(), doneMs);
         }
       }

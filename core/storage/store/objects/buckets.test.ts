@@ -47,7 +47,7 @@ function openBuckets(stores: Stores): Buckets {
     logger: NOOP_LOGGER,
     schema: SCHEMA,
   };
-  const make = (name: string, objects: MemoryObjectStore, form: "filesystem" | "plain") =>
+  const createBucket = (name: string, objects: MemoryObjectStore, form: "filesystem" | "plain") =>
     new Bucket({
       ...shared,
       objects,
@@ -57,13 +57,13 @@ function openBuckets(stores: Stores): Buckets {
       periods: new Set(SCHEMA.filter(({ objectStore }) => objectStore === name)),
     });
   return new Buckets([
-    make("filesystem", stores.old, "filesystem"),
-    make("s3", stores.new, "plain"),
+    createBucket("filesystem", stores.old, "filesystem"),
+    createBucket("s3", stores.new, "plain"),
   ]);
 }
 
 /** Stores one chunk of stream `{app}` with a line at each offset, in minutes from the boundary. */
-async function store(stores: Stores, app: string, minutes: readonly number[]): Promise<void> {
+async function storeChunk(stores: Stores, app: string, minutes: readonly number[]): Promise<void> {
   const settings = { ...DEFAULT_INGESTER, maxChunkAgeMs: 10 * DAY_MS };
   const deps = { limits: LIMITS, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const ingester = new Ingester({ ...deps, settings, schema: SCHEMA, meter: NOOP_METER });
@@ -82,7 +82,7 @@ async function store(stores: Stores, app: string, minutes: readonly number[]): P
   await ingester.createFlusher(openBuckets(stores)).sweep({ force: true });
 }
 
-async function lines(stores: Stores, query = '{app=~".+"}'): Promise<string[]> {
+async function queryLines(stores: Stores, query = '{app=~".+"}'): Promise<string[]> {
   const sources = [openBuckets(stores).source];
   const querier = new Querier({ sources, limits: LIMITS, clock, search: portableSearch });
   const range = {
@@ -108,7 +108,9 @@ async function lines(stores: Stores, query = '{app=~".+"}'): Promise<string[]> {
   return found;
 }
 
-async function keys(objects: MemoryObjectStore): Promise<{ chunks: string[]; tables: string[] }> {
+async function listContents(
+  objects: MemoryObjectStore,
+): Promise<{ chunks: string[]; tables: string[] }> {
   const all = (await Array.fromAsync(objects.list(""))).map(({ key }) => key);
   const tables = all.filter((key) => key.startsWith("index/")).map((key) => key.split("/")[1]!);
   return { chunks: all.filter((key) => !key.startsWith("index/")), tables: [...new Set(tables)] };
@@ -118,40 +120,40 @@ const createStores = (): Stores => ({ old: new MemoryObjectStore(), new: new Mem
 
 test("chunks and tables go to their period's store, in its key format", async () => {
   const stores = createStores();
-  await store(stores, "a", [-30, -20]);
-  await store(stores, "b", [20, 30]);
-  const oldKeys = await keys(stores.old);
-  const newKeys = await keys(stores.new);
+  await storeChunk(stores, "a", [-30, -20]);
+  await storeChunk(stores, "b", [20, 30]);
+  const oldKeys = await listContents(stores.old);
+  const newKeys = await listContents(stores.new);
   assert.deepEqual(oldKeys.tables, [`index_${BOUNDARY_DAY - 1}`]);
   assert.deepEqual(newKeys.tables, [`index_${BOUNDARY_DAY}`]);
   // On disk the last key component is base64-encoded. In S3 the key is used as is.
   assert.match(oldKeys.chunks.join(" "), /^fake\/[0-9a-f]+\/[A-Za-z0-9+_-]+=*$/);
   assert.match(newKeys.chunks.join(" "), /^fake\/[0-9a-f]+\/[0-9a-f]+:[0-9a-f]+:[0-9a-f]+$/);
-  assert.deepEqual(await lines(stores), ["a -30", "a -20", "b 20", "b 30"]);
-  assert.deepEqual(await lines(stores, '{app="b"}'), ["b 20", "b 30"]);
+  assert.deepEqual(await queryLines(stores), ["a -30", "a -20", "b 20", "b 30"]);
+  assert.deepEqual(await queryLines(stores, '{app="b"}'), ["b 20", "b 30"]);
 });
 
 test("a chunk that spans the boundary is in both stores, and its lines are returned once", async () => {
   const stores = createStores();
-  await store(stores, "a", [-30, -1, 0, 1, 30]);
-  const oldKeys = await keys(stores.old);
-  const newKeys = await keys(stores.new);
+  await storeChunk(stores, "a", [-30, -1, 0, 1, 30]);
+  const oldKeys = await listContents(stores.old);
+  const newKeys = await listContents(stores.new);
   assert.deepEqual([oldKeys.chunks.length, oldKeys.tables], [1, [`index_${BOUNDARY_DAY - 1}`]]);
   assert.deepEqual([newKeys.chunks.length, newKeys.tables], [1, [`index_${BOUNDARY_DAY}`]]);
-  assert.deepEqual(await lines(stores), ["a -30", "a -1", "a 0", "a 1", "a 30"]);
+  assert.deepEqual(await queryLines(stores), ["a -30", "a -1", "a 0", "a 1", "a 30"]);
 });
 
 test("a put that fails in one store succeeds on retry", async () => {
   const stores = createStores();
   stores.new.faults.add({ op: "put", nth: 1 });
-  await store(stores, "a", [-1, 1]).catch(() => {});
-  await store(stores, "a", [-1, 1]);
-  assert.deepEqual(await lines(stores), ["a -1", "a 1"]);
+  await storeChunk(stores, "a", [-1, 1]).catch(() => {});
+  await storeChunk(stores, "a", [-1, 1]);
+  assert.deepEqual(await queryLines(stores), ["a -1", "a 1"]);
 });
 
 test("a bucket ignores tables of another store's period", async () => {
   const stores = createStores();
-  await store(stores, "a", [-30, 30]);
+  await storeChunk(stores, "a", [-30, 30]);
   // Simulate an old table that was copied to the new store without its chunks.
   for await (const { key } of stores.old.list("index/")) {
     await stores.new.put(key, (await stores.old.get(key))!);
@@ -170,8 +172,8 @@ test("a bucket ignores tables of another store's period", async () => {
 test("tenants() and bounds() cover all stores", async () => {
   const stores = createStores();
   assert.deepEqual(await openBuckets(stores).bounds(SINGLE_TENANT), { fromMs: 0, throughMs: 0 });
-  await store(stores, "a", [-30]);
-  await store(stores, "b", [30]);
+  await storeChunk(stores, "a", [-30]);
+  await storeChunk(stores, "b", [30]);
   const buckets = openBuckets(stores);
   assert.deepEqual(await buckets.tenants(), [SINGLE_TENANT]);
   assert.deepEqual(await buckets.bounds(SINGLE_TENANT), {

@@ -32,7 +32,10 @@ export class Buckets implements ChunkSink {
     return this.all.find((bucket) => bucket.ownsChunk(ref));
   }
 
-  /** Creates spans for chunks that may not be indexed yet. */
+  /**
+   * Creates spans (the handles through which queries read chunks) for chunks that may not be
+   * indexed yet.
+   */
   spans(select: Select, stream: StreamId, refs: readonly ChunkRef[]): Span[] {
     return refs.flatMap((ref) => this.findBucket(ref)?.span(select, stream, ref) ?? []);
   }
@@ -53,7 +56,7 @@ export class Buckets implements ChunkSink {
     const bounds = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
     for (const { files } of this.all) {
       for (const table of await files.tables()) {
-        for await (const [, { reader }] of files.readable(await files.list(table, tenant))) {
+        for await (const [, { reader }] of files.openReadable(await files.list(table, tenant))) {
           bounds.fromMs = Math.min(bounds.fromMs, reader.fromMs);
           bounds.throughMs = Math.max(bounds.throughMs, reader.throughMs);
         }
@@ -70,7 +73,7 @@ export class Buckets implements ChunkSink {
     await this.all.findLast((bucket) => bucket.ownsChunk(chunk.ref))?.segmentWriter?.add(chunk);
   }
 
-  /** Adds an uploaded chunk to the index heads. */
+  /** Adds an uploaded chunk to the in-memory index of each bucket that owns it. */
   remember(chunk: IndexEntry): void {
     for (const bucket of this.all) if (bucket.ownsChunk(chunk.ref)) bucket.remember(chunk);
   }

@@ -1,6 +1,8 @@
 /**
- * Finds the index segments that cover a query's chunks. It lists each partition (one tenant and
- * day) and reads the footer of each candidate segment; both results are cached.
+ * Finds the index segments (search indexes over the lines of many chunks) that cover a query's
+ * chunks. Segments are stored in partitions, one per tenant and day. The catalog lists each
+ * partition, selects segments by the range of chunk end times in their names, and reads their
+ * footers, which list the chunks. Listings and footers are cached.
  */
 import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
@@ -58,7 +60,7 @@ const DEFAULT_CACHE_BYTES = 32 << 20;
 const FOOTER_CACHE_BYTES = 64 << 20;
 const LISTING_CACHE_BYTES = 8 << 20;
 const LISTING_ENTRY_BYTES = 300;
-const REMOTE_GAP_BYTES = 512 << 10;
+const MAX_REMOTE_GAP_BYTES = 512 << 10;
 const CONCURRENT_PARTITIONS = 16;
 const CONCURRENT_FOOTERS = 32;
 
@@ -93,6 +95,10 @@ export class SegmentCatalog implements ChunkIndex {
     return this.#damaged.size;
   }
 
+  /**
+   * Returns each chunk's location in a segment, in the order of `keys`, or undefined where no
+   * usable segment covers it.
+   */
   async locate(
     keys: readonly ChunkKey[],
     access: IndexAccess,
@@ -175,7 +181,7 @@ export class SegmentCatalog implements ChunkIndex {
     if (cached !== undefined) return cached;
     return await this.#footers.load(file.key, async () => {
       try {
-        const value = await openSegment(this.#source(file), { stats });
+        const value = await openSegment(this.#createSource(file), { stats });
         return { value, bytes: value.memoryBytes };
       } catch (error) {
         if (error instanceof Corrupt) this.#discard(file, error);
@@ -185,12 +191,12 @@ export class SegmentCatalog implements ChunkIndex {
     });
   }
 
-  #source(file: SegmentFile): SegmentSource {
+  #createSource(file: SegmentFile): SegmentSource {
     return {
       ...segmentSource(file, this.#options),
       cache: this.#sections,
       onDamage: (error) => this.#discard(file, error),
-      ...(!this.#options.isLocal && { maxGap: REMOTE_GAP_BYTES }),
+      ...(!this.#options.isLocal && { maxGap: MAX_REMOTE_GAP_BYTES }),
     };
   }
 

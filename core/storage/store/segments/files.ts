@@ -1,4 +1,7 @@
-/** Lists, opens and removes the segment objects of a store. */
+/**
+ * Lists, opens and removes the index segments (search indexes over the lines of many chunks) in an
+ * object store.
+ */
 import { Corrupt } from "../../../model/errors.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Codecs } from "../../../ports/codecs.ts";

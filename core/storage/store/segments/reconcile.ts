@@ -1,10 +1,12 @@
 /**
- * Brings the index segments of one partition (a tenant and day) in line with the TSDB index. It
- * builds segments for chunks that have none, merges small segments, and replaces those that are
- * corrupt or cover deleted chunks.
+ * Brings the index segments (search indexes over chunk contents) of one tenant and day in line with
+ * the TSDB index, which determines the chunks that exist. It builds segments for chunks that have
+ * none, merges small segments, and replaces those that are corrupt or list "strays": chunks that
+ * are not in the TSDB index. Merging and replacing both rebuild from the chunks.
  *
- * The work is crash-safe without any extra state: replacements are stored before their inputs are
- * removed, and a chunk belongs to the newest segment that lists it.
+ * Each chunk is "owned" by the newest segment that lists it, and a segment that owns nothing is
+ * superseded. Replacements are normally stored before their inputs are removed, so a crash needs no
+ * recovery state.
  */
 import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
 import { Corrupt } from "../../../model/errors.ts";
@@ -29,8 +31,8 @@ import { chunkId, type Partition, partitionPrefix, type SegmentFile } from "./ke
 
 export interface ReconcilePolicy {
   /**
-   * How long to wait for ingesters before treating a segment's unindexed chunks as deleted, or a
-   * day as complete. 0 disables waiting.
+   * How long to wait for ingesters before treating a segment's strays as deleted, or a day as
+   * complete. 0 disables waiting.
    */
   readonly graceMs: number;
   /** Whether small segments are merged. */
@@ -59,7 +61,7 @@ export interface ReconcileContext
   readonly indexedChunks: () => AsyncIterable<SourceChunk>;
   /** Lists the index again. Returns true if that added files to `indexedChunks`. */
   readonly relistIndex: () => Promise<boolean>;
-  /** Ids of chunks that a writer is about to cover. */
+  /** The IDs of the chunks for which a writer is about to build segments. */
   readonly pending: ReadonlySet<string>;
   /** Called after each stored segment; false ends the work. */
   readonly onWritten: () => boolean;
@@ -100,7 +102,10 @@ interface SegmentState {
   isDamaged: boolean;
 }
 
-/** `isSettled` means that there is nothing to do until the index or the segments change. */
+/**
+ * Reconciles one partition. In the result, `isSettled` means that there is nothing more to do until
+ * the index or the segments change.
+ */
 export async function reconcile(
   partition: Partition,
   context: ReconcileContext,
@@ -126,10 +131,11 @@ export async function reconcile(
   const missing = new Set([...uncovered].filter((id) => !context.pending.has(id)));
   const chunksToIndex = new Set([...missing, ...invalid.flatMap(({ owned }) => owned)]);
 
-  const isFinal = isPastGrace(Math.max(newestMs, (partition.day + 1) * DAY_MS));
+  const isDayComplete = isPastGrace(Math.max(newestMs, (partition.day + 1) * DAY_MS));
   // Without a grace period this is a one-off run, so merge the small segments with the new chunks
   // right away.
-  const mergeable = graceMs === 0 && chunksToIndex.size > 0 ? small : chooseMerge(small, isFinal);
+  const mergeable =
+    graceMs === 0 && chunksToIndex.size > 0 ? small : selectSegmentsToMerge(small, isDayComplete);
   const merged = context.merges ? mergeable : [];
   for (const { owned } of merged) for (const id of owned) chunksToIndex.add(id);
 
@@ -208,8 +214,11 @@ async function assignChunksToSegments(
  * Selects the segments to merge. Until the day is complete, the result must be at least three times
  * as large as any input, which limits how often a chunk is reindexed.
  */
-function chooseMerge(small: readonly SegmentState[], isFinal: boolean): readonly SegmentState[] {
-  if (isFinal) return small.length > 1 ? small : [];
+function selectSegmentsToMerge(
+  small: readonly SegmentState[],
+  isDayComplete: boolean,
+): readonly SegmentState[] {
+  if (isDayComplete) return small.length > 1 ? small : [];
   const chosen = small.toSorted((a, b) => a.weight - b.weight);
   let total = chosen.reduce((sum, { weight }) => sum + weight, 0);
   while (chosen.length > 0 && 3 * chosen.at(-1)!.weight > total) total -= chosen.pop()!.weight;

@@ -1,7 +1,8 @@
 /**
- * Builds index segments for the chunks that this process stores, normally one per tenant and day at
- * each index upload. A failure here never fails the write: the compactor later builds any missing
- * segments.
+ * Builds index segments (search indexes over chunk contents) for the chunks that this process
+ * stores. Chunks collect in one batch per partition (tenant and day), and each batch normally
+ * becomes a segment at the next index upload. A failure here never fails the write: the compactor
+ * later builds any missing segments.
  */
 
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
@@ -73,7 +74,7 @@ export class SegmentWriter {
     return this.#droppedChunks;
   }
 
-  /** The ids of the chunks that this writer is yet to cover. */
+  /** Returns the IDs of the partition's chunks that still await a segment. */
   pending({ tenant, day }: Partition): Set<string> {
     const batches = [...this.#openBatches.values(), ...this.#queued];
     const partitionBatches = batches.filter(
@@ -117,7 +118,7 @@ export class SegmentWriter {
     if (!this.#options.inBackground) return await this.drain();
     for (const [prefix, batch] of this.#openBatches) {
       if (batch.chunks.size < SMALL_BATCH_CHUNKS && batch.bytes < SMALL_BATCH_BYTES) {
-        if (this.#smallSegments.size === 0) void this.#endPeriod();
+        if (this.#smallSegments.size === 0) void this.#flushAtPeriodEnd();
         const count = (this.#smallSegments.get(prefix) ?? 0) + 1;
         this.#smallSegments.set(prefix, count);
         if (count > SMALL_SEGMENTS_PER_PERIOD) continue;
@@ -141,7 +142,7 @@ export class SegmentWriter {
     this.#closed.abort();
   }
 
-  async #endPeriod(): Promise<void> {
+  async #flushAtPeriodEnd(): Promise<void> {
     await this.#options.clock.sleep(PERIOD_MS, this.#closed.signal);
     for (const [prefix, count] of this.#smallSegments) {
       const batch = this.#openBatches.get(prefix);

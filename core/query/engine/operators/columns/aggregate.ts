@@ -1,7 +1,12 @@
 /**
- * Feeds range aggregations with samples computed from index columns. Rows arrive grouped into
- * tuples (sets of rows with the same pipeline outcome, see tuples.ts), and each sample is added to
- * its pane (time bucket, see ../range/panes.ts).
+ * Feeds range aggregations, such as `count_over_time`, with samples computed from index columns
+ * instead of line text.
+ *
+ * The pipeline has already run once per tuple, which is a group of rows with equivalent values:
+ * `rows[i]` has the result `outcomes[tuples[i]]`, and only results that are objects are samples.
+ * This module finds each sample's pane (the time bucket between two consecutive window boundaries,
+ * or edges) and adds the sample to that pane of its series. Panes are numbered from 1, so 0 means
+ * no pane.
  */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
@@ -25,7 +30,7 @@ export interface SampleBatch extends BatchResult {
  * A range aggregation, with its pane boundaries in Unix milliseconds and its accumulators indexed
  * by `LabelSet.id`.
  */
-interface Target {
+interface AggregationTarget {
   readonly leaf: LeafRun;
   readonly edgesMs: Float64Array;
   readonly accumulators: (Accumulator | undefined)[];
@@ -37,21 +42,24 @@ interface Target {
  */
 const CELLS_PER_ROW = 4;
 
+/** Adds the samples of one pipeline to all range aggregations (leaves) that share it. */
 export class ColumnAggregator {
   /**
    * The milliseconds that a pane boundary falls inside. The index has only millisecond precision,
    * so it cannot assign rows at those times to a pane.
    */
   readonly ambiguousMs: number[] = [];
-  readonly #leaves: readonly Target[];
-  #panes = new Int32Array(0);
+  readonly #targets: readonly AggregationTarget[];
+  #paneByRow = new Int32Array(0);
 
   constructor(consumer: MetricConsumer, leaves: readonly LeafRun[]) {
-    this.#leaves = consumer.leaves.map((index) => {
+    this.#targets = consumer.leaves.map((index) => {
       const leaf = leaves[index]!;
       const { edges, scale, baseTime } = leaf.panes;
       const unit = BigInt(scale.unit);
-      const edgesMs = edges.map((edge) => this.#edgeMs(baseTime + BigInt(Math.floor(edge)) * unit));
+      const edgesMs = edges.map((edge) =>
+        this.#registerEdge(baseTime + BigInt(Math.floor(edge)) * unit),
+      );
       return { leaf, edgesMs, accumulators: [] };
     });
   }
@@ -59,7 +67,7 @@ export class ColumnAggregator {
   /** Adds a batch to every range aggregation, and returns the number of samples. */
   add(batch: SampleBatch): number {
     const { rows, outcomes } = batch;
-    if (this.#panes.length < rows.length) this.#panes = new Int32Array(2 * rows.length);
+    if (this.#paneByRow.length < rows.length) this.#paneByRow = new Int32Array(2 * rows.length);
     const isSample = new Uint8Array(outcomes.length);
     let isCount = batch.lengths === undefined;
     outcomes.forEach((outcome, tuple) => {
@@ -68,25 +76,25 @@ export class ColumnAggregator {
       isCount &&= outcome.value === 1 && outcome.source === undefined;
     });
     let samples = 0;
-    for (const target of this.#leaves) {
-      const { first, last, count } = assignPanes(batch, isSample, target.edgesMs, this.#panes);
+    for (const target of this.#targets) {
+      const { first, last, count } = assignPanes(batch, isSample, target.edgesMs, this.#paneByRow);
       if (count === 0) continue;
       const paneCount = last - first + 1;
       samples = Math.max(samples, count);
       if (isCount && target.leaf.isAdditive && outcomes.length * paneCount <= CELLS_PER_ROW * count)
         addCounts(
-          countByPane(batch, this.#panes, first, paneCount),
+          countByPane(batch, this.#paneByRow, first, paneCount),
           first,
           paneCount,
           batch,
           target,
         );
-      else addRows(batch, this.#panes, target);
+      else addRows(batch, this.#paneByRow, target);
     }
     return samples;
   }
 
-  #edgeMs(time: bigint): number {
+  #registerEdge(time: bigint): number {
     const ms = nsToMsCeil(time);
     if (time % NS_PER_MS !== 0n) this.ambiguousMs.push(ms);
     return ms;
@@ -105,21 +113,25 @@ function assignPanes(
 ) {
   const used = { first: edges.length, last: 0, count: 0 };
   let pane = 1;
-  for (let at = 0; at < rows.length; at++) {
-    panes[at] = 0;
-    if (isSample[tuples[at]!] === 0 || excluded[at] !== 0) continue;
-    const ms = baseMs + offsets[rows[at]!]!;
+  for (let position = 0; position < rows.length; position++) {
+    panes[position] = 0;
+    if (isSample[tuples[position]!] === 0 || excluded[position] !== 0) continue;
+    const ms = baseMs + offsets[rows[position]!]!;
     if (ms <= edges[0]! || ms > edges[edges.length - 1]!) continue;
     if (ms > edges[pane]!) pane++;
     if (ms <= edges[pane - 1]! || ms > edges[pane]!) pane = lowerBound(edges, ms, 0, edges.length);
     if (pane < used.first) used.first = pane;
     if (pane > used.last) used.last = pane;
     used.count++;
-    panes[at] = pane;
+    panes[position] = pane;
   }
   return used;
 }
 
+/**
+ * Counts the rows of each tuple and pane. The result is indexed by `tuple * paneCount + pane -
+ * first`.
+ */
 function countByPane(
   { tuples, outcomes }: BatchResult,
   panes: Int32Array,
@@ -127,17 +139,18 @@ function countByPane(
   paneCount: number,
 ) {
   const counts = new Int32Array(outcomes.length * paneCount);
-  for (let at = 0; at < tuples.length; at++)
-    if (panes[at] !== 0) counts[tuples[at]! * paneCount + panes[at]! - first]!++;
+  for (let position = 0; position < tuples.length; position++)
+    if (panes[position] !== 0) counts[tuples[position]! * paneCount + panes[position]! - first]!++;
   return counts;
 }
 
+/** Adds each nonzero cell of the table from `countByPane` as a single sample. */
 function addCounts(
   counts: Int32Array,
   first: number,
   paneCount: number,
   { outcomes }: BatchResult,
-  target: Target,
+  target: AggregationTarget,
 ) {
   for (let tuple = 0, cell = 0; tuple < outcomes.length; tuple++) {
     for (let pane = first; pane < first + paneCount; pane++, cell++)
@@ -145,22 +158,26 @@ function addCounts(
   }
 }
 
+/**
+ * Adds one sample per row. Its value is the line's length, the unwrapped number or the tuple's
+ * constant value.
+ */
 function addRows(
   { rows, tuples, outcomes, lengths }: SampleBatch,
   panes: Int32Array,
-  target: Target,
+  target: AggregationTarget,
 ) {
-  for (let at = 0; at < rows.length; at++) {
-    if (panes[at] === 0) continue;
-    const sample = outcomes[tuples[at]!] as Sample;
+  for (let position = 0; position < rows.length; position++) {
+    if (panes[position] === 0) continue;
+    const sample = outcomes[tuples[position]!] as Sample;
     const { source } = sample;
-    const value = source ? source.numbers![source.codes[rows[at]!]!]! : sample.value;
-    addSample(target, sample, panes[at]!, lengths ? lengths[rows[at]!]! : value);
+    const value = source ? source.numbers![source.codes[rows[position]!]!]! : sample.value;
+    addSample(target, sample, panes[position]!, lengths ? lengths[rows[position]!]! : value);
   }
 }
 
 function addSample(
-  { leaf, accumulators }: Target,
+  { leaf, accumulators }: AggregationTarget,
   { series }: Sample,
   pane: number,
   value: number,

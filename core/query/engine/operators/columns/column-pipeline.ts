@@ -1,11 +1,13 @@
 /**
- * Runs a LogQL pipeline over index columns instead of line text. Rows with equivalent values are
- * grouped into a tuple, and the ordinary label stages run once per tuple. If the index lacks
- * something that a row needs, the row is left for the text scan, which reads the line from its
- * chunk.
+ * Runs a LogQL pipeline over index columns instead of line text. The index stores the metadata and
+ * parsed fields of log lines (rows) as columns, in units called row groups. Columns are
+ * dictionary-encoded: each row has an integer code that identifies its value. A shape column
+ * records which fields a parser would find in each line.
  *
- * Columns are dictionary-encoded: each row has a code, which identifies its value. A shape is the
- * list of fields that a parser finds in a line.
+ * `run` loads the columns that the pipeline needs, and puts rows with equivalent values in one
+ * group, called a tuple. The ordinary label stages then run on one representative row per tuple. If
+ * the index lacks something that a row needs, the row is left for the text scan, which reads the
+ * line from its chunk.
  */
 
 import { toDataView } from "../../../../lib/bytes/copy.ts";
@@ -30,12 +32,17 @@ import { hasName, type LabelUsage } from "../../plan/label-usage.ts";
 import { type Consumer, needsText, stageReason } from "../../plan/physical.ts";
 import type { ScanContext } from "../../runtime/context.ts";
 import { compileForColumns } from "../pipeline.ts";
-import { type ColumnParser, columnParser, type FieldReader, type ShapePlan } from "./parsers.ts";
+import {
+  type ColumnParser,
+  createColumnParser,
+  type FieldReader,
+  type ShapePlan,
+} from "./parsers.ts";
 import {
   type Dimension,
   makeDimension,
+  pickRepresentatives,
   refineTuples,
-  representatives,
   usedCodes,
 } from "./tuples.ts";
 import { type ClassifiedColumn, classifyColumn } from "./value-classes.ts";
@@ -70,19 +77,24 @@ export interface BatchResult {
   readonly outcomes: readonly Outcome[];
 }
 
+/** This constant and the next two are reasons why a row needs its text. */
 const RETURNS_LINES = "the query returns lines";
 const NOT_INDEXED = "a value is not indexed";
 const IRREGULAR = "a line has an irregular format";
 
 /** Past this many columns, parsing the text is cheaper. */
-const COLUMNS_MAX = 48;
+const MAX_COLUMNS = 48;
 /** The number of stage evaluations between clock checks. */
 const STEPS_PER_CHECK = 1024;
 /** Size limits for the keys of the outcome cache: per key, and in total. */
-const CACHE_KEY_BYTES_MAX = 256;
-const CACHE_BYTES_MAX = 2 << 20;
+const MAX_CACHE_KEY_BYTES = 256;
+const MAX_CACHE_BYTES = 2 << 20;
 const NO_TEXT = new Uint8Array(0);
 
+/**
+ * The shape code of each row for one parser. `plans[code]` lists the labels that the parser sets
+ * for that shape.
+ */
 interface ShapeColumn extends Dimension {
   readonly plans: readonly (ShapePlan | undefined)[];
   /**
@@ -96,6 +108,7 @@ interface Columns {
   readonly metadata: readonly { readonly name: string; readonly column: ClassifiedColumn }[];
   /** One element per parser stage. */
   readonly shapes: readonly ShapeColumn[];
+  /** The columns of parsed fields, keyed by their column number in the row group. */
   readonly fields: ReadonlyMap<number, ClassifiedColumn>;
 }
 
@@ -122,7 +135,7 @@ export class ColumnPipeline implements FieldReader {
   /** The outcome cache. Each distinct key is interned to an index into the outcomes. */
   #cacheKeys = new Interner();
   #outcomes: Outcome[] = [];
-  readonly #keyBuffer = new Uint8Array(CACHE_KEY_BYTES_MAX);
+  readonly #keyBuffer = new Uint8Array(MAX_CACHE_KEY_BYTES);
   readonly #keyView = toDataView(this.#keyBuffer);
   /**
    * Becomes false during compilation once a stage needs the line's text, since later stages can
@@ -135,7 +148,7 @@ export class ColumnPipeline implements FieldReader {
   #columns!: Columns;
   #row = 0;
   #stopReason: string | undefined;
-  #source: ClassifiedColumn | undefined;
+  #unwrapColumn: ClassifiedColumn | undefined;
 
   /** Throws BadRequest for an invalid stage. */
   constructor(consumer: Consumer, context: ScanContext) {
@@ -163,7 +176,7 @@ export class ColumnPipeline implements FieldReader {
    */
   async run(batch: ColumnBatch): Promise<BatchResult> {
     const { rows } = batch;
-    const columns = this.fixedOutcome ?? (await this.#load(batch));
+    const columns = this.fixedOutcome ?? (await this.#loadColumns(batch));
     if (typeof columns === "string")
       return { tuples: new Int32Array(rows.length), outcomes: [columns] };
     const tuples = new Int32Array(rows.length);
@@ -172,7 +185,7 @@ export class ColumnPipeline implements FieldReader {
     const metadata = columns.metadata.map(({ column }) => column);
     for (const dimension of [...columns.shapes, ...metadata, ...columns.fields.values()])
       count = refineTuples(tuples, count, rows, dimension);
-    const positions = representatives(tuples, count);
+    const positions = pickRepresentatives(tuples, count);
     const outcomes: Outcome[] = [];
     const stride = Math.ceil(STEPS_PER_CHECK / (1 + this.#runner.steps));
     const evaluate = (at: number) => {
@@ -187,11 +200,11 @@ export class ColumnPipeline implements FieldReader {
   }
 
   value(column: number): string | undefined {
-    return this.#read(this.#columns.fields.get(column)!);
+    return this.#readValue(this.#columns.fields.get(column)!);
   }
 
   assigned(id: number, column: number): void {
-    if (id === this.#unwrapId) this.#source = this.#columns.fields.get(column);
+    if (id === this.#unwrapId) this.#unwrapColumn = this.#columns.fields.get(column);
   }
 
   /**
@@ -206,7 +219,11 @@ export class ColumnPipeline implements FieldReader {
     }
     this.#canDrop ||= stage.kind === "label-filter";
     if (stage.kind !== "json" && stage.kind !== "logfmt") return undefined;
-    const parser = columnParser(stage, { hints, names, required: this.#demand.usage.required });
+    const parser = createColumnParser(stage, {
+      hints,
+      names,
+      required: this.#demand.usage.required,
+    });
     const index = this.#parsers.push(parser) - 1;
     return {
       labelsOnly: true,
@@ -223,14 +240,14 @@ export class ColumnPipeline implements FieldReader {
     return false;
   }
 
-  #read({ codes, text, offsets }: Column): string | undefined {
+  #readValue({ codes, text, offsets }: Column): string | undefined {
     const code = codes[this.#row]!;
     if (code >= FIRST_VALUE) return this.#strings.exact(text, offsets[code]!, offsets[code + 1]!);
     this.#deferToText(NOT_INDEXED);
     return undefined;
   }
 
-  async #load(batch: ColumnBatch): Promise<Columns | string> {
+  async #loadColumns(batch: ColumnBatch): Promise<Columns | string> {
     const [metadata, parsed] = await Promise.all([
       this.#loadMetadata(batch),
       this.#loadFields(batch),
@@ -244,7 +261,7 @@ export class ColumnPipeline implements FieldReader {
       required === "all"
         ? await group.metadataNames(this.#context)
         : [...new Set([...required, ERROR, DETAILS])];
-    if (names === undefined || names.length > COLUMNS_MAX) return undefined;
+    if (names === undefined || names.length > MAX_COLUMNS) return undefined;
     const found = await Promise.all(names.map((name) => group.metadata(name, this.#context)));
     const columns = [];
     for (const [index, name] of names.entries()) {
@@ -279,7 +296,7 @@ export class ColumnPipeline implements FieldReader {
       }
       shapes.push({ ...makeDimension(codes, used, keys), plans, signatures });
     }
-    if (labelsByColumn.size > COLUMNS_MAX) return undefined;
+    if (labelsByColumn.size > MAX_COLUMNS) return undefined;
     const wanted = [...labelsByColumn];
     const found = await Promise.all(wanted.map(([column]) => group.field(column, this.#context)));
     const fields = new Map<number, ClassifiedColumn>();
@@ -291,17 +308,17 @@ export class ColumnPipeline implements FieldReader {
   }
 
   #getStateId(stream: StreamId): number {
-    let number = this.#stateByStream.get(stream);
-    if (number !== undefined) return number;
+    let stateId = this.#stateByStream.get(stream);
+    if (stateId !== undefined) return stateId;
     const labels = stream.labels.filter((label) => hasName(this.#demand.usage.required, label[0]));
-    number = internKey(this.#stateByLabels, labelsKey(labels));
-    this.#states[number] ??= new StreamState(
+    stateId = internKey(this.#stateByLabels, labelsKey(labels));
+    this.#states[stateId] ??= new StreamState(
       this.#runner,
       { labels, fingerprint: 0n },
       this.#projection,
     );
-    this.#stateByStream.set(stream, number);
-    return number;
+    this.#stateByStream.set(stream, stateId);
+    return stateId;
   }
 
   /**
@@ -312,7 +329,7 @@ export class ColumnPipeline implements FieldReader {
     // Samples from `unwrap` cannot be cached, because they refer to a column of one row group.
     const size = this.#unwrap ? -1 : this.#writeCacheKey(columns, row, state);
     if (size < 0) return this.#evaluate(columns, row, this.#states[state]!);
-    if (this.#cacheKeys.bytes.length > CACHE_BYTES_MAX) {
+    if (this.#cacheKeys.bytes.length > MAX_CACHE_BYTES) {
       this.#cacheKeys = new Interner();
       this.#outcomes = [];
     }
@@ -342,7 +359,7 @@ export class ColumnPipeline implements FieldReader {
   }
 
   #appendNumber(size: number, value: number): number {
-    if (size < 0 || size + 4 > CACHE_KEY_BYTES_MAX) return -1;
+    if (size < 0 || size + 4 > MAX_CACHE_KEY_BYTES) return -1;
     this.#keyView.setInt32(size, value, true);
     return size + 4;
   }
@@ -351,7 +368,7 @@ export class ColumnPipeline implements FieldReader {
     const code = codes[row]!;
     if (size < 0 || code < FIRST_VALUE) return -1;
     const end = offsets[code + 1]!;
-    if (size + end - offsets[code]! >= CACHE_KEY_BYTES_MAX) return -1;
+    if (size + end - offsets[code]! >= MAX_CACHE_KEY_BYTES) return -1;
     this.#keyBuffer[size++] = end - offsets[code]!;
     for (let at = offsets[code]!; at < end; at++) this.#keyBuffer[size++] = text[at]!;
     return size;
@@ -360,7 +377,7 @@ export class ColumnPipeline implements FieldReader {
   #evaluate(columns: Columns, index: number, stream: StreamState): Outcome {
     const { row } = this.#runner;
     const { labels } = row;
-    this.#begin(columns, index);
+    this.#beginRow(columns, index);
     labels.reset(stream.base, NO_TEXT);
     try {
       if (!this.#addMetadata(labels) || !this.#runner.runStages()) return this.#stopReason;
@@ -372,38 +389,38 @@ export class ColumnPipeline implements FieldReader {
     if (value === undefined) return undefined;
     if (this.#textReason !== undefined) return this.#textReason;
     if (labels.error !== "") return "a line with an error keeps all its labels";
-    const source = this.#source?.numbers && this.#source;
+    const source = this.#unwrapColumn?.numbers && this.#unwrapColumn;
     return { series: stream.sets.resolve(labels), value, source };
   }
 
-  #begin(columns: Columns, row: number): void {
+  #beginRow(columns: Columns, row: number): void {
     this.#columns = columns;
     this.#row = row;
     this.#stopReason = undefined;
-    this.#source = undefined;
+    this.#unwrapColumn = undefined;
   }
 
   #addMetadata(labels: LabelBuilder): boolean {
     const { names, base } = labels;
     for (const { name, column } of this.#columns.metadata) {
       if (column.codes[this.#row] === ABSENT) continue;
-      const value = this.#read(column);
+      const value = this.#readValue(column);
       if (value === undefined) return false;
       const id = names.id(name);
       const before = labels.count;
       labels.setMetadata(id, value, hashText(value));
       if (labels.count === before || name === ERROR || name === DETAILS)
         return this.#deferToText("metadata has a reserved or colliding name");
-      if ((base.has(id) ? names.extracted(id) : id) === this.#unwrapId) this.#source = column;
+      if ((base.has(id) ? names.extracted(id) : id) === this.#unwrapId) this.#unwrapColumn = column;
     }
     return true;
   }
 }
 
 /** Returns the key's ID. IDs are assigned in order of first appearance. */
-function internKey<Key>(numbers: Map<Key, number>, key: Key): number {
-  if (!numbers.has(key)) numbers.set(key, numbers.size);
-  return numbers.get(key)!;
+function internKey<Key>(ids: Map<Key, number>, key: Key): number {
+  if (!ids.has(key)) ids.set(key, ids.size);
+  return ids.get(key)!;
 }
 
 /**
@@ -411,9 +428,9 @@ function internKey<Key>(numbers: Map<Key, number>, key: Key): number {
  * distinct keys.
  */
 function fillKeyIds(keys: readonly number[], bounds: readonly number[], out: Int32Array): number {
-  const numbers = new Map<number, number>();
+  const ids = new Map<number, number>();
   for (let at = 0; at < keys.length; at++)
     if (bounds[at]! < bounds[at + 1]!)
-      out.fill(internKey(numbers, keys[at]!), bounds[at], bounds[at + 1]);
-  return numbers.size;
+      out.fill(internKey(ids, keys[at]!), bounds[at], bounds[at + 1]);
+  return ids.size;
 }

@@ -42,6 +42,10 @@ const JSON_TOKENS = ["1", "2", "3", "null", "true", "[1]", '"\\u0061sk"', '"\\q"
 const JITTER = [0n, 0n, 1n, -1n, 500n, 1_000_000n, 300_000_000n, 700_000_000n];
 const QUERIES_PER_ROUND = 20;
 
+/**
+ * Generates random log entries and LogQL queries. Each method returns one random instance of what
+ * it names.
+ */
 class Generator extends Random {
   arrayOf<T>(min: number, max: number, make: () => T): T[] {
     return Array.from({ length: this.int(min, max + 1) }, make);
@@ -86,11 +90,11 @@ class Generator extends Random {
     );
     const lines = this.arrayOf(4, 24, () => this.line());
     const metadata = this.arrayOf(1, 4, () => createLabels(pairs(() => this.name(), VALUES)));
-    return Array.from({ length: 120 }, (_, at) => ({
+    return Array.from({ length: 120 }, (_, index) => ({
       labels: this.pick(streams),
-      time: EPOCH + BigInt(at >> 3) * SECOND + this.pick(JITTER),
+      time: EPOCH + BigInt(index >> 3) * SECOND + this.pick(JITTER),
       // The padding keeps lines distinct, and columns within their byte budget.
-      line: this.pick(lines) + " ".repeat(60 + (at % 8)),
+      line: this.pick(lines) + " ".repeat(60 + (index % 8)),
       metadata: this.chance(0.6) ? [] : this.pick(metadata),
     }));
   }
@@ -209,9 +213,9 @@ test("a query gives the same result from index columns as from text", async () =
   assert.ok(indexedLines > 10 * QUERIES_PER_ROUND * rounds(4), `${indexedLines} indexed lines`);
 });
 
-const WORDS: TestEntry[] = Array.from({ length: 20 }, (_, at) => ({
+const SINGLE_WORD_ENTRIES: TestEntry[] = Array.from({ length: 20 }, (_, index) => ({
   labels: createLabels({ app: "x" }),
-  time: EPOCH + BigInt(at) * SECOND,
+  time: EPOCH + BigInt(index) * SECOND,
   line: `a=word ${" ".repeat(60)}`,
   metadata: [],
 }));
@@ -219,14 +223,17 @@ const WORDS: TestEntry[] = Array.from({ length: 20 }, (_, at) => ({
 test("`date` of a non-time value falls back to the clock on index columns too", async () => {
   const query = '{app="x"} | logfmt | label_format year=`{{ date "2006" .a }}` | year="2023"';
   const result = await runRangeQuery(
-    await createLayoutQuerier(WORDS, { ...MEMORY, flushed: 10, skips: true }),
+    await createLayoutQuerier(SINGLE_WORD_ENTRIES, { ...MEMORY, flushed: 10, skips: true }),
     query,
   );
-  assert.equal(result.kind === "streams" && result.streams[0]?.entries.length, WORDS.length);
+  assert.equal(
+    result.kind === "streams" && result.streams[0]?.entries.length,
+    SINGLE_WORD_ENTRIES.length,
+  );
 });
 
 test("an __error__ filter sees an error from a later filter that the parser applies early", async () => {
-  const querier = await createLayoutQuerier(WORDS, MEMORY);
+  const querier = await createLayoutQuerier(SINGLE_WORD_ENTRIES, MEMORY);
   for (const filter of ['__error__=""', '__error__!=""']) {
     const after = (parser: string) =>
       runRangeQuery(querier, `{app="x"} | ${parser} | ${filter} | a > 1`);

@@ -1,10 +1,15 @@
 /**
- * Implements the `json` and `logfmt` stages over index columns. The index stores each row's shape:
- * the list of fields in its line, and the column that holds each value. These parsers replay the
- * shape, making the same calls on the label builder, in the same order, as the text parsers would.
+ * Implements the `json` and `logfmt` stages over index columns, without reading line text. For each
+ * row (log line), the index stores the integer code of its shape: the list of fields in the line,
+ * and the column that holds each value.
+ *
+ * A parser first turns each shape into a `ShapePlan`, which lists the labels to set. Applying the
+ * plan to a row makes the same calls on the label builder, in the same order, as the text parser
+ * would. Both steps return undefined when the index is not sufficient and the line's text must be
+ * parsed.
  */
 
-import { DEPTH_MAX } from "../../../../logql/stages/json.ts";
+import { MAX_DEPTH } from "../../../../logql/stages/json.ts";
 import { JSON_DETAILS, JSON_ERROR } from "../../../../logql/stages/json-scan.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
 import type { NameTable } from "../../../../logql/stages/name-table.ts";
@@ -75,7 +80,10 @@ interface ParserContext {
   readonly required: NameSet;
 }
 
-export function columnParser(stage: JsonStage | LogfmtStage, context: ParserContext): ColumnParser {
+export function createColumnParser(
+  stage: JsonStage | LogfmtStage,
+  context: ParserContext,
+): ColumnParser {
   const hasPaths = stage.extractions.length > 0;
   if (stage.kind === "json")
     return hasPaths ? createJsonPathParser(stage, context) : createJsonParser(stage, context);
@@ -87,6 +95,7 @@ function planShapes<S>({ codes, shapes }: Shapes<S>, plan: (shape: S) => ShapePl
   return { codes, size: shapes.length, plan: planCode };
 }
 
+/** Returns the field as a one-element list if the query uses it, and otherwise an empty list. */
 function wantedField(name: string, column: number, { hints, names, required }: ParserContext) {
   const isWanted = name !== "" && wantsName(hints, name) && hasName(required, name);
   return isWanted ? [{ id: names.id(name), column }] : [];
@@ -127,10 +136,11 @@ function assignAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
   return true;
 }
 
+/** Implements `| json` without explicit extractions. */
 function createJsonParser({ arrays }: JsonStage, context: ParserContext): ColumnParser {
   const plan = ({ start, fields, error }: JsonShape): ShapePlan | undefined => {
     if (start !== "object") return { fields: [], error: JSON_DETAILS.object };
-    if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= DEPTH_MAX))
+    if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= MAX_DEPTH))
       return undefined;
     const wanted = fields.flatMap(({ type, path, column }) =>
       type === "scalar" ? wantedField(path.reduce(joinNames, ""), column, context) : [],
@@ -143,6 +153,7 @@ function createJsonParser({ arrays }: JsonStage, context: ParserContext): Column
   };
 }
 
+/** Implements `| json label="path"`. */
 function createJsonPathParser(
   { extractions }: JsonStage,
   { names, required }: ParserContext,
@@ -184,6 +195,7 @@ function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): num
   return MISSING;
 }
 
+/** Implements `| logfmt` without explicit extractions. */
 function createLogfmtParser(
   { strict, keepEmpty }: LogfmtStage,
   context: ParserContext,
@@ -202,6 +214,7 @@ function createLogfmtParser(
   };
 }
 
+/** Implements `| logfmt label="key"`. */
 function createLogfmtKeyParser(
   stage: LogfmtStage,
   { names, required }: ParserContext,

@@ -2,6 +2,9 @@
  * Groups rows by their values in several dictionary-encoded columns, like SQL's GROUP BY. Each
  * distinct combination of values, called a tuple, gets a consecutive ID. The grouping is refined
  * one column at a time.
+ *
+ * Throughout this file, `rows` lists the selected row numbers, `codes[row]` identifies a row's
+ * value in one column, and `tuples[i]` is the tuple ID of `rows[i]`.
  */
 import type { Codes } from "../../../../ports/chunk-index.ts";
 
@@ -22,7 +25,7 @@ export interface Dimension {
 /** Returns one flag per dictionary code, which is 1 if any of `rows` has that code. */
 export function usedCodes(codes: Codes, codeCount: number, rows: Uint32Array): Uint8Array {
   const used = new Uint8Array(codeCount);
-  for (let at = 0; at < rows.length; at++) used[codes[rows[at]!]!] = 1;
+  for (let position = 0; position < rows.length; position++) used[codes[rows[position]!]!] = 1;
   return used;
 }
 
@@ -56,26 +59,27 @@ export function refineTuples(
   if (count * size <= CELLS_PER_ROW * rows.length) {
     const table = new Int32Array(count * size);
     let next = 0;
-    for (let at = 0; at < rows.length; at++) {
-      const cell = tuples[at]! * size + classes[codes[rows[at]!]!]!;
+    for (let position = 0; position < rows.length; position++) {
+      const cell = tuples[position]! * size + classes[codes[rows[position]!]!]!;
       if (table[cell] === 0) table[cell] = ++next;
-      tuples[at] = table[cell]! - 1;
+      tuples[position] = table[cell]! - 1;
     }
     return next;
   }
   const table = new Map<number, number>();
-  for (let at = 0; at < rows.length; at++) {
-    const cell = tuples[at]! * size + classes[codes[rows[at]!]!]!;
+  for (let position = 0; position < rows.length; position++) {
+    const cell = tuples[position]! * size + classes[codes[rows[position]!]!]!;
     let tuple = table.get(cell);
     if (tuple === undefined) table.set(cell, (tuple = table.size));
-    tuples[at] = tuple;
+    tuples[position] = tuple;
   }
   return table.size;
 }
 
 /** Returns, for each tuple, the position of one row that belongs to it. */
-export function representatives(tuples: Int32Array, count: number): Int32Array {
+export function pickRepresentatives(tuples: Int32Array, count: number): Int32Array {
   const positions = new Int32Array(count);
-  for (let at = 0; at < tuples.length; at++) positions[tuples[at]!] = at;
+  for (let position = 0; position < tuples.length; position++)
+    positions[tuples[position]!] = position;
   return positions;
 }

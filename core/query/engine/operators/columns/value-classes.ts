@@ -1,14 +1,16 @@
 /**
  * Groups the distinct values of an index column into classes that a pipeline treats alike, so that
- * the pipeline runs once per class. For example, a latency may have thousands of values, but `|
- * latency > 100` only needs to know how each compares with 100.
+ * the pipeline runs once per class. For example, a latency may have thousands of values, but the
+ * filter `latency > 100` only needs to know how each compares with 100.
  *
- * Each value gets an integer key with two bits per comparison, and equal keys form a class.
+ * A column is dictionary-encoded: each distinct value has a code, and its bytes are `text` from
+ * `offsets[code]` to `offsets[code + 1]`. Codes below `FIRST_VALUE` are reserved. `keys[code]`
+ * accumulates two result bits per comparison, and codes with equal keys form a class.
  */
 import { rawBytes } from "../../../../lib/bytes/raw-text.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
 import { matchesAt } from "../../../../logql/stages/find-bytes.ts";
-import { threshold } from "../../../../logql/stages/label-filter.ts";
+import { getThreshold } from "../../../../logql/stages/label-filter.ts";
 import { QUANTITIES, type Quantity } from "../../../../logql/stages/quantity.ts";
 import { unwrapQuantity } from "../../../../logql/stages/unwrap.ts";
 import type { Unwrap } from "../../../../logql/syntax/ast.ts";
@@ -28,7 +30,7 @@ export interface ClassifiedColumn extends Column, Dimension {
  * With more comparisons, values are not grouped. Each comparison costs two key bits and a blocking
  * pass over the values.
  */
-const COMPARISONS_MAX = 8;
+const MAX_COMPARISONS = 8;
 
 /**
  * Classifies the values that `rows` use. `labels` are the label names that take their value from
@@ -49,7 +51,7 @@ export function classifyColumn(
   );
   const isVerbatim =
     labels.some((name) => hasName(usage.verbatim, name)) ||
-    comparisons.length > COMPARISONS_MAX ||
+    comparisons.length > MAX_COMPARISONS ||
     comparisons.some(
       (comparison) =>
         comparison.kind === "ip" ||
@@ -61,14 +63,14 @@ export function classifyColumn(
   let numbers: Float64Array | undefined;
   if (!isVerbatim) {
     markEqual(column, keys, "", -1);
-    comparisons.forEach((comparison, at) => {
-      const bit = 1 << (2 * at);
+    comparisons.forEach((comparison, index) => {
+      const bit = 1 << (2 * index);
       if (comparison.kind === "string") markEqual(column, keys, comparison.matcher.value, bit);
       else if (comparison.kind !== "ip")
         markOrder(
           parseValues(column, used, keys, QUANTITIES[comparison.kind]),
           keys,
-          threshold(comparison),
+          getThreshold(comparison),
           bit,
         );
     });
@@ -79,6 +81,9 @@ export function classifyColumn(
   return { codes, classes, size, text, offsets, numbers };
 }
 
+/**
+ * ORs `bit` into the key of each code whose text equals `value`. Passing -1 makes the key negative.
+ */
 function markEqual({ text, offsets }: Column, keys: Int32Array, value: string, bit: number) {
   const bytes = rawBytes(value);
   for (let code = FIRST_VALUE; code < keys.length; code++) {
@@ -97,6 +102,10 @@ function markOrder(values: Float64Array, keys: Int32Array, limit: number, bit: n
     keys[code]! |= (values[code]! <= limit ? bit : 0) | (values[code]! >= limit ? bit << 1 : 0);
 }
 
+/**
+ * Parses each used value as a number, and returns the numbers indexed by code. The key of an
+ * unparsable value is set to -1.
+ */
 function parseValues(
   { text, offsets }: Column,
   used: Uint8Array,

@@ -1,6 +1,9 @@
 /**
  * The interface for the per-series state of a range aggregation, and the serialized form of that
- * state. Samples are collected by pane, a time bucket defined in panes.ts.
+ * state. A query is evaluated at regular timestamps (steps), each over a window of time. The window
+ * boundaries cut time into numbered, non-overlapping buckets called panes. An accumulator collects
+ * samples by pane, and later combines the panes of each window. Worker threads and ingesters
+ * serialize their accumulators, and the querier merges them.
  */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
@@ -16,11 +19,11 @@ export interface Accumulator {
    * Computes the value of each step whose window has samples, and appends it to `points` in step
    * order. Slow implementations return a promise and yield to the event loop.
    */
-  windows(panes: Panes, points: Points, pacer: Pacer): undefined | Promise<void>;
+  evaluateWindows(panes: Panes, points: Points, pacer: Pacer): undefined | Promise<void>;
   /** Serializes the state. */
   write(out: StateWriter): void;
   /** Merges the serialized state of another accumulator for the same series. */
-  join(states: States, range: StateRange): void;
+  mergeState(states: States, range: StateRange): void;
 }
 
 /** Charges bytes to the memory budget. Throws if the budget is exceeded. */
@@ -46,7 +49,7 @@ export interface States {
   readonly numbers: Float64Array;
 }
 
-/** One series' range within the state columns. */
+/** Locates one series in `States.panes` and `States.numbers`. The ends are exclusive. */
 export interface StateRange {
   paneFrom: number;
   paneEnd: number;
@@ -62,22 +65,21 @@ export class StateWriter {
   numberCount = 0;
 
   /** Appends the first `paneCount` panes and `numberCount` numbers. */
-  add(panes: Int32Array, paneCount: number, numbers: Float64Array, numberCount: number): void {
-    const paneAt = this.paneCount;
-    const numberAt = this.numberCount;
+  append(panes: Int32Array, paneCount: number, numbers: Float64Array, numberCount: number): void {
+    const paneOffset = this.paneCount;
+    const numberOffset = this.numberCount;
     this.#reserve(paneCount, numberCount);
     // Most series are short, so loops are faster than subarray views.
-    for (let index = 0; index < paneCount; index++) this.#panes[paneAt + index] = panes[index]!;
+    for (let index = 0; index < paneCount; index++) this.#panes[paneOffset + index] = panes[index]!;
     for (let index = 0; index < numberCount; index++) {
-      this.#numbers[numberAt + index] = numbers[index]!;
+      this.#numbers[numberOffset + index] = numbers[index]!;
     }
   }
 
-  /** Adds one number. */
-  number(value: number): void {
-    const at = this.numberCount;
+  appendNumber(value: number): void {
+    const index = this.numberCount;
     this.#reserve(0, 1);
-    this.#numbers[at] = value;
+    this.#numbers[index] = value;
   }
 
   take(): States {

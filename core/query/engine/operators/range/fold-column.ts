@@ -1,13 +1,14 @@
 /**
- * The accumulator for aggregations with fixed-size state, such as sums (see fold.ts). It keeps one
- * state for each pane (time bucket) that has samples.
+ * The per-series accumulator for range aggregations with fixed-size state, such as sums. It keeps
+ * one state, of `stateSize` numbers, for each pane (time bucket) that has samples. The window of
+ * each query step is a range of consecutive panes.
  *
  * Windows are computed with the two-stack sliding window algorithm, which combines each state about
- * three times regardless of the window's length:
- *
- *     panes     [ 3  4  5 | 7  8 ]
- *     front ------^       |           suffix[4] = combined states of 4 and 5
- *                 middle--^           back = combined states of 7 and 8
+ * three times regardless of the window's length. The window's states are at the indexes [front,
+ * end), split at `middle`. For the older part, `suffix[i]` combines the states [i, middle), and for
+ * the newer part, `back` combines the states [middle, end). The window's value is therefore
+ * `suffix[front]` combined with `back`. When `front` passes `middle`, the suffixes are rebuilt and
+ * `middle` moves to `end`.
  */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
@@ -20,15 +21,15 @@ import {
   type StateWriter,
 } from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
-import { STATE_SIZE_MAX } from "./fold.ts";
+import { MAX_STATE_SIZE } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 
-/** Scratch buffers. All instances can share them, because `windows` is synchronous. */
+/** Scratch buffers. All instances can share them, because windows are evaluated synchronously. */
 let scratch = new Float64Array(0);
-const back = new Float64Array(STATE_SIZE_MAX);
-const windowState = new Float64Array(STATE_SIZE_MAX);
+const back = new Float64Array(MAX_STATE_SIZE);
+const windowState = new Float64Array(MAX_STATE_SIZE);
 
-export class FoldColumn implements Accumulator {
+export class FoldAccumulator implements Accumulator {
   readonly #fold: Fold;
   readonly #reserve: ReserveMemory;
   /** Ascending numbers of the panes that have samples, and their states. */
@@ -50,18 +51,18 @@ export class FoldColumn implements Accumulator {
       this.#fold.add(this.#states, this.#lastIndex * this.#fold.stateSize, value, origin);
       return;
     }
-    const at = this.#findPane(pane);
-    this.#lastIndex = at;
-    const offset = at * this.#fold.stateSize;
-    if (at < this.#count && this.#panes[at] === pane) {
+    const position = this.#findPane(pane);
+    this.#lastIndex = position;
+    const offset = position * this.#fold.stateSize;
+    if (position < this.#count && this.#panes[position] === pane) {
       this.#fold.add(this.#states, offset, value, origin);
     } else {
-      this.#insert(at, pane);
+      this.#insert(position, pane);
       this.#fold.start(this.#states, offset, value, origin);
     }
   }
 
-  windows(panes: Panes, points: Points): undefined {
+  evaluateWindows(panes: Panes, points: Points): undefined {
     const { stateSize } = this.#fold;
     const paneNumbers = this.#panes;
     const states = this.#states;
@@ -71,48 +72,52 @@ export class FoldColumn implements Accumulator {
     let front = 0;
     let middle = 0;
     let end = 0;
-    let step = count === 0 ? panes.stepCount : panes.stepOf[paneNumbers[0]!]!;
+    let step = count === 0 ? panes.stepCount : panes.firstStepByPane[paneNumbers[0]!]!;
     for (; step < panes.stepCount; step++) {
       for (const last = panes.last[step]!; end < count && paneNumbers[end]! <= last; end++) {
-        if (end === middle) copy(back, 0, states, end * stateSize, stateSize);
+        if (end === middle) copyState(back, 0, states, end * stateSize, stateSize);
         else this.#fold.join(back, 0, states, end * stateSize);
       }
       for (const first = panes.first[step]!; front < end && paneNumbers[front]! < first; ) front++;
       if (front === end) {
         if (end === count) break;
         middle = end;
-        step = Math.max(step, panes.stepOf[paneNumbers[end]!]! - 1);
+        step = Math.max(step, panes.firstStepByPane[paneNumbers[end]!]! - 1);
         continue;
       }
       if (front > middle) {
-        this.#joinSuffixes(suffix, front, end);
+        this.#rebuildSuffixes(suffix, front, end);
         middle = end;
       }
       if (front < middle) {
-        copy(windowState, 0, suffix, front * stateSize, stateSize);
+        copyState(windowState, 0, suffix, front * stateSize, stateSize);
         if (middle < end) this.#fold.join(windowState, 0, back, 0);
       } else {
-        copy(windowState, 0, back, 0, stateSize);
+        copyState(windowState, 0, back, 0, stateSize);
       }
       points.add(step, this.#fold.result(windowState, 0));
     }
   }
 
   write(out: StateWriter): void {
-    out.add(this.#panes, this.#count, this.#states, this.#count * this.#fold.stateSize);
+    out.append(this.#panes, this.#count, this.#states, this.#count * this.#fold.stateSize);
   }
 
-  join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
+  mergeState({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
     const { stateSize, join, merge = join } = this.#fold;
-    for (let index = paneFrom, from = numberFrom; index < paneEnd; index++, from += stateSize) {
+    for (
+      let index = paneFrom, sourceOffset = numberFrom;
+      index < paneEnd;
+      index++, sourceOffset += stateSize
+    ) {
       const pane = panes[index]!;
-      const at = this.#findPane(pane);
-      this.#lastIndex = at;
-      if (at < this.#count && this.#panes[at] === pane) {
-        merge(this.#states, at * stateSize, numbers, from);
+      const position = this.#findPane(pane);
+      this.#lastIndex = position;
+      if (position < this.#count && this.#panes[position] === pane) {
+        merge(this.#states, position * stateSize, numbers, sourceOffset);
       } else {
-        this.#insert(at, pane);
-        copy(this.#states, at * stateSize, numbers, from, stateSize);
+        this.#insert(position, pane);
+        copyState(this.#states, position * stateSize, numbers, sourceOffset, stateSize);
       }
     }
   }
@@ -127,39 +132,44 @@ export class FoldColumn implements Accumulator {
     return lowerBound(paneNumbers, pane, 0, count);
   }
 
-  #insert(at: number, pane: number): void {
+  #insert(position: number, pane: number): void {
     const { stateSize } = this.#fold;
     const count = ++this.#count;
     if (count > this.#panes.length) {
       this.#panes = growWithinBudget(this.#panes, count, this.#reserve);
       this.#states = growWithinBudget(this.#states, count * stateSize, this.#reserve);
     }
-    if (at < count - 1) {
-      this.#panes.copyWithin(at + 1, at, count - 1);
-      this.#states.copyWithin((at + 1) * stateSize, at * stateSize, (count - 1) * stateSize);
+    if (position < count - 1) {
+      this.#panes.copyWithin(position + 1, position, count - 1);
+      this.#states.copyWithin(
+        (position + 1) * stateSize,
+        position * stateSize,
+        (count - 1) * stateSize,
+      );
     }
-    this.#panes[at] = pane;
+    this.#panes[position] = pane;
   }
 
   /**
    * Sets each `suffix[i]` to the combination of the states from `i` up to, but excluding, `end`.
    */
-  #joinSuffixes(suffix: Float64Array, front: number, end: number): void {
+  #rebuildSuffixes(suffix: Float64Array, front: number, end: number): void {
     const { stateSize } = this.#fold;
     for (let index = end - 1; index >= front; index--) {
-      copy(suffix, index * stateSize, this.#states, index * stateSize, stateSize);
+      copyState(suffix, index * stateSize, this.#states, index * stateSize, stateSize);
       if (index + 1 < end)
         this.#fold.join(suffix, index * stateSize, suffix, (index + 1) * stateSize);
     }
   }
 }
 
-function copy(
+function copyState(
   target: Float64Array,
-  at: number,
+  position: number,
   source: Float64Array,
-  sourceAt: number,
+  sourcePosition: number,
   stateSize: number,
 ): void {
-  for (let index = 0; index < stateSize; index++) target[at + index] = source[sourceAt + index]!;
+  for (let index = 0; index < stateSize; index++)
+    target[position + index] = source[sourcePosition + index]!;
 }

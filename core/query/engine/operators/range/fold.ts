@@ -2,6 +2,9 @@
  * Defines the range aggregations that need only fixed-size state, such as sum, minimum and
  * variance. Each is a fold over the samples. The states of adjacent time intervals can be combined,
  * which lets overlapping windows share work.
+ *
+ * Many states are packed into one Float64Array, so every operation takes the array and the offset
+ * at which its state begins.
  */
 import type { StreamId } from "../../../../model/block.ts";
 
@@ -18,19 +21,19 @@ export function getStreamHash({ fingerprint }: StreamId): number {
   return Number(BigInt.asUintN(64, fingerprint) >> 11n);
 }
 
-export const STATE_SIZE_MAX = 3;
+export const MAX_STATE_SIZE = 3;
 
 export interface Fold {
   /** How many array elements one state occupies. */
   readonly stateSize: number;
-  /** Initializes the state at `at` with one value. */
-  start(state: Float64Array, at: number, value: number, origin: Origin): void;
-  add(state: Float64Array, at: number, value: number, origin: Origin): void;
-  /** Combines the state of a later interval into the state at `at`. */
-  join(state: Float64Array, at: number, later: Float64Array, laterAt: number): void;
+  /** Initializes a state with its first value. */
+  start(state: Float64Array, offset: number, value: number, origin: Origin): void;
+  add(state: Float64Array, offset: number, value: number, origin: Origin): void;
+  /** Updates `state` to include `later`, the state of a later time interval. */
+  join(state: Float64Array, offset: number, later: Float64Array, laterOffset: number): void;
   /** Combines two partial states of the same interval. Defaults to `join`. */
   readonly merge?: Fold["join"];
-  result(state: Float64Array, at: number): number;
+  result(state: Float64Array, offset: number): number;
 }
 
 /**
@@ -39,16 +42,16 @@ export interface Fold {
  */
 export const sumFold: Fold = {
   stateSize: 1,
-  start: (state, at, value) => {
-    state[at] = 0 + value;
+  start: (state, offset, value) => {
+    state[offset] = 0 + value;
   },
-  add: (state, at, value) => {
-    state[at]! += value;
+  add: (state, offset, value) => {
+    state[offset]! += value;
   },
-  join: (state, at, later, laterAt) => {
-    state[at]! += later[laterAt]!;
+  join: (state, offset, later, laterOffset) => {
+    state[offset]! += later[laterOffset]!;
   },
-  result: (state, at) => state[at]!,
+  result: (state, offset) => state[offset]!,
 };
 
 /** The minimum and maximum ignore NaN unless all values are NaN. */
@@ -56,17 +59,17 @@ const minFold = createMinMaxFold((value, current) => value < current);
 const maxFold = createMinMaxFold((value, current) => value > current);
 
 function createMinMaxFold(beats: (value: number, current: number) => boolean): Fold {
-  const add = (state: Float64Array, at: number, value: number) => {
-    const current = state[at]!;
-    if (beats(value, current) || Number.isNaN(current)) state[at] = value;
+  const add = (state: Float64Array, offset: number, value: number) => {
+    const current = state[offset]!;
+    if (beats(value, current) || Number.isNaN(current)) state[offset] = value;
   };
   return {
     stateSize: 1,
-    start: (state, at, value) => {
-      state[at] = value;
+    start: (state, offset, value) => {
+      state[offset] = value;
     },
     add,
-    join: (state, at, later, laterAt) => add(state, at, later[laterAt]!),
+    join: (state, offset, later, laterOffset) => add(state, offset, later[laterOffset]!),
     result: sumFold.result,
   };
 }
@@ -74,26 +77,26 @@ function createMinMaxFold(beats: (value: number, current: number) => boolean): F
 /** The mean, kept as count and mean so that it cannot overflow. */
 const meanFold: Fold = {
   stateSize: 2,
-  start: (state, at, value) => {
-    state[at] = 1;
-    state[at + 1] = 0 + value;
+  start: (state, offset, value) => {
+    state[offset] = 1;
+    state[offset + 1] = 0 + value;
   },
-  add: (state, at, value) => {
-    const count = ++state[at]!;
-    state[at + 1] = staysInfinite(state[at + 1]!, value)
-      ? state[at + 1]!
-      : state[at + 1]! + (value / count - state[at + 1]! / count);
+  add: (state, offset, value) => {
+    const count = ++state[offset]!;
+    state[offset + 1] = staysInfinite(state[offset + 1]!, value)
+      ? state[offset + 1]!
+      : state[offset + 1]! + (value / count - state[offset + 1]! / count);
   },
-  join: (state, at, later, laterAt) => {
-    const before = state[at]!;
-    const count = before + later[laterAt]!;
-    const mean = state[at + 1]!;
-    const next = later[laterAt + 1]!;
-    state[at] = count;
-    if (staysInfinite(mean, next)) return;
-    state[at + 1] = mean * (before / count) + next * (later[laterAt]! / count);
+  join: (state, offset, later, laterOffset) => {
+    const earlierCount = state[offset]!;
+    const count = earlierCount + later[laterOffset]!;
+    const mean = state[offset + 1]!;
+    const laterMean = later[laterOffset + 1]!;
+    state[offset] = count;
+    if (staysInfinite(mean, laterMean)) return;
+    state[offset + 1] = mean * (earlierCount / count) + laterMean * (later[laterOffset]! / count);
   },
-  result: (state, at) => state[at + 1]!,
+  result: (state, offset) => state[offset + 1]!,
 };
 
 /** An infinite mean is unchanged by any value except NaN and the opposite infinity. */
@@ -107,32 +110,33 @@ function staysInfinite(mean: number, value: number): boolean {
  */
 const varianceFold: Fold = {
   stateSize: 3,
-  start: (state, at, value) => {
-    state[at] = 1;
-    state[at + 1] = value;
-    state[at + 2] = value - value; // 0 for a finite value, otherwise NaN.
+  start: (state, offset, value) => {
+    state[offset] = 1;
+    state[offset + 1] = value;
+    state[offset + 2] = value - value; // 0 for a finite value, otherwise NaN.
   },
-  add: (state, at, value) => {
-    const count = ++state[at]!;
-    const delta = value - state[at + 1]!;
-    state[at + 1]! += delta / count;
-    state[at + 2]! += delta * (value - state[at + 1]!);
+  add: (state, offset, value) => {
+    const count = ++state[offset]!;
+    const delta = value - state[offset + 1]!;
+    state[offset + 1]! += delta / count;
+    state[offset + 2]! += delta * (value - state[offset + 1]!);
   },
-  join: (state, at, later, laterAt) => {
-    const a = state[at]!;
-    const b = later[laterAt]!;
-    const count = a + b;
-    const delta = later[laterAt + 1]! - state[at + 1]!;
-    state[at] = count;
-    state[at + 1]! += delta * (b / count);
-    state[at + 2]! += later[laterAt + 2]! + delta * delta * ((a * b) / count);
+  join: (state, offset, later, laterOffset) => {
+    const earlierCount = state[offset]!;
+    const laterCount = later[laterOffset]!;
+    const count = earlierCount + laterCount;
+    const delta = later[laterOffset + 1]! - state[offset + 1]!;
+    state[offset] = count;
+    state[offset + 1]! += delta * (laterCount / count);
+    state[offset + 2]! +=
+      later[laterOffset + 2]! + delta * delta * ((earlierCount * laterCount) / count);
   },
-  result: (state, at) => state[at + 2]! / state[at]!,
+  result: (state, offset) => state[offset + 2]! / state[offset]!,
 };
 
 const deviationFold: Fold = {
   ...varianceFold,
-  result: (state, at) => Math.sqrt(varianceFold.result(state, at)),
+  result: (state, offset) => Math.sqrt(varianceFold.result(state, offset)),
 };
 
 /** The state of `first` and `last` is value, time and hash. */
@@ -152,31 +156,34 @@ const lastFold: Fold = {
   ...createFirstLastFold((time, hash, bestTime, bestHash) =>
     time !== bestTime ? time > bestTime : hash >= bestHash,
   ),
-  join: (state, at, later, laterAt) => {
+  join: (state, offset, later, laterOffset) => {
     for (let index = 0; index < FIRST_LAST_STATE_SIZE; index++)
-      state[at + index] = later[laterAt + index]!;
+      state[offset + index] = later[laterOffset + index]!;
   },
 };
 
 function createFirstLastFold(
   beats: (time: number, hash: number, bestTime: number, bestHash: number) => boolean,
 ): Omit<Fold, "join"> {
-  const start: Fold["start"] = (state, at, value, { time, hash }) => {
-    state[at] = value;
-    state[at + 1] = time;
-    state[at + 2] = hash;
+  const start: Fold["start"] = (state, offset, value, { time, hash }) => {
+    state[offset] = value;
+    state[offset + 1] = time;
+    state[offset + 2] = hash;
   };
-  const add: Fold["add"] = (state, at, value, origin) => {
-    if (beats(origin.time, origin.hash, state[at + 1]!, state[at + 2]!)) {
-      start(state, at, value, origin);
+  const add: Fold["add"] = (state, offset, value, origin) => {
+    if (beats(origin.time, origin.hash, state[offset + 1]!, state[offset + 2]!)) {
+      start(state, offset, value, origin);
     }
   };
   return {
     stateSize: FIRST_LAST_STATE_SIZE,
     start,
     add,
-    merge: (state, at, other, otherAt) =>
-      add(state, at, other[otherAt]!, { time: other[otherAt + 1]!, hash: other[otherAt + 2]! }),
+    merge: (state, offset, other, otherOffset) =>
+      add(state, offset, other[otherOffset]!, {
+        time: other[otherOffset + 1]!,
+        hash: other[otherOffset + 2]!,
+      }),
     result: sumFold.result,
   };
 }

@@ -83,7 +83,7 @@ const aggregationParams = fc.record({
  * Runs the aggregation over the samples as one series, and returns its value at each step. Each
  * stream's samples are split into blocks, which are added in order of their first timestamp.
  */
-async function run(
+async function runAggregation(
   samples: readonly InputSample[],
   leaf: Leaf,
   steps: Steps,
@@ -124,7 +124,11 @@ function entryAt(time: bigint) {
   return { time, line: "", metadata: [] };
 }
 
-function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> {
+/**
+ * Compares LeafRun with the naive implementation on random cases. `unit` is the length of one
+ * generated time unit in nanoseconds, and `value` generates the sample values.
+ */
+function checkAgainstNaive(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> {
   const property = fc.asyncProperty(
     arbitrarySamples(value),
     aggregationParams,
@@ -145,7 +149,7 @@ function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> 
           }),
       );
       const want = naiveWindows(naive, leaf, steps);
-      const got = await run(samples, leaf, steps, { unit, blockRows: params.blockRows });
+      const got = await runAggregation(samples, leaf, steps, { unit, blockRows: params.blockRows });
       got.forEach((result, step) => {
         assert.ok(
           isClose(result, want[step]),
@@ -158,18 +162,18 @@ function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> 
 }
 
 test("LeafRun matches the naive aggregations at millisecond scale", () =>
-  check(NS_PER_MS, finiteValues));
+  checkAgainstNaive(NS_PER_MS, finiteValues));
 
 test("LeafRun matches the naive aggregations for NaN and infinities", () =>
-  check(NS_PER_MS, fc.oneof(finiteValues, specialValues)));
+  checkAgainstNaive(NS_PER_MS, fc.oneof(finiteValues, specialValues)));
 
 test("LeafRun matches the naive aggregations over years", () =>
-  check(NS_PER_MS * 86_400_000n * 30n, finiteValues));
+  checkAgainstNaive(NS_PER_MS * 86_400_000n * 30n, finiteValues));
 
 test("a window is open at its start and closed at its end, to the nanosecond", async () => {
   const leaf: Leaf = { op: "count_over_time", range: 10n * NS_PER_MS, offset: 0n };
   const assertCounts = (at: bigint, count: number, want: (number | undefined)[]) =>
-    run(
+    runAggregation(
       [{ stream: 0, at: Number(at), value: 1 }],
       leaf,
       { first: BASE, step: 10n * NS_PER_MS, count },

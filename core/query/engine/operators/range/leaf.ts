@@ -1,7 +1,11 @@
 /**
- * Executes one range aggregation, such as `rate(...[5m])`, which is a leaf of the metric plan. It
- * accumulates samples by series and pane (time bucket, see panes.ts), and then produces each
- * series' value at each step.
+ * Executes one range aggregation, such as `rate(...[5m])`, which is a leaf of the metric plan. The
+ * query is evaluated at regular timestamps (steps), each over a window of time. The window
+ * boundaries (edges) cut time into non-overlapping buckets called panes.
+ *
+ * During the scan, each sample is added to one pane of its series' accumulator. Partial states from
+ * other threads or ingesters can be merged in. Finally, `series` combines the panes into one value
+ * per series and step.
  */
 
 import { toLanes } from "../../../../lib/bytes/timestamp-lanes.ts";
@@ -16,11 +20,11 @@ import { sortCooperatively } from "../cooperative-sort.ts";
 import { inBatches, Points, type Series } from "../vector/series.ts";
 import type { Accumulator, ReserveMemory } from "./accumulator.ts";
 import { FOLDS, getStreamHash, sumFold } from "./fold.ts";
-import { FoldColumn } from "./fold-column.ts";
+import { FoldAccumulator } from "./fold-column.ts";
 import { type PackedSeries, packSeries, unpackSeries } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
-import { QuantileColumn } from "./quantile.ts";
-import { CounterColumn } from "./rate-counter.ts";
+import { QuantileAccumulator } from "./quantile.ts";
+import { CounterAccumulator } from "./rate-counter.ts";
 import { createSeriesCounter } from "./series-limit.ts";
 
 /** The number of series merged between clock checks. */
@@ -32,6 +36,7 @@ interface SeriesState {
   readonly accumulator: Accumulator;
 }
 
+/** The state of one range aggregation while a query runs. */
 export class LeafRun {
   readonly panes: Panes;
   readonly #reserve: ReserveMemory;
@@ -46,7 +51,7 @@ export class LeafRun {
    * Whether a caller may sum the samples of one series and pane, and add them as a single sample.
    */
   readonly isAdditive: boolean = false;
-  readonly #bySet = new Map<LabelSet, SeriesState>();
+  readonly #byLabelSet = new Map<LabelSet, SeriesState>();
   readonly #byKey = new Map<string, SeriesState>();
   /** Caches the previous sample's series, which the next sample usually shares. */
   #lastSet: LabelSet | undefined;
@@ -60,11 +65,11 @@ export class LeafRun {
     const seconds = Number(leaf.range) / 1e9;
     this.#divisor = op === "rate" || op === "bytes_rate" ? seconds : 1;
     if (op === "quantile_over_time")
-      this.#newAccumulator = () => new QuantileColumn(parameter, reserve);
+      this.#newAccumulator = () => new QuantileAccumulator(parameter, reserve);
     else if (op === "rate_counter")
-      this.#newAccumulator = () => new CounterColumn(seconds, reserve);
+      this.#newAccumulator = () => new CounterAccumulator(seconds, reserve);
     else {
-      this.#newAccumulator = () => new FoldColumn(FOLDS[op], reserve);
+      this.#newAccumulator = () => new FoldAccumulator(FOLDS[op], reserve);
       this.isAdditive = FOLDS[op] === sumFold;
     }
   }
@@ -72,25 +77,25 @@ export class LeafRun {
   /** Whether a row is in any window. */
   isInWindow({ times }: Block, row: number): boolean {
     const { scale, live } = this.panes;
-    return live[this.panes.at(scale.at(toLanes(times), row))] === 1;
+    return live[this.panes.findPane(scale.scaleTimestamp(toLanes(times), row))] === 1;
   }
 
   /** Adds a block's samples, whose rows must ascend. Samples outside all windows are skipped. */
   addSamples(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
-    const lanes = toLanes(block.times);
+    const timeWords = toLanes(block.times);
     const panes = this.panes;
     const origin = { time: 0, hash: this.isAdditive ? 0 : getStreamHash(stream) };
     let pane = 0;
     let paneEnd = panes.edges[0]!;
     for (let index = 0; index < count; index++) {
-      origin.time = panes.scale.at(lanes, rows[index]!);
+      origin.time = panes.scale.scaleTimestamp(timeWords, rows[index]!);
       if (origin.time > paneEnd) {
-        pane = panes.from(pane, origin.time);
+        pane = panes.findPaneFrom(pane, origin.time);
         paneEnd = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
       }
       if (panes.live[pane] !== 1) continue;
-      const set = labels instanceof LabelSet ? labels : labels[index]!;
-      this.#getStateBySet(set).accumulator.add(pane, values[index]!, origin);
+      const labelSet = labels instanceof LabelSet ? labels : labels[index]!;
+      this.#getStateBySet(labelSet).accumulator.add(pane, values[index]!, origin);
     }
   }
 
@@ -103,7 +108,7 @@ export class LeafRun {
   async merge(partial: PackedSeries, pacer: Pacer): Promise<void> {
     for (let index = 0; index < partial.count; index++) {
       const { key, stateRange, labels } = unpackSeries(partial, index);
-      (this.#byKey.get(key) ?? this.#getOrCreateState(key, labels())).accumulator.join(
+      (this.#byKey.get(key) ?? this.#getOrCreateState(key, labels())).accumulator.mergeState(
         partial.states,
         stateRange,
       );
@@ -122,10 +127,12 @@ export class LeafRun {
       pacer,
     );
     const points = new Points();
-    const take = ({ labels, key }: SeriesState) =>
+    const finishSeries = ({ labels, key }: SeriesState) =>
       divideValues(points.take(labels, key), this.#divisor);
     const buildSeries = (state: SeriesState) =>
-      state.accumulator.windows(this.panes, points, pacer)?.then(() => take(state)) ?? take(state);
+      state.accumulator
+        .evaluateWindows(this.panes, points, pacer)
+        ?.then(() => finishSeries(state)) ?? finishSeries(state);
     yield* inBatches(all, buildSeries, pacer);
   }
 
@@ -133,18 +140,18 @@ export class LeafRun {
    * Returns a series' accumulator, creating the series if needed. Call it only for a sample that
    * lies inside a window.
    */
-  accumulator(set: LabelSet): Accumulator {
-    return this.#getOrCreateState(set.key, set.labels).accumulator;
+  accumulator(labelSet: LabelSet): Accumulator {
+    return this.#getOrCreateState(labelSet.key, labelSet.labels).accumulator;
   }
 
-  #getStateBySet(set: LabelSet): SeriesState {
-    if (set === this.#lastSet) return this.#lastState!;
-    let state = this.#bySet.get(set);
+  #getStateBySet(labelSet: LabelSet): SeriesState {
+    if (labelSet === this.#lastSet) return this.#lastState!;
+    let state = this.#byLabelSet.get(labelSet);
     if (state === undefined) {
-      state = this.#getOrCreateState(set.key, set.labels);
-      this.#bySet.set(set, state);
+      state = this.#getOrCreateState(labelSet.key, labelSet.labels);
+      this.#byLabelSet.set(labelSet, state);
     }
-    this.#lastSet = set;
+    this.#lastSet = labelSet;
     this.#lastState = state;
     return state;
   }
@@ -163,7 +170,7 @@ export class LeafRun {
 
 function divideValues(series: Series, divisor: number): Series {
   const { values } = series;
-  if (divisor !== 1) for (let at = 0; at < values.length; at++) values[at]! /= divisor;
+  if (divisor !== 1) for (let index = 0; index < values.length; index++) values[index]! /= divisor;
   return series;
 }
 

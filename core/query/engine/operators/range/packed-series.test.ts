@@ -6,7 +6,7 @@ import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import type { Accumulator } from "./accumulator.ts";
 import { StateWriter } from "./accumulator.ts";
 import { sumFold } from "./fold.ts";
-import { FoldColumn } from "./fold-column.ts";
+import { FoldAccumulator } from "./fold-column.ts";
 import { packSeries, unpackSeries } from "./packed-series.ts";
 
 const NAMES = ["app", "id", "übrig"];
@@ -20,7 +20,7 @@ const arbitrarySeries = fc.array(
 );
 
 function createColumn(panes: readonly number[]): Accumulator {
-  const column = new FoldColumn(sumFold, () => {});
+  const column = new FoldAccumulator(sumFold, () => {});
   for (const pane of panes) column.add(pane, pane + 0.5, { time: 0, hash: 0 });
   return column;
 }
@@ -46,7 +46,7 @@ test("keys, labels and states round-trip through packSeries() and unpackSeries()
         assert.equal(unpacked.key, key);
         assert.deepEqual(unpacked.labels(), labels);
         const merged = createColumn([]);
-        merged.join(packed.states, unpacked.stateRange);
+        merged.mergeState(packed.states, unpacked.stateRange);
         assert.deepEqual(serialize(merged), serialize(accumulator));
       }
       assert.equal(packed.count, series.size);

@@ -1,9 +1,10 @@
 /**
- * The partial state of a range aggregation in columnar form. Cloning 100,000 series as objects to
- * another thread would block it for seconds.
+ * Serializes the partial state of a range aggregation as a few flat arrays, because cloning 100,000
+ * series as objects to another thread would block it for seconds.
  *
- * `text` concatenates the series keys, such as `{app="a", id="1"}`, and label values are slices of
- * it. `states` concatenates the panes and numbers of all series.
+ * `text` concatenates the series keys, such as `{app="a", id="1"}`, and label values are stored as
+ * offsets into it. `states` concatenates the accumulated state of all series in two arrays: `panes`
+ * (the IDs of time buckets) and `numbers` (the accumulated values).
  */
 import { quote } from "../../../../lib/go/quote.ts";
 import type { Label, Labels } from "../../../../model/labels.ts";
@@ -16,8 +17,9 @@ export interface PackedSeries {
   /** The distinct label names. */
   readonly names: readonly string[];
   /**
-   * For each series: the start and end of its key in `text`, and the ends of its labels, panes and
-   * numbers.
+   * Five fields per series. Fields 0 and 1 are the start and end of its key in `text`. Fields 2, 3
+   * and 4 are its end offsets in `labels`, `states.panes` and `states.numbers`; it starts where the
+   * previous series ends.
    */
   readonly series: Uint32Array;
   /** For each label: the index of its name, and the start and end of its value in `text`. */
@@ -30,43 +32,46 @@ const FIELDS_PER_LABEL = 3;
 
 /** Packs the series of a map whose keys are their printed labels. */
 export function packSeries(
-  all: ReadonlyMap<string, { labels: Labels; accumulator: Accumulator }>,
+  seriesByKey: ReadonlyMap<string, { labels: Labels; accumulator: Accumulator }>,
 ): PackedSeries {
   const texts: string[] = [];
   const names = new Map<string, number>();
-  const series = new Uint32Array(FIELDS_PER_SERIES * all.size);
-  const columns: number[] = [];
+  const series = new Uint32Array(FIELDS_PER_SERIES * seriesByKey.size);
+  const labelFields: number[] = [];
   const states = new StateWriter();
   let size = 0;
-  const add = (text: string) => {
+  const appendText = (text: string) => {
     texts.push(text);
     size += text.length;
     return size - text.length;
   };
   let index = 0;
-  for (const [key, { labels, accumulator }] of all) {
-    const start = add(key);
+  for (const [key, { labels, accumulator }] of seriesByKey) {
+    const start = appendText(key);
     const end = size;
-    let at = start + "{".length;
+    let offset = start + "{".length;
     for (const [name, value] of labels) {
       const quotedLength = quote(value).length;
-      const offsetInKey = at + name.length + '="'.length;
+      const offsetInKey = offset + name.length + '="'.length;
       // A value without escapes appears verbatim in the key.
-      const from = quotedLength === value.length + 2 ? offsetInKey : add(value);
-      at += name.length + "=".length + quotedLength + ", ".length;
+      const valueStart = quotedLength === value.length + 2 ? offsetInKey : appendText(value);
+      offset += name.length + "=".length + quotedLength + ", ".length;
       if (!names.has(name)) names.set(name, names.size);
-      columns.push(names.get(name)!, from, from + value.length);
+      labelFields.push(names.get(name)!, valueStart, valueStart + value.length);
     }
     accumulator.write(states);
     const { paneCount, numberCount } = states;
-    series.set([start, end, columns.length, paneCount, numberCount], FIELDS_PER_SERIES * index++);
+    series.set(
+      [start, end, labelFields.length, paneCount, numberCount],
+      FIELDS_PER_SERIES * index++,
+    );
   }
   return {
     count: index,
     text: texts.join(""),
     names: [...names.keys()],
     series,
-    labels: Uint32Array.from(columns),
+    labels: Uint32Array.from(labelFields),
     states: states.take(),
   };
 }
@@ -81,9 +86,9 @@ export function isConsistent({ count, series, labels, states }: PackedSeries): b
   return columns.every((column, index) => {
     let end = 0;
     // Fields 0 and 1 of a series locate its key. Fields 2 to 4 are its end offsets in these arrays.
-    for (let at = 2 + index; at < series.length; at += FIELDS_PER_SERIES) {
-      if (!(series[at]! >= end)) return false;
-      end = series[at]!;
+    for (let offset = 2 + index; offset < series.length; offset += FIELDS_PER_SERIES) {
+      if (!(series[offset]! >= end)) return false;
+      end = series[offset]!;
     }
     return end === column.length;
   });
@@ -101,8 +106,11 @@ export function unpackSeries({ text, names, series, labels }: PackedSeries, inde
     stateRange: { paneFrom: start(3), paneEnd: end(3), numberFrom: start(4), numberEnd: end(4) },
     labels(): Labels {
       const decoded: Label[] = [];
-      for (let at = start(2); at < end(2); at += FIELDS_PER_LABEL)
-        decoded.push([names[labels[at]!]!, text.slice(labels[at + 1]!, labels[at + 2]!)]);
+      for (let offset = start(2); offset < end(2); offset += FIELDS_PER_LABEL)
+        decoded.push([
+          names[labels[offset]!]!,
+          text.slice(labels[offset + 1]!, labels[offset + 2]!),
+        ]);
       return decoded;
     },
   };

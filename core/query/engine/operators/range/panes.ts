@@ -20,6 +20,10 @@ export interface WindowShape {
   readonly offset: bigint;
 }
 
+/**
+ * Maps timestamps to panes, and each step (evaluation time of the query) to the panes of its
+ * window.
+ */
 export class Panes {
   readonly scale: TimeScale;
   /** The Unix time in nanoseconds that `scale` maps to 0. */
@@ -34,7 +38,7 @@ export class Panes {
   readonly first: Int32Array;
   readonly last: Int32Array;
   /** For each pane, the first step whose window ends with that pane or a later one. */
-  readonly stepOf: Int32Array;
+  readonly firstStepByPane: Int32Array;
   /**
    * 1 for each pane that is inside a window. Gaps between windows occur if the range is shorter
    * than the step.
@@ -46,19 +50,19 @@ export class Panes {
     this.baseTime = base;
     this.scale = new TimeScale(base, lastStep(steps) - steps.first + range);
     this.stepCount = steps.count;
-    const step = this.scale.of(steps.step);
-    const size = this.scale.of(range);
-    this.edges = computeEdges(step, size, steps.count);
+    const step = this.scale.scaleDuration(steps.step);
+    const windowLength = this.scale.scaleDuration(range);
+    this.edges = computeEdges(step, windowLength, steps.count);
     this.first = new Int32Array(steps.count);
     this.last = new Int32Array(steps.count);
-    this.stepOf = new Int32Array(this.edges.length);
+    this.firstStepByPane = new Int32Array(this.edges.length);
     this.live = new Uint8Array(this.edges.length);
     let low = 0;
     let high = 0;
     let marked = 0;
     for (let index = 0; index < steps.count; index++) {
       while (this.edges[low]! < index * step) low++;
-      while (this.edges[high]! < index * step + size) this.stepOf[++high] = index;
+      while (this.edges[high]! < index * step + windowLength) this.firstStepByPane[++high] = index;
       this.first[index] = low + 1;
       this.last[index] = high;
       this.live.fill(1, Math.max(low, marked) + 1, high + 1);
@@ -67,34 +71,34 @@ export class Panes {
   }
 
   /** Returns the pane of a scaled time: 0 before all windows, `edges.length` after them. */
-  at(time: number): number {
-    return this.from(0, time);
+  findPane(time: number): number {
+    return this.findPaneFrom(0, time);
   }
 
-  /** Like `at`, but starts searching at `pane`. */
-  from(pane: number, time: number): number {
+  /** Returns the pane of a scaled time that is known to lie in `pane` or a later one. */
+  findPaneFrom(pane: number, time: number): number {
     return lowerBound(this.edges, time, pane, this.edges.length);
   }
 }
 
 /** Returns the start and end times of all windows, sorted and without duplicates. */
-function computeEdges(step: number, size: number, count: number): Float64Array {
+function computeEdges(step: number, windowLength: number, count: number): Float64Array {
   const edges = new Float64Array(2 * count);
-  let used = 0;
+  let edgeCount = 0;
   let starts = 0;
   let ends = 0;
   while (ends < count) {
     const start = starts < count ? starts * step : Number.POSITIVE_INFINITY;
-    const end = ends * step + size;
+    const end = ends * step + windowLength;
     if (start <= end) starts++;
     if (end <= start) ends++;
-    edges[used++] = Math.min(start, end);
+    edges[edgeCount++] = Math.min(start, end);
   }
-  return edges.subarray(0, used);
+  return edges.subarray(0, edgeCount);
 }
 
 /** A double represents integers exactly up to this value, which is 104 days in nanoseconds. */
-const EXACT_INTEGER_MAX = 2 ** 53;
+const MAX_EXACT_INTEGER = 2 ** 53;
 
 /**
  * The unit for long ranges, in nanoseconds. It divides 1 ms evenly, so whole milliseconds remain
@@ -109,28 +113,28 @@ const COARSE_UNIT = 64;
  */
 export class TimeScale {
   readonly unit: number;
-  readonly #high: number;
-  readonly #low: number;
+  readonly #baseHighWord: number;
+  readonly #baseLowWord: number;
 
   /** `span` is the distance in nanoseconds from `base` to the last timestamp of interest. */
   constructor(base: bigint, span: bigint) {
-    this.unit = span < EXACT_INTEGER_MAX ? 1 : COARSE_UNIT;
-    this.#high = Number(base >> 32n);
-    this.#low = Number(base & 0xffffffffn);
+    this.unit = span < MAX_EXACT_INTEGER ? 1 : COARSE_UNIT;
+    this.#baseHighWord = Number(base >> 32n);
+    this.#baseLowWord = Number(base & 0xffffffffn);
   }
 
   /** Converts a duration in nanoseconds to this scale's unit. */
-  of(nanoseconds: bigint): number {
+  scaleDuration(nanoseconds: bigint): number {
     return Number(nanoseconds) / this.unit;
   }
 
   /**
-   * Converts a row's timestamp to this scale. `lanes` views the 64-bit timestamps as pairs of low
+   * Converts a row's timestamp to this scale. The array views the 64-bit timestamps as pairs of low
    * and high 32-bit words, which avoids BigInt arithmetic.
    */
-  at(lanes: Uint32Array, row: number): number {
-    const low = lanes[2 * row]! - this.#low;
-    const high = (lanes[2 * row + 1]! | 0) - this.#high;
+  scaleTimestamp(timeWords: Uint32Array, row: number): number {
+    const low = timeWords[2 * row]! - this.#baseLowWord;
+    const high = (timeWords[2 * row + 1]! | 0) - this.#baseHighWord;
     if (this.unit === 1) return high * 4294967296 + low;
     return high * (4294967296 / COARSE_UNIT) + Math.ceil(low / COARSE_UNIT);
   }

@@ -1,7 +1,10 @@
 /**
- * Implements `quantile_over_time`. The values of each pane (time bucket, see panes.ts) are sorted
- * once, into runs. Each window then finds the two values nearest to the quantile's rank across its
- * runs (see rank.ts) and interpolates between them.
+ * Implements `quantile_over_time` for one series. Every sample is kept, along with its pane (time
+ * bucket). The window of each query step is a range of consecutive panes.
+ *
+ * Each pane's values are sorted once, into arrays called runs. As the window slides, whole runs
+ * enter and leave it. The quantile is interpolated between the two values nearest to its rank,
+ * which `RankedRuns` finds without merging the runs.
  */
 
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -19,10 +22,10 @@ import { RankedRuns } from "./rank.ts";
 /**
  * The maximum number of values to sort, or to step over in a rank search, between chances to yield.
  */
-const RUN_MAX = 1 << 13;
+const MAX_RUN_LENGTH = 1 << 13;
 const STEPS_PER_CHECK = 16;
 
-export class QuantileColumn implements Accumulator {
+export class QuantileAccumulator implements Accumulator {
   readonly #quantile: number;
   readonly #reserve: ReserveMemory;
   #panes = new Int32Array(8);
@@ -45,33 +48,33 @@ export class QuantileColumn implements Accumulator {
   }
 
   write(out: StateWriter): void {
-    out.add(this.#panes, this.#count, this.#values, this.#count);
+    out.append(this.#panes, this.#count, this.#values, this.#count);
   }
 
-  join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
+  mergeState({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
     for (let index = paneFrom, from = numberFrom; index < paneEnd; index++, from++) {
       this.add(panes[index]!, numbers[from]!);
     }
   }
 
-  async windows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
+  async evaluateWindows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
     const runs = await this.#sortedRuns(pacer);
-    const window = new Window(runs, this.#quantile);
-    const isLarge = this.#count > RUN_MAX;
+    const window = new QuantileWindow(runs, this.#quantile);
+    const isLarge = this.#count > MAX_RUN_LENGTH;
     let front = 0;
     let end = 0;
-    let step = runs.length === 0 ? panes.stepCount : panes.stepOf[runs[0]!.pane]!;
+    let step = runs.length === 0 ? panes.stepCount : panes.firstStepByPane[runs[0]!.pane]!;
     for (; step < panes.stepCount; step++) {
       // Remove expired runs first, so that their values do not affect where new runs are
       // partitioned.
       while (front < end && runs[front]!.pane < panes.first[step]!) window.remove(front++);
       while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
       if (front < end) {
-        while (!window.approach()) await pacer.step();
+        while (!window.seekQuantile()) await pacer.step();
         if (isLarge && points.count % STEPS_PER_CHECK === 0) await pacer.step();
         points.add(step, window.quantile());
       } else if (end === runs.length) break;
-      else step = Math.max(step, panes.stepOf[runs[end]!.pane]! - 1);
+      else step = Math.max(step, panes.firstStepByPane[runs[end]!.pane]! - 1);
     }
   }
 
@@ -81,14 +84,15 @@ export class QuantileColumn implements Accumulator {
    */
   async #sortedRuns(pacer: Pacer): Promise<Run[]> {
     const runs: Run[] = [];
-    let sorted = 0;
+    let sortedSinceYield = 0;
     for (const [pane, values] of this.#groupByPane()) {
-      for (let from = 0; from < values.length; from += RUN_MAX) {
-        const part = values.length > RUN_MAX ? values.subarray(from, from + RUN_MAX) : values;
+      for (let from = 0; from < values.length; from += MAX_RUN_LENGTH) {
+        const part =
+          values.length > MAX_RUN_LENGTH ? values.subarray(from, from + MAX_RUN_LENGTH) : values;
         runs.push(createSortedRun(pane, part));
-        sorted += part.length;
-        if (sorted < RUN_MAX) continue;
-        sorted = 0;
+        sortedSinceYield += part.length;
+        if (sortedSinceYield < MAX_RUN_LENGTH) continue;
+        sortedSinceYield = 0;
         await pacer.step();
       }
     }
@@ -139,7 +143,7 @@ function createSortedRun(pane: number, values: Float64Array): Run {
 }
 
 /** A sliding window over sorted runs that looks up values by rank. NaN ranks lowest. */
-class Window {
+class QuantileWindow {
   readonly #runs: readonly Run[];
   readonly #ranked: RankedRuns;
   readonly #quantile: number;
@@ -165,9 +169,9 @@ class Window {
   }
 
   /** Does a bounded part of the work of `quantile`, and returns whether the rank was reached. */
-  approach(): boolean {
+  seekQuantile(): boolean {
     const rank = Math.floor(this.#clampedQuantile * this.#lastRank) - this.#nanCount;
-    return this.#ranked.approach(Math.max(0, rank), RUN_MAX);
+    return this.#ranked.moveCutToward(Math.max(0, rank), MAX_RUN_LENGTH);
   }
 
   quantile(): number {
@@ -187,6 +191,6 @@ class Window {
   }
 
   #valueAtRank(rank: number): number {
-    return rank < this.#nanCount ? Number.NaN : this.#ranked.at(rank - this.#nanCount);
+    return rank < this.#nanCount ? Number.NaN : this.#ranked.valueAtRank(rank - this.#nanCount);
   }
 }

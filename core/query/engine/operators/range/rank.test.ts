@@ -23,7 +23,7 @@ test("RankedRuns matches a full sort as runs are inserted and removed", () => {
       assert.equal(ranked.size, all.length);
       if (all.length === 0) continue;
       const rank = random.int(0, all.length);
-      assert.equal(ranked.at(rank), all[rank], `seed ${seed}`);
+      assert.equal(ranked.valueAtRank(rank), all[rank], `seed ${seed}`);
     }
   }
 });
@@ -39,6 +39,6 @@ test("sliding the window costs at most one move per value that enters or leaves"
   for (const run of runs.keys()) {
     ranked.insert(run, 0.9);
     if (run >= windowRuns) ranked.remove(run - windowRuns);
-    assert.ok(ranked.approach(Math.floor(0.9 * ranked.size), 2 * runLength), `run ${run}`);
+    assert.ok(ranked.moveCutToward(Math.floor(0.9 * ranked.size), 2 * runLength), `run ${run}`);
   }
 });

@@ -12,6 +12,7 @@
 
 const NONE = -1;
 
+/** The set of runs. Methods identify a run by its index in the array passed to the constructor. */
 export class RankedRuns {
   readonly #runs: readonly Float64Array[];
   /** For each run, the number of its values before the cut. */
@@ -41,8 +42,8 @@ export class RankedRuns {
    */
   insert(run: number, fraction: number): void {
     const values = this.#runs[run]!;
-    const low = this.#before.run === NONE ? Number.NEGATIVE_INFINITY : -this.#before.value;
-    const high = this.#after.run === NONE ? Number.POSITIVE_INFINITY : this.#after.value;
+    const low = this.#before.run === NONE ? Number.NEGATIVE_INFINITY : -this.#before.minValue;
+    const high = this.#after.run === NONE ? Number.POSITIVE_INFINITY : this.#after.minValue;
     let cut = Math.round(fraction * values.length);
     if (cut < values.length && values[cut]! < low) cut = countBefore(values, low, false);
     else if (cut > 0 && values[cut - 1]! > high) cut = countBefore(values, high, true);
@@ -58,11 +59,11 @@ export class RankedRuns {
   }
 
   /**
-   * Moves the cut toward a rank below `size`, by at most `movesMax` values. Returns whether it
-   * arrived.
+   * Moves the cut toward `rank`, which must be less than `size`, by a limited number of values.
+   * Returns whether the cut reached that rank.
    */
-  approach(rank: number, movesMax: number): boolean {
-    for (let moves = 0; moves < movesMax && this.#rank !== rank; moves++) {
+  moveCutToward(rank: number, maxMoves: number): boolean {
+    for (let moves = 0; moves < maxMoves && this.#rank !== rank; moves++) {
       const isUp = this.#rank < rank;
       const { run } = isUp ? this.#after : this.#before;
       this.#setCut(run, this.#cuts[run]! + (isUp ? 1 : -1));
@@ -70,10 +71,10 @@ export class RankedRuns {
     return this.#rank === rank;
   }
 
-  /** The value at a rank below `size`. */
-  at(rank: number): number {
-    this.approach(rank, Number.POSITIVE_INFINITY);
-    return this.#after.value;
+  /** Returns the value with the given zero-based rank, which must be less than `size`. */
+  valueAtRank(rank: number): number {
+    this.moveCutToward(rank, Number.POSITIVE_INFINITY);
+    return this.#after.minValue;
   }
 
   #setCut(run: number, cut: number): void {
@@ -97,11 +98,12 @@ class TournamentTree {
     this.#winners = new Int32Array(2 * Math.max(1, count)).fill(NONE);
   }
 
+  /** The index of the run with the smallest value, or NONE if the tree is empty. */
   get run(): number {
     return this.#winners[1]!;
   }
 
-  get value(): number {
+  get minValue(): number {
     return this.#values[this.run]!;
   }
 

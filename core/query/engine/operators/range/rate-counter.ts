@@ -28,7 +28,11 @@ interface Samples {
   readonly values: Float64Array;
 }
 
-export class CounterColumn implements Accumulator {
+/**
+ * Keeps every sample of one series. Panes (the time buckets between window boundaries) are used
+ * only to look up each window's start and end.
+ */
+export class CounterAccumulator implements Accumulator {
   readonly #rangeSeconds: number;
   readonly #reserve: ReserveMemory;
   #times = new Float64Array(8);
@@ -57,19 +61,19 @@ export class CounterColumn implements Accumulator {
   /** Writes three numbers per sample. The time implies the pane. */
   write(out: StateWriter): void {
     for (let row = 0; row < this.#count; row++) {
-      out.number(this.#times[row]!);
-      out.number(this.#values[row]!);
-      out.number(this.#hashes[row]!);
+      out.appendNumber(this.#times[row]!);
+      out.appendNumber(this.#values[row]!);
+      out.appendNumber(this.#hashes[row]!);
     }
   }
 
-  join({ numbers }: States, { numberFrom, numberEnd }: StateRange): void {
-    for (let at = numberFrom; at < numberEnd; at += 3) {
-      this.add(0, numbers[at + 1]!, { time: numbers[at]!, hash: numbers[at + 2]! });
+  mergeState({ numbers }: States, { numberFrom, numberEnd }: StateRange): void {
+    for (let index = numberFrom; index < numberEnd; index += 3) {
+      this.add(0, numbers[index + 1]!, { time: numbers[index]!, hash: numbers[index + 2]! });
     }
   }
 
-  async windows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
+  async evaluateWindows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
     const { times, values } = await this.#sortSamples(pacer);
     const corrections = new ResetCorrections(values);
     let first = 0;
@@ -81,10 +85,10 @@ export class CounterColumn implements Accumulator {
       while (first < end && times[first]! <= after) first++;
       if (first === end) {
         if (end === times.length) break;
-        step = Math.max(step, panes.stepOf[panes.at(times[end]!)]! - 1);
+        step = Math.max(step, panes.firstStepByPane[panes.findPane(times[end]!)]! - 1);
         continue;
       }
-      const increase = values[end - 1]! - values[first]! + corrections.within(first, end);
+      const increase = values[end - 1]! - values[first]! + corrections.sumRange(first, end);
       const start = times[first]!;
       const last = times[end - 1]!;
       const count = end - first;
@@ -106,8 +110,8 @@ export class CounterColumn implements Accumulator {
       pacer,
     );
     return {
-      times: times.map((_, at) => times[rows[at]!]!),
-      values: values.map((_, at) => values[rows[at]!]!),
+      times: times.map((_, index) => times[rows[index]!]!),
+      values: values.map((_, index) => values[rows[index]!]!),
     };
   }
 }
@@ -149,9 +153,10 @@ function extrapolateIncrease({
 }
 
 /**
- * Sums the values lost to counter resets over a sliding window. The sum has two parts, as in
- * fold-column.ts, because subtracting expired values would carry rounding errors and infinities
- * into later windows.
+ * Sums the values lost to counter resets over a sliding window. Subtracting expired values from a
+ * running sum would carry rounding errors and infinities into later windows. The window is
+ * therefore split at `#middle`, into precomputed suffix sums for the older part and a running sum
+ * for the newer part.
  */
 class ResetCorrections {
   readonly #values: Float64Array;
@@ -172,20 +177,20 @@ class ResetCorrections {
   /**
    * Returns the correction for the samples [first, end). Neither bound may decrease between calls.
    */
-  within(first: number, end: number): number {
+  sumRange(first: number, end: number): number {
     if (first > this.#middle) {
       this.#middle = end - 1;
       this.#last = end - 1;
       this.#backSum = 0;
-      for (let at = end - 2; at >= first; at--)
-        this.#suffixSums[at] = this.#correctionAfter(at) + this.#suffixSums[at + 1]!;
+      for (let index = end - 2; index >= first; index--)
+        this.#suffixSums[index] = this.#correctionAfter(index) + this.#suffixSums[index + 1]!;
     }
     while (this.#last < end - 1) this.#backSum += this.#correctionAfter(this.#last++);
     return this.#suffixSums[first]! + this.#backSum;
   }
 
-  #correctionAfter(at: number): number {
-    const value = this.#values[at]!;
-    return this.#values[at + 1]! < value ? value : 0;
+  #correctionAfter(index: number): number {
+    const value = this.#values[index]!;
+    return this.#values[index + 1]! < value ? value : 0;
   }
 }

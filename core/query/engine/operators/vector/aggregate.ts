@@ -1,4 +1,8 @@
-/** Vector aggregations that reduce the samples of each group and step to one value. */
+/**
+ * Implements vector aggregations such as `sum by (...)`, `avg` and `count`. Input series are
+ * grouped by their labels, and each group keeps a running state for every step (evaluation time of
+ * the query).
+ */
 import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import type { Grouping } from "../../../../logql/syntax/ast.ts";
 import { type Labels, METRIC_NAME } from "../../../../model/labels.ts";
@@ -58,7 +62,10 @@ export function groupLabels(labels: Labels, { without, names }: Grouping): Label
     : labels.filter(([name]) => names.includes(name));
 }
 
-/** One series per group. Without a grouping, only series with equal labels are combined. */
+/**
+ * Yields one aggregated series per group. Without a grouping, only series with equal labels are
+ * combined.
+ */
 export async function* aggregate(
   op: keyof typeof REDUCERS,
   grouping: Grouping | undefined,
@@ -97,7 +104,10 @@ export async function* aggregate(
 
 const PAGE_STEPS = 64;
 
-/** State is allocated in pages, so that a short-lived group costs little in a query of many steps. */
+/**
+ * The running state of one output series. It is allocated in pages of `PAGE_STEPS` steps, so that a
+ * group with samples at few steps uses little memory.
+ */
 class Group {
   readonly #labels: Labels;
   readonly #reducer: Reducer;
@@ -121,25 +131,29 @@ class Group {
       const step = steps[index]!;
       const value = values[index]!;
       const page = (this.#pages[Math.floor(step / PAGE_STEPS)] ??= this.#newPage());
-      const at = (step % PAGE_STEPS) * this.#stateSize;
-      const count = ++page[at]!;
-      const previous = page[at + 1]!;
-      page[at + 1] = count === 1 ? value : update(previous, value, count);
+      const offset = (step % PAGE_STEPS) * this.#stateSize;
+      const count = ++page[offset]!;
+      const previous = page[offset + 1]!;
+      page[offset + 1] = count === 1 ? value : update(previous, value, count);
       // Welford's method.
-      if (needsSquares && count > 1) page[at + 2]! += (value - previous) * (value - page[at + 1]!);
+      if (needsSquares && count > 1)
+        page[offset + 2]! += (value - previous) * (value - page[offset + 1]!);
     }
   }
 
   result(points: Points): Series {
     const { finish, needsSquares } = this.#reducer;
-    this.#pages.forEach((page, number) => {
+    this.#pages.forEach((page, pageIndex) => {
       for (
-        let at = 0, step = number * PAGE_STEPS;
-        at < page.length;
-        at += this.#stateSize, step++
+        let offset = 0, step = pageIndex * PAGE_STEPS;
+        offset < page.length;
+        offset += this.#stateSize, step++
       ) {
-        if (page[at] === 0) continue;
-        points.add(step, finish?.(page[at]!, needsSquares ? page[at + 2]! : 0) ?? page[at + 1]!);
+        if (page[offset] === 0) continue;
+        points.add(
+          step,
+          finish?.(page[offset]!, needsSquares ? page[offset + 2]! : 0) ?? page[offset + 1]!,
+        );
       }
     });
     return points.take(this.#labels);

@@ -1,4 +1,9 @@
-/** Binary operators: between a vector and a scalar, and between two vectors. */
+/**
+ * Implements the binary operators of metric queries, between a vector and a scalar and between two
+ * vectors, with PromQL's matching rules. Two samples match if they are at the same step (evaluation
+ * time) and have the same signature, which is the set of labels selected by `on` or `ignoring`. In
+ * a many-to-one match, the sample on the "one" side is called the partner.
+ */
 import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import { calculate, compare, isComparison } from "../../../../logql/syntax/arithmetic.ts";
 import type { VectorMatching } from "../../../../logql/syntax/ast.ts";
@@ -77,6 +82,10 @@ async function findMatchError(batches: SeriesBatches): Promise<MatchError | unde
   }
 }
 
+/**
+ * Implements `and`, `or` and `unless`, by recording the steps at which each signature occurs on the
+ * build side.
+ */
 async function* combineSets(
   { op, matching }: SetNode,
   build: SeriesBatches,
@@ -138,6 +147,9 @@ async function indexPartners(
   return table;
 }
 
+/**
+ * Applies an arithmetic or comparison operator to each sample of `many` and its partner in `one`.
+ */
 async function* matchSamples(
   { op, bool, matching }: MatchNode,
   one: SeriesBatches,
@@ -203,14 +215,14 @@ function stepFlags(table: Map<string, Uint8Array>, key: string, context: VectorC
 
 function filterPoints(
   input: SeriesBatches,
-  testFor: (series: Series) => (step: number, value: number) => boolean,
+  createPredicate: (series: Series) => (step: number, value: number) => boolean,
 ): SeriesBatches {
   const points = new Points();
   return mapSeries(input, (series) => {
     const { labels, key, steps, values } = series;
-    const test = testFor(series);
+    const shouldKeep = createPredicate(series);
     for (let index = 0; index < steps.length; index++)
-      if (test(steps[index]!, values[index]!)) points.add(steps[index]!, values[index]!);
+      if (shouldKeep(steps[index]!, values[index]!)) points.add(steps[index]!, values[index]!);
     return points.count > 0 ? points.take(labels, key) : [];
   });
 }

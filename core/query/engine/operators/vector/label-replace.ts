@@ -12,7 +12,7 @@ import { inBatches, type Series, type SeriesBatches, type VectorContext } from "
  * The maximum length of a produced value, in UTF-16 units. Loki has no limit; stream labels are a
  * thousand times shorter.
  */
-const VALUE_MAX = 1 << 20;
+const MAX_VALUE_LENGTH = 1 << 20;
 
 export async function* replaceLabels(
   { target, replacement, source, pattern }: LabelReplaceNode,
@@ -56,10 +56,10 @@ function expand(
     const index = /^\d+$/.test(name) ? Number(name) : names.indexOf(name);
     const text = groups[index] ?? "";
     size += text.length;
-    if (size > VALUE_MAX) {
+    if (size > MAX_VALUE_LENGTH) {
       throw new LimitExceeded(
         "label_replace_size",
-        `label_replace makes a value of more than ${VALUE_MAX} characters, the limit label_replace_size`,
+        `label_replace makes a value of more than ${MAX_VALUE_LENGTH} characters, the limit label_replace_size`,
       );
     }
     return text;

@@ -1,4 +1,8 @@
-/** The series that vector operators consume and produce. */
+/**
+ * Defines the series that the operators of a metric query consume and produce, with helpers to
+ * build and stream them. A series is sparse: `values[i]` is its value at `steps[i]`, which is an
+ * index into the query's evaluation times.
+ */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
