@@ -19,7 +19,7 @@ const [first, middle, last] = PROBES.map(
 
 /**
  * `count(at, end, length)` in WebAssembly text. The literal is at address 0, and its case-folding
- * masks are at LITERAL_MAX. The byte at FLAG is set if the scan saw non-ASCII text.
+ * masks are at MAX_LITERAL. The byte at FLAG is set if the scan saw non-ASCII text.
  */
 export const LINE_COUNT = `
     (func $count (export "count") (param $at i32) (param $end i32) (param $length i32) (result i32)

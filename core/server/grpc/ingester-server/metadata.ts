@@ -2,7 +2,7 @@
  * The ingester's gRPC handlers for labels, series, statistics, volumes (sizes per stream) and chunk
  * IDs.
  *
- * Some responses depend on the caller. A lokits querier (`isOurQuerier`) gets labels and sizes only
+ * Some responses depend on the caller. A lokits querier (`isLokitsQuerier`) gets labels and sizes only
  * for the data in memory (`source`). A Loki querier also expects those of recently flushed chunks
  * (`uploaded`) and, in some configurations, the labels in the chunk store (`store`).
  */
