@@ -62,7 +62,8 @@ test("replicas() walks clockwise from the first larger token, and wraps around",
 
 test("replicas() without a quorum names the unhealthy instances, as Loki does", async () => {
   const { ring } = await createRing([{ id: "a" }, { id: "b", state: "LEAVING" }, { id: "c" }]);
-  assert.deepEqual([ids(ring.replicas(0, "write").instances), 0], ["a c", 0]);
+  assert.equal(ids(ring.replicas(0, "write").instances), "a c");
+  assert.equal(ring.replicas(0, "write").errorsMax, 0);
   const two = await createRing([{ id: "a" }, { id: "b", state: "LEAVING" }]);
   assert.throws(
     () => two.ring.replicas(0, "write"),
