@@ -19,8 +19,10 @@ interface Frame {
   }[];
   readonly dropped_entries?: readonly {
     readonly labels: LabelObject;
+    /** Unix nanoseconds. */
     readonly timestamp: string;
   }[];
+  readonly dropped_more?: number;
 }
 
 interface LabelCategories {
@@ -69,7 +71,8 @@ export function createTailProxy(
   };
 }
 
-function decodeFrame({ streams = [], dropped_entries: dropped = [] }: Frame): TailBatch {
+function decodeFrame(frame: Frame): TailBatch {
+  const { streams = [], dropped_entries: dropped = [], dropped_more: droppedMore = 0 } = frame;
   const entries = streams.flatMap(({ stream, values }) =>
     values.map(([ns, line, categories = {}]): TailEntry => {
       const { structuredMetadata = {}, parsed = {} } = categories;
@@ -79,11 +82,12 @@ function decodeFrame({ streams = [], dropped_entries: dropped = [] }: Frame): Ta
       return { time: BigInt(ns), line, labels, metadata, parsed: parsedLabels };
     }),
   );
-  if (dropped.length === 0) return { entries };
+  if (dropped.length === 0 && droppedMore === 0) return { entries };
   return {
     entries,
     dropped: dropped.map(({ labels, timestamp }) => {
-      return { labels: readLabels(labels), time: BigInt(Date.parse(timestamp)) * 1_000_000n };
+      return { labels: readLabels(labels), time: BigInt(timestamp) };
     }),
+    droppedMore,
   };
 }

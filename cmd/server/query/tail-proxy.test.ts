@@ -1,0 +1,26 @@
+/** Tests the frontend's tail proxy against a WebSocket server that sends a querier's frames. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { encodeTailFrame } from "../../../core/server/routes/tail-routes.ts";
+import { createTailProxy } from "./tail-proxy.ts";
+
+test("the tail proxy passes on the entries that a querier dropped", async () => {
+  const dropped = [{ labels: [["app", "a"] as const], time: 1_700_000_000_123_456_789n }];
+  const frame = { entries: [], dropped, droppedMore: 7 };
+  const querier = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: (request, server) => void server.upgrade(request),
+    websocket: { open: (socket) => void socket.send(encodeTailFrame(frame)), message() {} },
+  });
+  const stop = new AbortController();
+  try {
+    const tail = createTailProxy(querier.url.href, () => ({}));
+    const request = { query: '{app="a"}', start: 0n, limit: 10, delayMs: 0 };
+    const first = await tail("fake", request, stop.signal)[Symbol.asyncIterator]().next();
+    assert.deepEqual(first.value, frame);
+  } finally {
+    stop.abort();
+    void querier.stop(true);
+  }
+});
